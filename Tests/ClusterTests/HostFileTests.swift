@@ -199,7 +199,7 @@ import Testing
   @Test(arguments: [
     ("0.0.0.0", "10.0.0.1", false, "tcp://10.0.0.1:5555"), ("10.9.9.9", "10.0.0.1", false, "tcp://10.9.9.9:5555"),
     ("0.0.0.0", "10.0.0.1", true, nil), ("0.0.0.0", "2001:db8::5", false, nil), ("0.0.0.0", nil, false, nil),
-    ("127.0.0.1", "10.0.0.1", false, nil),
+    ("127.0.0.1", "10.0.0.1", false, nil), ("10.9.9.9", "10.0.0.1", true, nil),
   ])
   func `workers connect directly if possible`(address: String, client: String?, tunnel: Bool, endpoint: String?) {
     var host = HostSettings(name: "a", address: "a")
@@ -208,7 +208,8 @@ import Testing
       host: host, coordinatorAddress: (address, 5555), clientAddress: client, remotePort: 20_001)
     #expect(route.endpoint == endpoint ?? "tcp://127.0.0.1:20001")
     #expect(route.tunnel?.remotePort == (endpoint == nil ? 20_001 : nil))
-    #expect(route.tunnel?.target == (endpoint == nil ? "127.0.0.1:5555" : nil))
+    let target = address == "0.0.0.0" ? "127.0.0.1:5555" : "\(address):5555"
+    #expect(route.tunnel?.target == (endpoint == nil ? target : nil))
   }
 
   @Test func `workers behind a jump host use a tunnel`() {

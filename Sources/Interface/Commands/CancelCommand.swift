@@ -6,7 +6,7 @@ struct CancelCommand: ParsableCommand {
     commandName: "cancel", abstract: "Cancel unfinished trials of a study.",
     discussion: """
       The other trials continue. The report names the cancelled ones, and its comparisons exclude the trials in other \
-      arms that share a seed with a cancelled trial. Trials stay cancelled when the study is resumed; 'heatsweep run \
+      arms that are paired with a cancelled one. Trials stay cancelled when the study is resumed; 'heatsweep run \
       DIRECTORY --retry ID' continues them.
 
       Examples: heatsweep cancel results size-heatmap-07

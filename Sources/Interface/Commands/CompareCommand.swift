@@ -23,7 +23,7 @@ struct CompareCommand: ParsableCommand {
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
       matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction over all pairs of groups and \
       all --value columns. Rows with empty cells are skipped. In a study's results.csv, arms are compared only within \
-      an experiment, without excluded models, and with the trials of the same seed and fold as pairs.
+      an experiment, without excluded models, and with the trials of the same match_id as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet

@@ -21,8 +21,8 @@ package struct LabelCandidates {
   private let listing: ImageListing
   private var candidates: [Candidate] = []
 
-  /// Advice on spreadsheets and invalid CSV files in the folder, which may have the labels.
-  private let unreadableTableHints: [String]
+  /// Advice on spreadsheets and invalid CSV files in the folder, which may have the labels. It searches the folder.
+  private var unreadableTableHints: [String] { layout.table == nil ? UnreadableTables.hints(in: layout.root) : [] }
 
   private var layout: DatasetLayout { listing.layout }
 
@@ -30,7 +30,6 @@ package struct LabelCandidates {
 
   package init(_ listing: ImageListing) {
     self.listing = listing
-    unreadableTableHints = listing.layout.table == nil ? UnreadableTables.hints(in: listing.layout.root) : []
     let patients = listing.values(of: FieldName.patient).values
     // What looks like two views of a patient can be two classes, such as before and after a treatment.
     let fields = layout.pathFields.filter { !FieldName.attributes.contains($0) || $0 == FieldName.view }
@@ -83,8 +82,8 @@ package struct LabelCandidates {
 
   /// Returns the only candidate, unless it requires confirmation or an unreadable table might have the labels instead.
   package func unambiguousChoice() -> (description: String, layout: DatasetLayout)? {
-    guard candidates.count == 1, unreadableTableHints.isEmpty else { return nil }
-    guard let only = candidates.first, !only.requiresConfirmation else { return nil }
+    guard candidates.count == 1, let only = candidates.first, !only.requiresConfirmation else { return nil }
+    guard unreadableTableHints.isEmpty else { return nil }
     return ("\(only.source): \(only.values.description)", only.labeledLayout)
   }
 

@@ -106,6 +106,8 @@ package final class HostAgent {
 
   /// Reports the workers that keep running as started, and the others as absent, so that their trials are requeued.
   private func adoptWorkers() throws {
+    // The event loop repeats this phase until the host's availability is known.
+    guard configuration.workers.isEmpty || pollAvailability() != nil else { return }
     for worker in workers where !worker.isRunning || !worker.isConfigured {
       report(.absent(name: worker.name, identity: worker.previousIdentity))
       try step(.exited(worker: worker.name))

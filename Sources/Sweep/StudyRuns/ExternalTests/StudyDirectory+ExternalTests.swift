@@ -59,7 +59,7 @@ extension StudyDirectory {
   }
 
   /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
-  /// is not taken. A folder that was moved reuses its name, and so replaces its old results.
+  /// is not taken. A folder that was moved, with the same images and labels, replaces its old results.
   private static func name(of test: ExternalTest, among tests: [ExternalTest]) -> String {
     let dataset = test.dataset
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
