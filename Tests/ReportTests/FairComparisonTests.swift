@@ -84,7 +84,7 @@ import Testing
       guard let first = loaded.first else { continue }
       let report = study.report
       let stored = ExecutiveSummary(claims.conclusions, of: study.study)
-      let models = loaded.count == 1 ? "trial \(first.id)" : "the mean of \(loaded.count) models"
+      let models = loaded.count == 1 ? "trial \(first.id)" : "an ensemble of \(loaded.count) models"
       let displays = [
         report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.text] + stored.models,
         [try report.html()],

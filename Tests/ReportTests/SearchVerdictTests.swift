@@ -81,7 +81,7 @@ struct SearchVerdictTests {
     let report = study.report()
     let text = try report.html().replacing("\u{A0}", with: " ")
     #expect(
-      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("the mean of 4 models"), "\(text)")
+      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("an ensemble of 4 models"), "\(text)")
     #expect(report.conclusions[0].caveats.contains(.missingFolds(count: 4, total: 5)))
   }
 

@@ -37,7 +37,7 @@ struct ConclusionText: Sendable {
     guard let choice = conclusion.choice else { return nil }
     let scope = hasOtherExperiments ? " of experiment \(experiment.name)" : ""
     let time = if case .unfinished = conclusion.mainResult { " so far" } else { "" }
-    let models = choice.trials.count == 1 ? "trial \(choice.trials[0])" : "the mean of \(choice.trials.count) models"
+    let models = choice.trials.count == 1 ? "trial \(choice.trials[0])" : "an ensemble of \(choice.trials.count) models"
     let start = "Model\(scope)\(time) for predict and export: \(choice.arm.inQuotes), \(models)"
     guard experiment.isSearch else { return "\(start)." }
     let settings = experiment.sweptSettings.compactMap { setting in

@@ -21,7 +21,7 @@ extension StudyReport {
       "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
         \(result.property)\(definition) alone tells \(name.inQuotes) from the rest, with an AUROC of \
-        \(NumberText.fixed(separation.auroc, 2)). Each point is an image, in the mean color of its edge pixels. \
+        \(NumberText.fixed(separation.auroc, 2)). Each point is an image, drawn in the mean color of its border. \
         This shows that the data permit a shortcut, and not that the models use it.
         """,
       panels: [plot(rows, axis: "probability of \(name) from \(result.property) alone"), examples].compactMap(\.self),

@@ -70,7 +70,7 @@ struct ModelTable {
   }
 
   var caption: String {
-    let model = members.count == 1 ? "the model" : "the mean of \(members.count) models"
+    let model = members.count == 1 ? "the model" : "an ensemble of \(members.count) models"
     var text = "`heatsweep predict` uses \(model) of \(arm.quotedName)."
     if let threshold {
       text += """

@@ -133,7 +133,7 @@ extension Evidence {
     if choice?.mitigation != nil, !verdict.isExternal {
       blocks.append(
         .note(
-          "Arms are ranked by accuracy where the shortcut misleads, since the shortcut inflates it on original images.")
+          "The recommendation does not rest on these differences: on original images, the shortcut inflates accuracy.")
       )
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal {

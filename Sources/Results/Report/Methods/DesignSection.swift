@@ -30,7 +30,7 @@ extension StudyReport {
       guard !differing.contains(where: { $0.title == row.title }), !(omitsModel && row.describesModel) else {
         return nil
       }
-      return row.text(firstWithMitigation.settings).map { "\(row.title) \($0)" }
+      return row.text(firstWithMitigation.settings).map { "\(row.title): \($0)" }
     }
     let texts = (experiment.settings.descriptions + shared).joined(separator: "; ")
     let note = "Experiment \(experiment.name), all arms: \(texts)."
@@ -105,7 +105,7 @@ extension Experiment {
     let model = hasCommonModel ? arms.first?.modelDescriptions ?? [] : []
     let others = [
       "\(trialsPerArm.counted("trial")) per arm",
-      requiredAccuracy.map { "included with \($0)" } ?? "included regardless of accuracy",
+      requiredAccuracy.map { "models included with \($0)" } ?? "no model excluded for low accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ]
     return [source.description.title, images.summary(for: source)] + model + others

@@ -23,9 +23,9 @@ extension StudyReport {
   private var models: String {
     let experiments = study.experiments.map { "experiment \($0.name) (\($0.descriptions.joined(separator: "; ")))" }
     return
-      "Models were trained in \(experiments.joined(separator: ", ")). Trials of the same replicate had the same random "
-      + "initial weights and order of images in all arms. If they also had the same learning rates and sampled "
-      + "settings, arms were compared as matched pairs."
+      "Models were trained in \(experiments.joined(separator: ", ")). All arms used the same seeds, and so the same "
+      + "initial weights and order of images. If they also had the same learning rates and other sampled "
+      + "hyperparameters, arms were compared as matched pairs."
   }
 
   /// The description of the training, with the names of the arms if the settings differ between them.
@@ -178,7 +178,7 @@ extension StudyReport {
     if pooled.contains(where: { $0.experiment.source.foldCount != nil }) {
       folds = """
          In cross-validations, the models of a fold were averaged, and the variance between folds was corrected for \
-        their overlapping training sets (Nadeau and Bengio, 2003). On the folds’ own test images, the variance was \
+        their overlapping training sets (Nadeau and Bengio, 2003). For out-of-fold predictions, the variance was also \
         multiplied by \(NumberText.short(PooledDifference.crossValidationFactor)) for the correlation of their errors \
         (Bengio and Grandvalet, 2004).
         """
@@ -186,12 +186,12 @@ extension StudyReport {
     if pooled.contains(where: { $0.pooled?.areStable == true }) {
       folds += """
          Where both arms are linear probes that were fitted to convergence, and the metric needs no threshold, the \
-        models added no variance (Bayle et al., 2020).
+        variance from training was set to 0 (Bayle et al., 2020).
         """
     }
     let clusters = unit == "image" ? "" : " with all images of a \(unit) as one cluster"
     return """
-      Arms were compared by the means of their models, paired by \(unit) and, if matched, by model. The variance of a \
+      Arms were compared by the means of their models, paired by \(unit) and, if matched, by seed. The variance of a \
       difference is the sum of that from the \(unit)s, by the delta method\(clusters), \
       and that from the models, as in the multi-bootstrap (Sellam et al., 2022).\(folds) Confidence intervals and \
       two-sided p-values are from the t distribution with Satterthwaite’s degrees of freedom, and p-values were \

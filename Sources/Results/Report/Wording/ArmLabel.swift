@@ -41,14 +41,14 @@ extension TrainableLayers {
   var title: String {
     switch self {
     case .all: "all"
-    case .head: "dense layers"
+    case .head: "the head"
     case .from(let layer): "\(layer) and later ones"
     }
   }
 }
 
 extension [LearningRateMultiplier] {
-  /// The multipliers as text, such as "all × 0.1, dense layers × 1".
+  /// The multipliers as text, such as "all × 0.1, the head × 1".
   var title: String { map { "\($0.layers.title) × \(NumberText.significant($0.factor))" }.joined(separator: ", ") }
 }
 
