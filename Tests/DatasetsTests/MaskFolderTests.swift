@@ -219,7 +219,7 @@ import Testing
       "3: data.irrelevant_boxes: expected left, top, right and bottom in pixels, such as [0, 0, 60, 20], found a list"
     ),
     ("irrelevant_boxes: [0, 0, 0, 20]", "with left < right and top < bottom, found [0, 0, 0, 20]"),
-    ("irrelevant_boxes: {box: [0, 0, 9, 9]}", "study.yaml:3: data.irrelevant_boxes: expected a list of pixels"),
+    ("irrelevant_boxes: {box: [0, 0, 9, 9]}", "study.yaml:3: data.irrelevant_boxes: expected a list of boxes"),
     ("masks: missing", "study.yaml:3: data.masks: file not found"),
     (
       "masks: table\nannotations: table",

@@ -461,7 +461,7 @@ import Testing
     try LesionFolder.with { set in
       for (name, count) in [("set 1", 8), ("set 2", 12)] {
         for number in 0..<count {
-          try set.writeImage(number, to: "\(name)/\(number).png")
+          try set.writeImage(number, to: LesionFolder.path("\(name)/N.png", number))
         }
         try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
       }

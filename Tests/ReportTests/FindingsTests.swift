@@ -284,7 +284,7 @@ import Testing
       #expect(text[references.upperBound...].contains(reference.text))
     }
     for setting in [
-      "Adam", "batch size: 16", "(log-uniform)", "included with validation accuracy of at least 95 %",
+      "Adam", "batch size 16", "(log-uniform)", "included with validation accuracy of at least 95 %",
     ] {
       #expect(text.contains(setting), "\(setting)")
     }

@@ -151,7 +151,7 @@ struct ChoiceTests {
     ("learning_rate: {values: [0.1, 0.2]}", "learning_rate: write the values as a list, for one arm per value, or"),
     (
       "ema_decay: {sampler: sobol, low: 0.5, high: 0.9}",
-      "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` one level"
+      "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` beside this field"
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
     (

@@ -173,7 +173,9 @@ extension EndToEndTests {
     @Test func `list names a study whose probe is killed`() throws {
       let sandbox = try StudySandbox()
       let directory = sandbox.root.appending(path: "hanging")
-      try sandbox.write(directory.path, to: "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)/hanging")
+      let registry = "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)"
+      try sandbox.root.appending(path: registry).makeDirectory()
+      try sandbox.write(directory.path, to: "\(registry)/hanging")
       try directory.makeDirectory()
       try #require(mkfifo(directory.appending(path: "study.sqlite").path, 0o644) == 0)
       let list = try sandbox.start(["list"])
