@@ -102,8 +102,11 @@ extension EndToEndTests {
 
     @Test func `linear probe has no epochs and no batch size`() throws {
       let arm = "{name: a, weights: start.safetensors, trainable_layers: head, optimizer: lbfgs}"
-      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [arm], trials: 1).replacing("epochs: 1\n", with: ""))
-      try Network.compact.initialParameters(seed: 1).safetensors()
+      let layers = ["conv 3x3x4", "pool", "global average", "dense 4"]
+      let model = "model: {layers: [\(layers.joined(separator: ", "))]}"
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [arm], trials: 1).replacing("epochs: 1", with: model))
+      let network = try Network.sequential("layers", inputShape: Network.compact.inputShape, layers: layers)
+      try network.initialParameters(seed: 1).safetensors()
         .write(to: sandbox.root.appending(path: "start.safetensors"))
       try sandbox.succeed(SmallStudy.run + ["--tensorboard"])
       let run = try #require(try RunReport.all(in: sandbox.file("tensorboard"))["size-a-00"])
