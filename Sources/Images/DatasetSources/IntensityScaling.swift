@@ -30,7 +30,8 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     let expected = "two numbers in ascending order"
     let (lowField, highField) = try bounds.pair(expected: expected)
     let allowed = isRange ? Self.allowedIntensities : Self.allowedPercentiles
-    let (low, high) = (try lowField.number(in: allowed), try highField.number(in: allowed))
+    let low = try lowField.number(in: allowed)
+    let high = try highField.number(in: allowed)
     self = isRange ? .range(low: low, high: high) : .percentiles(low: low, high: high)
     guard isValid else { throw bounds.error(expected: expected, found: "\(low) and \(high)") }
   }
