@@ -60,6 +60,21 @@ extension EndToEndTests {
       }
     }
 
+    /// A package has its libraries in a directory that is relative to the program, and the system may have none.
+    @Test func `bundle has the libraries beside the program`() throws {
+      let files = FileManager.default
+      let systemLibrary = try #require(try sandbox.run("bundle").output.firstMatch(of: /lib\/libzmq.so.5 (.+)/)).1
+      let library = sandbox.root.appending(path: "libzmq.so.5").resolvingSymlinksInPath()
+      try files.createSymbolicLink(atPath: library.path, withDestinationPath: String(systemLibrary))
+      for name in ["heatsweep", "heatsweep-dicom"] {
+        let built = ProgramRun.program.deletingLastPathComponent().appending(path: name)
+        try files.copyItem(at: built, to: sandbox.root.appending(path: name))
+      }
+      let run = try ProgramRun(["bundle"], in: sandbox.root, program: sandbox.root.appending(path: "heatsweep"))
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      #expect(run.output.contains("lib/libzmq.so.5 \(library.path)\n"), "\(run.output)")
+    }
+
     @Test func `bash completes commands, options and study files`() throws {
       try sandbox.write(try sandbox.run("--generate-completion-script", "bash").output, to: "completion.bash")
 

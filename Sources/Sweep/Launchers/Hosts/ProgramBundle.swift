@@ -30,7 +30,7 @@ package struct ProgramBundle: Sendable {
   /// Returns the bundle of the running program, even if its file has been replaced.
   /// - Parameter additionalExecutables: the names of files in the program's directory. Workers need none.
   package static func current(with additionalExecutables: [String] = []) throws -> ProgramBundle {
-    // `/proc/self/exe` would not work: `ldd`, which also gets this path, would resolve it to its own executable.
+    // `/proc/self/exe` would not work: the process that lists the libraries would resolve it to its own executable.
     var files = [programName: URL(filePath: "/proc/\(getpid())/exe")]
     for name in additionalExecutables {
       files[name] = URL(filePath: CurrentExecutable.siblingPath(name))

@@ -5,11 +5,13 @@ import Processes
 
 /// The shared libraries that a program needs in addition to the system's C library.
 package enum SharedLibraries {
-  /// The libraries' paths according to `ldd`, by the name that the loader searches for.
+  /// The libraries' paths according to the loader, by the name that it searches for.
   static func needed(by program: String) throws -> [String: URL] {
-    let process = try PipedProcess(["/usr/bin/env", "ldd", program])
+    // With this variable, the loader lists the libraries and exits. `ldd` prints the same, but does not follow a link
+    // such as `/proc/PID/exe` to find `$ORIGIN`, the directory in which packages have their libraries.
+    let process = try PipedProcess(["/usr/bin/env", "LD_TRACE_LOADED_OBJECTS=1", program])
     guard process.wait() == .exited(0) else {
-      throw HeatsweepError("cannot find the program's libraries: ldd \(program): \(process.errorText.firstLine)")
+      throw HeatsweepError("cannot find the program's libraries: \(program): \(process.errorText.firstLine)")
     }
     return try parse(process.outputText)
   }
