@@ -96,9 +96,10 @@ package enum ChildProcess {
   /// POSIX_SPAWN_SETSID, which spawn.h defines only with _GNU_SOURCE.
   private static let setSession: Int32 = 0x80
 
-  /// Makes the Swift runtime's crash reports short enough for the end of a log.
+  /// Makes the Swift runtime's crash reports short enough for the end of a log. Packages do not have the program that
+  /// writes them, which the runtime would warn about at each start.
   private static let backtraceOptions =
-    "enable=yes,interactive=no,color=no,threads=crashed,registers=none,images=none,limit=8,top=2"
+    "warnings=suppressed,enable=yes,interactive=no,color=no,threads=crashed,registers=none,images=none,limit=8,top=2"
 
   /// Returns the exit status; `nil` if the process is still running, or if its exit status was returned before.
   package static func exitStatus(of process: pid_t) -> ExitStatus? {
