@@ -80,6 +80,20 @@ extension EndToEndTests {
       }
     }
 
+    @Test func `installed pages link only to installed files`() throws {
+      try run([repositoryRoot.appending(path: "scripts/lib/pages.py").path, "tree"])
+      let share = sandbox.root.appending(path: "tree/share")
+      for path in try FileManager.default.subpathsOfDirectory(atPath: share.path) where path.hasSuffix(".md") {
+        let page = share.appending(path: path)
+        for link in try String(contentsOf: page, encoding: .utf8).matches(of: /\]\((?!http)([^)#]+)/) {
+          let target = page.deletingLastPathComponent().appending(path: String(link.1))
+          #expect(FileManager.default.fileExists(atPath: target.path), "\(path): \(link.1)")
+        }
+      }
+      #expect(sandbox.text("tree/share/doc/heatsweep/README.md").contains("[tutorial](manual/tutorial.md)"))
+      #expect(sandbox.text("tree/share/doc/heatsweep/manual/install.md").contains("(../cluster/README.md#gpus)"))
+    }
+
     @Test func `same files give the same wheel`() throws {
       let first = try Data(contentsOf: wheel)
       let study = sandbox.root.appending(path: "tree/share/heatsweep/studies/quick.yaml")
