@@ -295,6 +295,10 @@ struct BrowserTests {
     #expect(try browser.lowContrastTexts() == [])
     #expect(try browser.evaluate("document.documentElement.scrollWidth") <= width, "the page is too wide")
     #expect(browser.consoleErrors == [])
+
+    // The leaderboard of a comparison has no title, and the best arm in validation may be the one with the shortcut.
+    let markedRows = "delete dashboard.leaderboards[0].title; drawTrials(); document.querySelectorAll('tr[data-best]')"
+    #expect(try browser.evaluate("\(markedRows).length") == 0)
   }
 
   @Test func `a lost connection is reported, and the page reconnects`() throws {

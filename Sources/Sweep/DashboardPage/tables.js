@@ -170,7 +170,8 @@ const drawTrials = () => {
   const words = byID("search").value.toLowerCase().split(" ");
   const metricTitles = new Set(dashboard.leaderboards.filter(({ values }) => Object.keys(values).length > 0).map(({ metric }) => metric));
   setText(validationButton, metricTitles.size > 1 ? "validation metric" : ([...metricTitles][0] ?? "validation accuracy"));
-  const winners = new Set(dashboard.leaderboards.flatMap(({ configurations }) => configurations[0]?.trials ?? []));
+  // Only searches, whose leaderboards have a title, are won in validation. The arms of a comparison are judged by the conclusion.
+  const winners = new Set(dashboard.leaderboards.filter(({ title }) => title).flatMap(({ configurations }) => configurations[0]?.trials ?? []));
   trialRows.keep(trials.map((trial) => trial.number));
   for (const trial of trials) {
     const row = trialRows.get(trial.number), worker = workerOf(trial);
