@@ -169,7 +169,7 @@ import Testing
       let caption = pieces[1].components(separatedBy: "<span class=\"download\"")[0]
       let data = try Table(directory, "figures/\(name).csv").rows
       #expect(caption.contains("confidence interval") == drawing.contains("class=\"interval"), "\(name): \(caption)")
-      #expect(!caption.contains("White:") || drawing.contains("class=\"outline"), "\(name)")
+      #expect(!caption.contains("Outline:") || drawing.contains("class=\"outline"), "\(name)")
       if caption.contains("Each point is a model") {
         #expect(data.count == results.count { $0["included"] == "true" })
         #expect(data.allSatisfy { drawing.contains("<title>\($0["trial_id"] ?? ""): ") })

@@ -64,7 +64,7 @@ extension ExperimentAnalysis {
       "regions-\(number)", title: "Predicted regions in \(images)",
       caption: """
         the first \(images) of each class, with the probability of the region by one model of each arm (yellow is \
-        highest). White: the mask, which the localizer has not seen.
+        highest). Outline: the mask, which the localizer has not seen.
         """,
       panels: panels,
       data: DataTable(

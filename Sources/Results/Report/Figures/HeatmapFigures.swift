@@ -108,7 +108,7 @@ struct HeatmapFigures {
     let source = experiment.source
     let masks =
       source.hasMasks
-      ? " White: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
+      ? " Outline: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
       : ""
     let measure = source.hasMasks ? "percentage" : "accuracy"
     let models =
