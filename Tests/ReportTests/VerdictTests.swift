@@ -108,11 +108,19 @@ import Testing
     #expect(report.unwrappedSummary().joined(separator: " ").hasPrefix(report.title))
   }
 
+  /// Returns the sentence about the arms. Failures of the chosen model precede it, and several external tests follow.
+  private func mainResult(of report: StudyReport) -> String {
+    let sentences = report.findings.sentences
+    let conclusion = report.conclusions[0]
+    guard !conclusion.leadingCaveats.isEmpty else { return sentences[0] }
+    return sentences[sentences.count - (conclusion.externalResults.count > 1 ? 2 : 1)]
+  }
+
   private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {
-    let title = report.findings.sentences[0].replacing("\u{A0}", with: " ")
+    let title = mainResult(of: report).replacing("\u{A0}", with: " ")
     let conclusion = report.conclusions[0]
     let verdict = try report.mainVerdict()
-    #expect(StudyReport.lines([title]).count <= 2, "\(title)")
+    #expect(StudyReport.lines([report.findings.sentences[0]]).count <= 2, "\(report.title)")
     #expect(verdict.arms.map(\.arm) == shape.skills.indices.dropFirst().map { "arm\($0)" })
     guard shape.failed.count < shape.skills.count * shape.trials else { return }
     let prefix = (shape.externalSkills.isEmpty ? "" : "external_") + (shape.slicesPerPatient > 1 ? "patient_" : "")
