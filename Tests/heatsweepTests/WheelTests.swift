@@ -198,6 +198,23 @@ extension EndToEndTests {
       withExtendedLifetime(fixture) {}
     }
 
+    @Test func `study of a newer version is refused`() throws {
+      let output = try runWithProgram(
+        """
+        import sqlite3
+        store = sqlite3.connect("output/study.sqlite")
+        store.execute("PRAGMA user_version = 999")
+        store.close()
+        for name in ["state", "best", "summary", "verdict", "results", "curves", "classes", "images"]:
+            try:
+                getattr(heatsweep.load("output"), name)
+                print(name, "was read")
+            except heatsweep.Error as error:
+                assert str(error).endswith("upgrade heatsweep"), error
+        """)
+      #expect(output == "")
+    }
+
     @Test func `study is started, stopped, resumed and waited for`() throws {
       let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 200")
       try sandbox.write(long, to: "long.yaml")

@@ -1,6 +1,5 @@
 """The results in an output directory."""
 
-import contextlib
 import functools
 import json
 import pathlib
@@ -53,10 +52,7 @@ class Study:
 
     @functools.cached_property
     def summary(self):
-        # `status` writes the file again if it is missing or outdated. Like the tables, it can be read without that.
-        with contextlib.suppress(FileNotFoundError, Error):
-            status(self.directory)
-        return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
+        return json.loads(self._file("summary.json").read_text(encoding="utf-8"))
 
     @property
     def verdict(self):
@@ -79,12 +75,26 @@ class Study:
     def images(self):
         return self._table("images.csv")
 
+    def _file(self, name):
+        """The path of a file of the report. Raises `Error` if the directory is from a newer version."""
+        # `status` checks the version, and writes summary.json again if it is missing or outdated. The files can also
+        # be read without the program, or without an intact store.
+        try:
+            status(self.directory)
+        except FileNotFoundError:
+            pass
+        except Error as error:
+            if "is from a newer heatsweep" in str(error):
+                raise
+        return self.directory / name
+
     def _table(self, name):
         try:
             import pandas
         except ImportError:
             raise ImportError("heatsweep needs pandas to read tables; install it with: pip install pandas") from None
         # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
-        names = ["trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "class", "predicted"]
+        names = [
+            "trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "class", "predicted"]
         return pandas.read_csv(
-            self.directory / name, dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])
+            self._file(name), dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])
