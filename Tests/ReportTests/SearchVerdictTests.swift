@@ -9,8 +9,12 @@ import TrialResults
 /// The first sentence about a search agrees with the model that `export` and `predict` use.
 struct SearchVerdictTests {
   /// Returns the report of a search on four classes.
-  /// - Parameter accuracies: for each trial, on the validation and on the test images, or NaN if it is pruned.
-  private func report(_ fields: String, _ accuracies: [(validation: Double, test: Double)]) throws -> StudyReport {
+  /// - Parameters:
+  ///   - accuracies: for each trial, on the validation and on the test images, or NaN if it is pruned.
+  ///   - robustTrials: the numbers of the trials that have a robust accuracy on the validation images.
+  private func report(
+    _ fields: String, _ accuracies: [(validation: Double, test: Double)], robustTrials: Set<Int> = []
+  ) throws -> StudyReport {
     let text = """
       name: s
       images: {training: 32, validation: 8, test: 8}
@@ -24,7 +28,7 @@ struct SearchVerdictTests {
       let (validation, accuracy) = accuracies[trial.number]
       let epoch = EpochResult(
         trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
-        validationAccuracy: validation)
+        validationAccuracy: validation, robustAccuracy: robustTrials.contains(trial.number) ? 0.5 : nil)
       let test = Evaluation(imageCount: 8, accuracy: accuracy, loss: 1, mapMetrics: [:])
       var result = TrialResult(epochs: [epoch], test: accuracy.isNaN ? nil : test, testByClass: [:])
       result.isPruned = accuracy.isNaN
@@ -91,6 +95,18 @@ struct SearchVerdictTests {
     let html = try report.html()
     #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
     #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))
+  }
+
+  @Test(arguments: [("pruner: asha", true), ("sampler: bayesian", true), ("sampler: sobol", false)])
+  func `search whose objective has changed has a caveat`(field: String, usesResults: Bool) throws {
+    func hasCaveat(robustTrials: Set<Int>) throws -> Bool {
+      let accuracies = Array(repeating: (validation: 0.75, test: 0.75), count: 4)
+      let report = try report("\(Self.range)\n\(field)", accuracies, robustTrials: robustTrials)
+      return report.caveats.contains { $0.hasPrefix("The search of “a” may have missed the best settings") }
+    }
+
+    #expect(try hasCaveat(robustTrials: [2, 3]) == usesResults)
+    #expect(try !hasCaveat(robustTrials: []) && !hasCaveat(robustTrials: [0, 1, 2, 3]))
   }
 
   @Test func `table of the best has every searched setting, within the width of a terminal`() throws {

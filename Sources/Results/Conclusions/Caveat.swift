@@ -98,6 +98,9 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// The two models of some pairs were trained by different builds of the program.
   case mixedBuilds(pairs: MixedPairs)
 
+  /// The sampler or the pruner of these arms has compared some trials by robust accuracy, and others by accuracy.
+  case mixedObjectives(arms: [String])
+
   /// The threshold on validation images, which share the shortcuts of the training, has excluded the better models.
   case betterModelsExcluded(excludedAccuracy: Double, includedAccuracy: Double)
 

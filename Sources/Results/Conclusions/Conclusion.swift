@@ -83,7 +83,7 @@ extension Conclusion {
       switch caveat {
       case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
       case .initialWeights, .shortfall: true
-      case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions: true
+      case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions, .mixedObjectives: true
       default: false
       }
     }

@@ -10,7 +10,7 @@ extension Evidence {
     let source = experiment.source
     let lists: [[Caveat?]] = [
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
-      [mixedTrainingVersions],
+      [mixedTrainingVersions, mixedObjectives],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
@@ -202,6 +202,16 @@ extension Evidence {
     return versions.count > 1 ? .mixedTrainingVersions(versions: versions) : nil
   }
 
+  /// Folds are checked separately, since one of them may have no validation images with masks.
+  private var mixedObjectives: Caveat? {
+    let arms = experiment.arms.filter { arm in
+      Dictionary(grouping: arm.records, by: \.trial.fold).values.contains { records in
+        Set(records.compactMap(\.epochComparedBySearch).map { $0.robustAccuracy == nil }).count > 1
+      }
+    }
+    return arms.isEmpty ? nil : .mixedObjectives(arms: arms.map(\.name))
+  }
+
   private var mixedDevices: Caveat? {
     let replicates = Dictionary(grouping: records.filter { $0.result?.machine != nil }, by: \.trial.replicate)
     let count = replicates.values.count { Set($0.map { $0.result?.machine?.gpu != nil }).count > 1 }
@@ -231,5 +241,16 @@ extension Evidence {
       let included = done.filter(\.isIncluded).mean(of: Metric.testAccuracy.value), excluded > included
     else { return nil }
     return .betterModelsExcluded(excludedAccuracy: excluded, includedAccuracy: included)
+  }
+}
+
+extension TrialRecord {
+  /// An epoch that shows by which metric the pruner or the sampler compares the trial; `nil` if neither does.
+  ///
+  /// For a pruner, this is the first epoch that it compares, since a new evaluation changes the last one.
+  fileprivate var epochComparedBySearch: EpochResult? {
+    guard isValidated, let result else { return nil }
+    if let first = trial.arm.firstPrunableEpoch { return result.epochs.dropFirst(first - 1).first }
+    return trial.arm.isAdaptive ? result.selectedEpoch : nil
   }
 }

@@ -120,6 +120,16 @@ extension ConclusionText {
         Differences between arms may be due to changes in heatsweep; see the column `training_version` of results.csv. \
         To rule that out, run the study again in another directory.
         """)
+    case .mixedObjectives(let arms):
+      return CaveatText(
+        """
+        The search of \(arms.map(\.inQuotes).list("and")) may have missed the best settings: it compared some trials \
+        by robust accuracy, and others by accuracy.
+        """,
+        """
+        This happens if `evaluation.robustness` or `min_selection_accuracy` is edited during a search. Run the study \
+        file with another `--output`.
+        """)
     case .mixedBuilds(let pairs):
       return CaveatText(
         "The models of \(pairs.text) were trained by different builds of heatsweep, \(pairs.valueText).",
