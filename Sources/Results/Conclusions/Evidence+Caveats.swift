@@ -10,7 +10,7 @@ extension Evidence {
     let source = experiment.source
     let lists: [[Caveat?]] = [
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
-      [mixedTrainingVersions, mixedObjectives],
+      [mixedTrainingVersions],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
@@ -23,6 +23,8 @@ extension Evidence {
       // The instruction set does not affect a model that a GPU has trained.
       [mixedPairs { $0.gpu == nil ? $0.instructionSet : nil }.map(Caveat.mixedInstructionSets)],
       [mixedTrainingVersions == nil ? mixedPairs { $0.build }.map(Caveat.mixedBuilds) : nil],
+      // This one comes last, since the results of the chosen model are valid in spite of it.
+      [mixedObjectives],
     ]
     return lists.joined().compactMap(\.self)
   }

@@ -33,6 +33,29 @@ extension EndToEndTests {
       #expect(sandbox.checkpoints("size-cce-00") == [])
     }
 
+    @Test(arguments: [("pruner: asha", "keep", "[best, last]"), ("sampler: bayesian", "patience", "[none, 1]")])
+    func `trials have one objective, whether or not they compare their epochs`(
+      search: String, setting: String, values: String
+    ) throws {
+      let sandbox = try StudySandbox(
+        study: """
+          name: objective
+          images: {training: 8, validation: 16, test: 4}
+          trials_per_arm: 6
+          epochs: 2
+          \(search)
+          \(setting): {choice: \(values)}
+          evaluation: {methods: [hirescam], robustness: false, variants: false}
+          arms: [{name: a}]
+          experiments: [{name: marker, scenario: marker}]
+          \(TinyStudy.lightModel)
+          """)
+      try sandbox.succeed(SmallStudy.run)
+      let rows = try sandbox.results().values
+      try #require(Set(rows.map { $0[setting] }).count == 2)
+      #expect(rows.allSatisfy { $0["validation_robust_accuracy"].flatMap(Double.init) != nil })
+    }
+
     @Test func `decisions survive killed processes, and pruned trials are no failures in any display`() throws {
       let sandbox = try StudySandbox(study: Self.text)
       let first = try sandbox.start(SmallStudy.run)

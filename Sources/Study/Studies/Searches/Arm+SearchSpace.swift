@@ -4,6 +4,11 @@ extension Arm {
   /// Whether a trial's hyperparameters depend on the results of others, and are unknown until it begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
+  /// Whether a pruner or a sampler may compare trials that have `comparesEpochs` with trials that do not.
+  package var searchesEpochSelection: Bool {
+    (isAdaptive || pruner != .none) && searchSpace.dimensions.contains { ["keep", "patience"].contains($0.name) }
+  }
+
   /// The configurations among which the `{choice: [...]}` fields choose, in the order of `searchSpace.subspaces`.
   ///
   /// For example, `optimizer: {choice: [adam, sgd]}` gives two, and an arm without choices has one. Like `Trial.arm`,
