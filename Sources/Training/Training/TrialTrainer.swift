@@ -146,7 +146,7 @@ package struct TrialTrainer {
 
   /// Whether models are chosen by their robust accuracy, which takes long to measure.
   private var comparesModelsByRobustness: Bool {
-    // Epochs are always compared by it, and all trials of a search need the same objective.
+    // Trials that compare their epochs always measure it, so that the other trials of their search must, too.
     if trial.experiment.minSelectionAccuracy != nil || trial.arm.searchesEpochSelection { return true }
     guard !trial.experiment.evaluation.skipsRobustness else { return false }
     return trial.arm.isAdaptive || RelatedObjects.unreliability(in: images.sets) == nil
