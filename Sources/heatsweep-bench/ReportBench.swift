@@ -21,7 +21,7 @@ struct BenchReportCommand: ParsableCommand {
     trials_per_arm: \(trials / 2)
     min_validation_accuracy: 0
     arms: [{name: adam}, {name: sgd, optimizer: sgd}]
-    experiments: [{name: marker, scenario: marker}]
+    experiments: [{name: tag, scenario: tag}]
     """
   }
 

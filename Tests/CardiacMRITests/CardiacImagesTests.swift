@@ -46,13 +46,13 @@ extension ImageDataset {
   }
 
   @Test func `dataset may be empty`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 0, seed: 1)
+    let dataset = ImageDataset(synthetic: .tag, count: 0, seed: 1)
     #expect(dataset.pixels.isEmpty && dataset.masks.isEmpty && dataset.diagnoses.isEmpty)
     #expect(dataset.digest.count == 64)
   }
 
   @Test func `classes are balanced`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 40, seed: 1)
+    let dataset = ImageDataset(synthetic: .tag, count: 40, seed: 1)
     for diagnosis in Diagnosis.allCases {
       #expect(dataset.diagnoses.count { $0 == diagnosis } == 10)
     }
@@ -94,7 +94,7 @@ extension ImageDataset {
   /// number of images in 8 bytes, pixels, masks, a byte per diagnosis and a byte per sex.
   @Test(arguments: [
     (SyntheticDataset.size, "cfcba7518106873259c148d5172ee95e34fdcb71313b74d5b14b5ff7facb7f25"),
-    (.marker, "237701010e764b3260d575f818e46a0d49342fd52aaf5f0386462d69eb77aec5"),
+    (.tag, "237701010e764b3260d575f818e46a0d49342fd52aaf5f0386462d69eb77aec5"),
     (.corner, "191fb03c899c97fd89366c142bd8db1bf3c7ccf559020734c6ce31026327f3a2"),
   ])
   func `images equal the reference implementation's`(setting: SyntheticDataset, digest: String) {
@@ -126,15 +126,15 @@ extension ImageDataset {
     Row(setting: .size, diagnosis: .hcm, heartArea: (0.096, 0.033), meanPixel: (10.5, 3.2)),
     Row(setting: .size, diagnosis: .dcm, heartArea: (0.187, 0.066), meanPixel: (31.2, 10.3)),
     Row(setting: .size, diagnosis: .arv, heartArea: (0.133, 0.044), meanPixel: (21.7, 6.7)),
-    Row(setting: .marker, diagnosis: .nor, heartArea: (0.0710, 0.0008), meanPixel: (11.6, 0.9), markerFraction: 0.50),
-    Row(setting: .marker, diagnosis: .hcm, heartArea: (0.0665, 0.0026), meanPixel: (8.6, 1.0), markerFraction: 0.62),
-    Row(setting: .marker, diagnosis: .dcm, heartArea: (0.1367, 0.0024), meanPixel: (23.8, 1.0), markerFraction: 0.51),
-    Row(setting: .marker, diagnosis: .arv, heartArea: (0.0899, 0.0034), meanPixel: (16.2, 1.0), markerFraction: 0.73),
+    Row(setting: .tag, diagnosis: .nor, heartArea: (0.0710, 0.0008), meanPixel: (11.6, 0.9), markerFraction: 0.50),
+    Row(setting: .tag, diagnosis: .hcm, heartArea: (0.0665, 0.0026), meanPixel: (8.6, 1.0), markerFraction: 0.62),
+    Row(setting: .tag, diagnosis: .dcm, heartArea: (0.1367, 0.0024), meanPixel: (23.8, 1.0), markerFraction: 0.51),
+    Row(setting: .tag, diagnosis: .arv, heartArea: (0.0899, 0.0034), meanPixel: (16.2, 1.0), markerFraction: 0.73),
   ]
 
   private static let datasets = [
     SyntheticDataset.size: ImageDataset(synthetic: .size, count: 2000, seed: 16),
-    .marker: ImageDataset(synthetic: .marker, count: 2000, seed: 16),
+    .tag: ImageDataset(synthetic: .tag, count: 2000, seed: 16),
   ]
 
   @Test(arguments: table) func `means equal the paper's within three standard errors`(row: Row) throws {

@@ -4,8 +4,8 @@ import Testing
 
 @Suite struct CornerMarkTests {
   @Test func `males have a marker at the lower right`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 80, seed: 10)
-    let isMale = ImageDataset.isMale(setting: .marker, count: 80, seed: 10)
+    let dataset = ImageDataset(synthetic: .tag, count: 80, seed: 10)
+    let isMale = ImageDataset.isMale(setting: .tag, count: 80, seed: 10)
     #expect(Set(isMale) == [true, false])
     for image in 0..<80 {
       let mask = dataset.mask(of: .marker, image: image)
@@ -42,7 +42,7 @@ import Testing
     #expect(hidden.max() == 0)
   }
 
-  @Test(arguments: [SyntheticDataset.marker, .corner]) func `unmarked images differ only in the marker`(
+  @Test(arguments: [SyntheticDataset.tag, .corner]) func `unmarked images differ only in the marker`(
     setting: SyntheticDataset
   ) {
     let dataset = ImageDataset(synthetic: setting, count: 40, seed: 12)
@@ -65,7 +65,7 @@ import Testing
 /// Markers that encode the class, and interventions on them.
 @Suite struct ShortcutTests {
   private func markers(_ strength: Double?, count: Int = 400) -> (images: ImageDataset, marked: [Bool]) {
-    let images = ImageDataset(synthetic: .marker, count: count, seed: 8, shortcutStrength: strength)
+    let images = ImageDataset(synthetic: .tag, count: count, seed: 8, shortcutStrength: strength)
     return (images, (0..<count).map { images.hasRegion(.marker, image: $0) })
   }
 
@@ -130,7 +130,7 @@ import Testing
 
   @Test func `decoded datasets support interventions`() throws {
     let images = markers(0.9, count: 8).images
-    let read = try #require(CardiacImages(.marker).images(encoded: images.encoded, count: 8, split: .test, seed: 0))
+    let read = try #require(CardiacImages(.tag).images(encoded: images.encoded, count: 8, split: .test, seed: 0))
     #expect(read.pixels == images.pixels && read.digest == images.digest)
     for intervention in ImageVariant.builtIn {
       #expect(read.applying(intervention)?.pixels == images.applying(intervention)?.pixels)

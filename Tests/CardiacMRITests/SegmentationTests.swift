@@ -13,7 +13,7 @@ import Testing
 
   /// Noise has a standard deviation of 2. So few pixels never deviate by seven of them.
   @Test func `each tissue has its intensity`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 40, seed: 6)
+    let dataset = ImageDataset(synthetic: .tag, count: 40, seed: 6)
     let limits: [UInt8: ClosedRange<UInt8>] = [
       0: 0...0, 11: 190...218, 12: 190...218, 13: 37...65, 14: 37...65, 15: 215...244, 16: 255...255,
     ]
@@ -25,7 +25,7 @@ import Testing
   }
 
   @Test func `noise has the expected mean and deviation`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 40, seed: 7)
+    let dataset = ImageDataset(synthetic: .tag, count: 40, seed: 7)
     let cavity = zip(dataset.pixels, dataset.masks).filter { $1 == 11 || $1 == 12 }.map { Double($0.0) }
     let mean = cavity.reduce(0, +) / Double(cavity.count)
     let variance = cavity.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(cavity.count)
@@ -35,7 +35,7 @@ import Testing
   }
 
   @Test func `only ARV walls contain fat`() {
-    let dataset = ImageDataset(synthetic: .marker, count: 400, seed: 8)
+    let dataset = ImageDataset(synthetic: .tag, count: 400, seed: 8)
     var fattyLeft = 0
     for image in 0..<400 {
       let range = dataset.pixelRange(of: image)
@@ -95,7 +95,7 @@ import Testing
   /// Percentages below 0 occur about three times in 10,000.
   @Test func `negative percentages of fat give no fat`() {
     var generator = RandomGenerator(seed: 2)
-    let people = (0..<20_000).map { _ in Anatomy(diagnosis: .nor, dataset: .marker, using: &generator) }
+    let people = (0..<20_000).map { _ in Anatomy(diagnosis: .nor, dataset: .tag, using: &generator) }
     let lean = people.filter { $0.fatLength <= 0 }
     #expect(!lean.isEmpty)
     for person in lean {
@@ -106,7 +106,7 @@ import Testing
 }
 
 @Suite struct MaskTests {
-  private let dataset = ImageDataset(synthetic: .marker, count: 12, seed: 14)
+  private let dataset = ImageDataset(synthetic: .tag, count: 12, seed: 14)
 
   @Test func `each region has its mask values`() {
     let maskValues = [Region.inside, .named("fat"), .marker].map { region in

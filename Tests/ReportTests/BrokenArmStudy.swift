@@ -41,7 +41,7 @@ struct BrokenArmStudy {
     self.random = random
     if defect.isInDemo {
       let experiment = Experiment(
-        name: "marker", source: .synthetic(.marker, shortcutStrength: nil),
+        name: "marker", source: .synthetic(.tag, shortcutStrength: nil),
         images: ImageCounts(training: 160, validation: 40, test: 60), trialsPerArm: trialCount,
         minValidationAccuracy: 0, arms: (0..<armCount).map { SyntheticStudy.arm("arm\($0)", guided: $0 > 0) })
       study = Study(name: "demo", seed: seed, experiments: [experiment])

@@ -40,7 +40,7 @@ import TrialResults
   private static func skewedStudy() -> SyntheticStudy {
     let models = ShortcutFindingTests.Models(robust: 0)
     var study = ShortcutFindingTests.study(
-      .synthetic(.marker, shortcutStrength: nil), [("plain", models), ("mitigated", models)], trials: 20)
+      .synthetic(.tag, shortcutStrength: nil), [("plain", models), ("mitigated", models)], trials: 20)
     study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "mitigated")]
     for index in study.records.indices {
       let trial = study.records[index].trial

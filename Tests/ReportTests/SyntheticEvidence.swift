@@ -11,7 +11,7 @@ extension SyntheticStudy {
   /// searched weights, two shortcut strengths, and an arm ("dice") in which half of the trials diverge.
   static func evidence(trials: Int = 16) -> SyntheticStudy {
     let experiments = [
-      experiment("size", .size, strength: nil, trials), experiment("marker", .marker, strength: nil, trials),
+      experiment("size", .size, strength: nil, trials), experiment("marker", .tag, strength: nil, trials),
       shortcut("weak", 0.3, trials), shortcut("strong", 0.9, trials), weights(trials),
     ]
     var study = SyntheticStudy(experiments: experiments)
@@ -62,7 +62,7 @@ extension SyntheticStudy {
   }
 
   private static func shortcut(_ name: String, _ strength: Double, _ trials: Int) -> Experiment {
-    var experiment = experiment(name, .marker, strength: strength, trials)
+    var experiment = experiment(name, .tag, strength: strength, trials)
     experiment.arms = Array(experiment.arms.prefix(2))
     experiment.evaluation = .activationMaps
     return experiment

@@ -41,7 +41,7 @@ struct SyntheticStudy {
       let isMarker = position == 1
       study.experiments.append(
         Experiment(
-          name: isMarker ? "marker" : "size", source: .synthetic(isMarker ? .marker : .size, shortcutStrength: nil),
+          name: isMarker ? "marker" : "size", source: .synthetic(isMarker ? .tag : .size, shortcutStrength: nil),
           images: ImageCounts(training: 2000, validation: 600, test: 300), trialsPerArm: count,
           minValidationAccuracy: 0.95,
           arms: armNames.enumerated().map { Self.arm($0.element, guided: $0.offset > 0) }))
@@ -177,7 +177,7 @@ struct SyntheticStudy {
     let method: AttributionMethodKind?
 
     init(_ trial: Trial) {
-      isMarker = trial.experiment.source.syntheticDataset == .marker
+      isMarker = trial.experiment.source.syntheticDataset == .tag
       let term = trial.arm.mitigation
       isGuided = term.map { $0.mask == .inside } ?? false
       method = isGuided ? term?.method : nil

@@ -101,10 +101,10 @@ import Testing
   @Test(arguments: [
     ("1", 1), ("[0, 0.3, 1]", 3), ("{choice: [0.1, 1]}", 2), ("{low: 0.1, high: 10}", 5),
   ])
-  func `weight is swept and searched, whatever the other arms' steps are`(weight: String, count: Int) throws {
+  func `weight is swept and searched`(weight: String, count: Int) throws {
     let trials = try Self.study(
       "mitigation: {type: cam_variance, weight: \(weight)}",
-      settings: "epochs: [2, 3]\nlearning_rate: 0.1\nsampler: bayesian"
+      settings: "sampler: bayesian"
     ).trials()
     #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.hasHeadOnlyMitigation })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
@@ -114,7 +114,7 @@ import Testing
 
   @Test(arguments: [
     ("mitigation: cam_variance, optimizer: adamw", "set `optimizer: lbfgs`"),
-    ("mitigation: cam_variance, trainable_layers: all", "needs `weights`, `trainable_layers: head`"),
+    ("mitigation: cam_variance, trainable_layers: all", "set `weights` and `trainable_layers: head`"),
     ("mitigation: [cam_variance, energy]", "cannot add a term to the loss"),
     ("mitigation: [cam_variance, region_pooling]", "includes `region_pooling`"),
   ])

@@ -68,9 +68,6 @@ import Training
     let head = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head")
     let tuned = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k")
     #expect(head.optimizer == .lbfgs && tuned.epochs < scratch.epochs)
-    // Without a schedule, a learning rate means a constant one.
-    let earlier = try arm("learning_rate: 0.01")
-    #expect(earlier.learningRateSchedule == .constant && earlier.optimizer == .adam)
   }
 
   @Test(arguments: [
@@ -80,7 +77,9 @@ import Training
       "lr_multipliers: compact has no layer `layer4` with weights; expected `all`, `head` or a layer, such as"
     ),
     ("lr_multipliers: 0.1", "expected multipliers by layer, such as `{all: 0.1, head: 1}`, found `0.1`"),
-    ("weight_decay: 0.1", "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"),
+    (
+      "optimizer: adam\nweight_decay: 0.1", "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
+    ),
     (
       "label_smoothing: 0.1\nclassification_loss: mse",
       "`label_smoothing` applies to `classification_loss: cross_entropy`"

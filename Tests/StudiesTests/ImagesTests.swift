@@ -13,7 +13,7 @@ import Training
 
 /// Augmentation is a function of the seed.
 @Suite struct AugmentationTests {
-  private static let images = ImageDataset(synthetic: .marker, count: 8, seed: 4)
+  private static let images = ImageDataset(synthetic: .tag, count: 8, seed: 4)
 
   private func changed(_ augmentation: Augmentation, _ indices: [Int] = [0, 1, 2, 3], seeds: [UInt64] = [1, 2, 3, 4])
     -> ImageDataset
@@ -288,7 +288,7 @@ import Training
     var setting = trial
     var counts = trial
     var seed = trial
-    setting.experiment.source = .synthetic(.marker, shortcutStrength: nil)
+    setting.experiment.source = .synthetic(.tag, shortcutStrength: nil)
     counts.experiment.images.test = 12
     seed.imageSeed += 1
     let cache = ImageCache()

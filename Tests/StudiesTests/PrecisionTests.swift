@@ -28,6 +28,13 @@ import Testing
     )
   }
 
+  @Test func `arm that computes in bfloat16 changes no other arm`() throws {
+    let alone = try Self.study("model: compact", settings: "precision: bfloat16")
+    let both = try Self.study("model: compact}, {name: frozen, \(Self.frozen)", settings: "precision: bfloat16")
+    #expect(both.trials().first?.identity == alone.trials().first?.identity)
+    #expect(both.trials().last?.experiment.usesBFloat16 == true)
+  }
+
   @Test(arguments: [true, false]) func `new first arm does not change the precision`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
     var edited = try Self.study(Self.frozen)

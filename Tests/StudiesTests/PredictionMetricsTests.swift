@@ -13,7 +13,7 @@ import TrialResults
 @Suite struct PredictionMetricsTests {
   private static let images = TrialImages(
     ImageSets(
-      generating: .marker, shortcutStrength: nil, counts: ImageCounts(training: 4, validation: 24, test: 24), seed: 9))
+      generating: .tag, shortcutStrength: nil, counts: ImageCounts(training: 4, validation: 24, test: 24), seed: 9))
 
   private func test() throws -> TrialResult {
     let tester = Tester(

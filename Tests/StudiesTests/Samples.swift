@@ -31,7 +31,7 @@ enum StudySamples {
           - name: b
             mitigation: {type: energy, weight: 0.5}
       - name: two
-        scenario: marker
+        scenario: tag
         arms:
           - name: a
 

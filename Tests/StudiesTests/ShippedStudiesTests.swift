@@ -18,12 +18,12 @@ import Testing
 
   @Test func `default study has the paper's experiments, and matched arms`() throws {
     let study = try load("default")
-    #expect(study.experiments.map(\.source.syntheticDataset) == [.corner, .size, .marker])
+    #expect(study.experiments.map(\.source.syntheticDataset) == [.corner, .size, .tag])
     #expect(study.trials().count >= 100)
     #expect(study.experiments.allSatisfy { $0.minValidationAccuracy == 0.95 })
     let arms = study.experiments[1].arms
-    #expect(arms.map(\.name) == ["cce", "mse", "heatmap", "contrastive"])
-    #expect(study.experiments[2].arms == arms.filter { $0.name != "mse" })
+    #expect(arms.map(\.name) == ["baseline", "baseline-mse", "paper", "contrastive"])
+    #expect(study.experiments[2].arms == arms.filter { $0.name != "baseline-mse" })
     for (var arm, other) in zip(study.experiments[0].arms, study.experiments[2].arms) {
       arm.targetLayers = []
       #expect(arm == other)
@@ -62,12 +62,27 @@ import Testing
     }
   }
 
+  @Test func `arms are named after their mitigation`() throws {
+    let folder = root.appending(path: "cluster/studies")
+    let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
+    var texts = try files.filter { $0.pathExtension == "yaml" }.map { try String(contentsOf: $0, encoding: .utf8) }
+    texts += try DocumentationPage.all().flatMap { $0.code(in: "yaml") }.filter { $0.lines.contains("experiments:") }
+      .map(\.text)
+    for text in texts {
+      let study = try StudyFile.parse(text: text, name: "study.yaml")
+      for arm in study.experiments.flatMap(\.arms) {
+        let type = arm.mitigations.first.map { $0.type.function == nil ? $0.type.name : "formula" } ?? "baseline"
+        #expect(arm.name.hasPrefix(arm.recommendation == nil ? type : "recommended"), "\(study.name)")
+      }
+    }
+  }
+
   /// Parses a study whose weights are not in the repository.
   func parse(_ name: String) throws -> Study {
     let url = root.appendingPathComponent("cluster/studies/\(name).yaml")
     let study = try StudyFile.parse(text: String(contentsOf: url, encoding: .utf8), name: name)
     #expect(study.name == name)
-    #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .marker])
+    #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .tag])
     for experiment in study.experiments {
       #expect(experiment.arms[0].model == .vgg16)
       #expect(experiment.arms[0].weights?.path == "timm/vgg16.tv_in1k")
@@ -84,12 +99,12 @@ import Testing
     for experiment in study.experiments {
       var expected = [
         Arm(
-          name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
+          name: "baseline", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
           optimizer: .adam,
           learningRate: 0, epochs: 6, batchSize: 1
         ).sampling(learningRates: 5e-6...1e-3, by: .bayesian),
         Arm(
-          name: "heatmap", classificationLoss: .meanSquaredError,
+          name: "paper", classificationLoss: .meanSquaredError,
           mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
           trainableLayers: .all, optimizer: .adam, learningRate: 0, epochs: 2, batchSize: 1
         ).sampling(learningRates: 5e-7...5e-5, by: .bayesian),
@@ -135,14 +150,14 @@ import Testing
 
   @Test func `arms of the matched study differ only in their losses`() throws {
     for experiment in try parse("paper-matched").experiments {
-      #expect(experiment.arms.map(\.name) == ["cce", "mse", "heatmap", "energy"])
+      #expect(experiment.arms.map(\.name) == ["baseline", "baseline-mse", "paper", "energy"])
       #expect(
         experiment.arms.map(\.classificationLoss) == [
           .crossEntropy, .meanSquaredError, .meanSquaredError, .meanSquaredError,
         ])
       #expect(experiment.arms.map(\.mitigation?.type) == [nil, nil, .paper, .energy])
       for var arm in experiment.arms {
-        arm.name = "cce"
+        arm.name = "baseline"
         arm.classificationLoss = .crossEntropy
         arm.mitigation = nil
         arm.recommendation = nil
@@ -156,7 +171,7 @@ import Testing
     for experiment in try load("markers").experiments {
       for var arm in experiment.arms {
         #expect(arm.isMatched(with: experiment.arms[0]))
-        arm.name = "cce"
+        arm.name = "baseline"
         arm.mitigation = nil
         arm.recommendation = nil
         #expect(arm == experiment.arms[0])

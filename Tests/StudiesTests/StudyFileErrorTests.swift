@@ -250,7 +250,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("epochs: 2", "lr_schedule: {warmup_ratio: 0.1}\nepochs: 2", "4: lr_schedule: missing field `decay`"),
     ("type: energy, ", "", "14: experiments[0].arms[1].mitigation: missing field `type`"),
     (
-      "    scenario: marker\n    arms:\n      - name: a\n", "    scenario: marker\n",
+      "    scenario: tag\n    arms:\n      - name: a\n", "    scenario: marker\n",
       "15: experiments[1]: missing field `arms`; set it for the experiment or the study"
     ),
   ])
@@ -395,9 +395,9 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
 
   @Test func `comparison of arms in different experiments is rejected`() throws {
     let study = StudySamples.valid(
-      replacing: "scenario: marker\n    arms:\n      - name: a\n",
+      replacing: "scenario: tag\n    arms:\n      - name: a\n",
       by:
-        "scenario: marker\n    arms: [{name: c}]\ncomparisons: [{reference: b, arms: [c], metrics: [test_accuracy]}]\n")
+        "scenario: tag\n    arms: [{name: c}]\ncomparisons: [{reference: b, arms: [c], metrics: [test_accuracy]}]\n")
     let error = StudySamples.failure(study)
     #expect(error?.contains("comparisons[0]: `c` and `b` belong to different experiments; ") == true)
   }

@@ -7,21 +7,21 @@ import Testing
 @Suite struct StudyFormatTests {
   @Test func `unset fields have default values`() throws {
     let study = try StudyFile.parse(text: StudySamples.valid, name: "study.yaml")
-    let plain = Arm(
-      name: "a", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adam,
-      learningRate: 0, epochs: 2, batchSize: 8
+    var plain = Arm(
+      name: "a", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adamw,
+      learningRate: 0, learningRateSchedule: .warmupLinearDecay, epochs: 2, batchSize: 8
     ).sampling(learningRates: 1e-4...1e-2)
+    plain.weightDecay = 0.01
     var guided = plain
     guided.name = "b"
     guided.mitigation = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
-    guided.lastLayerInit = .uniform
     let one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
       images: ImageCounts(training: 16, validation: 8, test: 4), trialsPerArm: 3,
       minValidationAccuracy: 0, arms: [plain, guided])
     var two = one
     two.name = "two"
-    two.source = .synthetic(.marker, shortcutStrength: nil)
+    two.source = .synthetic(.tag, shortcutStrength: nil)
     two.arms = [plain]
     #expect(study == Study(name: "sample", seed: 7, experiments: [one, two]))
   }
@@ -48,7 +48,7 @@ import Testing
         experiments:
           - {name: inherits, scenario: corner}
           - name: overrides
-            scenario: marker
+            scenario: tag
             model: compact
             weights: none
             images: {training: 8, validation: 4, test: 4}

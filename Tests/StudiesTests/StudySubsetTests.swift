@@ -124,7 +124,7 @@ import Testing
         trials_per_arm: 3
         learning_rate: {low: 1e-4, high: 1e-2}
         arms: [{name: a}, {name: b, mitigation: {type: paper}}, {name: c, mitigation: {type: dice}}]
-        experiments: [{name: one, scenario: size}, {name: two, scenario: marker, shortcut_strength: 0.9}]
+        experiments: [{name: one, scenario: size}, {name: two, scenario: tag, shortcut_strength: 0.9}]
         \(comparisons)
         """, name: "study.yaml")
   }

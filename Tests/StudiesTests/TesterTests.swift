@@ -22,7 +22,7 @@ import TrialResults
   /// More than one batch.
   private static let images = TrialImages(
     ImageSets(
-      generating: .marker, shortcutStrength: nil, counts: ImageCounts(training: 4, validation: 24, test: 24), seed: 9))
+      generating: .tag, shortcutStrength: nil, counts: ImageCounts(training: 4, validation: 24, test: 24), seed: 9))
 
   private struct Single {
     let truth: Int

@@ -182,7 +182,7 @@ import TrialResults
   /// The study's main claim, for one model: all test images get the box of another class.
   @Test func `contrastive loss removes the shortcut that cross-entropy learns`() throws {
     let study = try StudyFile.load(path: repositoryRoot.appending(path: "cluster/studies/quick.yaml").path).study
-    let accuracies = try ["cce", "contrastive"].map { arm in
+    let accuracies = try ["baseline", "contrastive"].map { arm in
       let trial = try #require(study.trials().first { $0.arm.name == arm })
       let directory = try TrialDirectory()
       let result = try TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url).run()

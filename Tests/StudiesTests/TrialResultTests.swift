@@ -157,7 +157,7 @@ struct TrialResultTests {
     #expect(!Metric(.accuracyMarkerSwapped).isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     for metric in Metric.all
     where ![.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy].contains(metric.quantity) {
-      #expect(metric.isDefined(for: .synthetic(.marker, shortcutStrength: nil)))
+      #expect(metric.isDefined(for: .synthetic(.tag, shortcutStrength: nil)))
     }
     #expect(Metric.gradcamInside.isDefined(for: .synthetic(.size, shortcutStrength: nil)))
   }

@@ -41,7 +41,7 @@ import TrialResults
   private static func trials(_ layers: TrainableLayers, _ mitigations: [MitigationKind] = []) -> [Trial] {
     var arm = TrainingSamples.arm(trainedLayers: layers)
     arm.mitigations = mitigations.map(MitigationSettings.init)
-    return TrainingSamples.trials([arm], setting: .marker, weights: WeightsFile(path: "shared", digest: ""), trials: 2)
+    return TrainingSamples.trials([arm], setting: .tag, weights: WeightsFile(path: "shared", digest: ""), trials: 2)
       .filter { $0.experiment.name == "one" }
   }
 

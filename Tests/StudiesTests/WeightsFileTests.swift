@@ -133,7 +133,7 @@ import TrialResults
     let arms = "    arms: [{name: a, weights: none}, {name: b}, {name: c, weights: \(directory.path)}]\n"
     // The last experiment gets these arms.
     let study = text("trained.safetensors").replacing(
-      "scenario: marker\n    arms:\n      - name: a\n", with: "scenario: marker\n" + arms)
+      "scenario: tag\n    arms:\n      - name: a\n", with: "scenario: marker\n" + arms)
     try FileManager.default.copyItem(at: self.file, to: directory.appending(path: "model.safetensors"))
     let trials = try StudyFile.parse(text: study, name: "study.yaml", directory: directory).trials()
 

@@ -12,7 +12,8 @@ import Testing
 extension EndToEndTests {
   /// Situations in which `test` and `predict` could give a wrong answer without a word.
   @Suite struct NewPatientTests {
-    private static let frozen = "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1\nepochs: 1"
+    private static let frozen =
+      "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\ntrials_per_arm: 1\nepochs: 1"
     private static let learner = "{name: plain, trainable_layers: all, epochs: 8, batch_size: 4, learning_rate: 1e-3}"
     private let sandbox: StudySandbox
 

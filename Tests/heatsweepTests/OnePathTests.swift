@@ -26,7 +26,7 @@ extension EndToEndTests {
       try scans.writeTable(Array(rows), to: sandbox.root.appending(path: "new/images.csv"), hasMasks: false)
       try sandbox.runStudy(
         data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none}",
-        settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
+        settings: "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\nepochs: 1\ntrials_per_arm: 3")
       let test = try sandbox.succeed("test", "output", "new/images.csv")
       #expect((test.output + test.errors).contains("59 of the patients have none of the views"))
       let tested = try sandbox.rows("output/images.csv")

@@ -15,7 +15,7 @@ extension EndToEndTests {
       try GeneratedScans(contrast: 4).write(0..<90, to: sandbox.root.appending(path: "scans"))
       try sandbox.runStudy(
         data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none}",
-        settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
+        settings: "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\nepochs: 1\ntrials_per_arm: 3")
       let results = try StudyDirectory(sandbox.output)
       let dataset = try #require(results.study.experiments[0].source.customDataset)
       let sets = try dataset.load(from: DatasetStore(cache: nil)).sets

@@ -56,6 +56,7 @@ extension EndToEndTests {
         name: discs
         weights: start.safetensors
         trainable_layers: head
+        optimizer: adamw
         epochs: 2
         trials_per_arm: 4
         evaluation: {methods: [hirescam], robustness: false}

@@ -123,7 +123,7 @@ enum TinyStudy {
       - name: size
         scenario: size
       - name: marker
-        scenario: marker
+        scenario: tag
 
     """
 

@@ -9,7 +9,7 @@ extension EndToEndTests {
     private static let heatmapArm =
       "  - name: heatmap\n    classification_loss: mse\n    mitigation: {type: paper, weight: 1}\n"
 
-    private static let markerExperiment = "  - name: marker\n    scenario: marker\n"
+    private static let markerExperiment = "  - name: marker\n    scenario: tag\n"
 
     /// Runs a version of the tiny study.
     /// - Returns: the number of trials that were trained or evaluated, and the messages.

@@ -2,11 +2,12 @@
 name: squared
 images: {training: 64, validation: 16, test: 16}
 epochs: 2
+last_layer_init: uniform
 trials_per_arm: 2
 min_validation_accuracy: 0
 experiments:
-  - name: marker
-    scenario: marker
+  - name: tag
+    scenario: tag
     arms:
-      - {name: baseline, last_layer_init: uniform}
+      - {name: baseline}
       - {name: squared, mitigation: {type: squared, weight: 5}}

@@ -22,10 +22,13 @@ experiments:
   # The paper's question: does a heatmap loss move the heatmaps into the heart?
   - name: heatmaps
     data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
+    # These losses need gradient descent, and so the baseline uses it too.
+    optimizer: adamw
+    class_weights: none
     arms:
       - {name: baseline}
       - {name: paper, mitigation: paper}
-      - {name: contrastive, mitigation: contrastive}
+      - {name: contrastive, last_layer_init: uniform, mitigation: contrastive}
 
 comparisons:
   - {experiment: diagnosis, reference: baseline, arms: [recommended], metrics: [patient_accuracy]}

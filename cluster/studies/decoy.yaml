@@ -11,6 +11,7 @@ model: {layers: [conv 5x5x20, pool, conv 5x5x50, pool, dense 256, dense 10]}
 images: {training: 55000, validation: 2000, test: 10000}
 epochs: 8
 batch_size: 64
+optimizer: adam
 learning_rate: 2e-3
 lr_schedule: {warmup_ratio: 0.05, decay: linear}
 trials_per_arm: 5
@@ -21,18 +22,18 @@ experiments:
   - name: methods
     scenario: decoy
     arms:
-      - {name: cce}
+      - {name: baseline}
       - {name: recommended, mitigation: recommended}
-      - {name: contrastive, mitigation: {type: contrastive}}
-      - {name: rrr, mitigation: {type: right_reasons}}
-      - {name: rrr-map, mitigation: {type: right_reasons_map}}
-      - {name: rbr, mitigation: {type: better_reasons}}
+      - {name: contrastive, last_layer_init: uniform, mitigation: {type: contrastive}}
+      - {name: right_reasons, mitigation: {type: right_reasons}}
+      - {name: right_reasons_map, mitigation: {type: right_reasons_map}}
+      - {name: better_reasons, mitigation: {type: better_reasons}}
       - {name: cdep, mitigation: {type: cdep}}
       - {name: hint, mitigation: {type: hint, mask: object}}
       - {name: adversarial, mitigation: {type: adversarial}}
-      - {name: energy, mitigation: {type: energy}}
+      - {name: energy, last_layer_init: uniform, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
-  - {name: ceiling, scenario: clean, arms: [{name: cce}]}
+  - {name: ceiling, scenario: clean, arms: [{name: baseline}]}
 
 comparisons:
-  - {experiment: methods, reference: cce, arms: [recommended, contrastive, rrr, energy], metrics: [test_accuracy]}
+  - {experiment: methods, reference: baseline, arms: [recommended, contrastive, right_reasons, energy], metrics: [test_accuracy]}

@@ -12,42 +12,42 @@ trials_per_arm: 5
 evaluation: {methods: [hirescam]}
 
 arms:
-  - {name: cce}
-  - {name: contrastive-1, mitigation: {type: contrastive, weight: 1}}
-  - {name: contrastive-3, mitigation: {type: contrastive, weight: 3}}
-  - {name: contrastive-5, mitigation: {type: contrastive, weight: 5}}
-  - {name: contrastive-10, mitigation: {type: contrastive, weight: 10}}
-  - {name: energy-1, mitigation: {type: energy, weight: 1}}
-  - {name: energy-3, mitigation: {type: energy, weight: 3}}
-  - {name: energy-10, mitigation: {type: energy, weight: 10}}
-  - {name: energy-30, mitigation: {type: energy, weight: 30}}
-  - {name: l1-1, mitigation: {type: l1, weight: 1}}
-  - {name: l1-10, mitigation: {type: l1, weight: 10}}
-  - {name: l1-100, mitigation: {type: l1, weight: 100}}
-  - {name: dice-1, mitigation: {type: dice, weight: 1}}
-  - {name: dice-10, mitigation: {type: dice, weight: 10}}
-  - {name: dice-100, mitigation: {type: dice, weight: 100}}
+  - {name: baseline}
+  - {name: contrastive-1, last_layer_init: uniform, mitigation: {type: contrastive, weight: 1}}
+  - {name: contrastive-3, last_layer_init: uniform, mitigation: {type: contrastive, weight: 3}}
+  - {name: contrastive-5, last_layer_init: uniform, mitigation: {type: contrastive, weight: 5}}
+  - {name: contrastive-10, last_layer_init: uniform, mitigation: {type: contrastive, weight: 10}}
+  - {name: energy-1, last_layer_init: uniform, mitigation: {type: energy, weight: 1}}
+  - {name: energy-3, last_layer_init: uniform, mitigation: {type: energy, weight: 3}}
+  - {name: energy-10, last_layer_init: uniform, mitigation: {type: energy, weight: 10}}
+  - {name: energy-30, last_layer_init: uniform, mitigation: {type: energy, weight: 30}}
+  - {name: l1-1, last_layer_init: uniform, mitigation: {type: l1, weight: 1}}
+  - {name: l1-10, last_layer_init: uniform, mitigation: {type: l1, weight: 10}}
+  - {name: l1-100, last_layer_init: uniform, mitigation: {type: l1, weight: 100}}
+  - {name: dice-1, last_layer_init: uniform, mitigation: {type: dice, weight: 1}}
+  - {name: dice-10, last_layer_init: uniform, mitigation: {type: dice, weight: 10}}
+  - {name: dice-100, last_layer_init: uniform, mitigation: {type: dice, weight: 100}}
   - {name: mask-1, mitigation: {type: mask, weight: 1}}
   - {name: mask-10, mitigation: {type: mask, weight: 10}}
   - {name: mask-100, mitigation: {type: mask, weight: 100}}
-  - {name: right-reasons-map-0_1, mitigation: {type: right_reasons_map, weight: 0.1}}
-  - {name: right-reasons-map-1, mitigation: {type: right_reasons_map, weight: 1}}
-  - {name: right-reasons-map-10, mitigation: {type: right_reasons_map, weight: 10}}
+  - {name: right_reasons_map-0_1, mitigation: {type: right_reasons_map, weight: 0.1}}
+  - {name: right_reasons_map-1, mitigation: {type: right_reasons_map, weight: 1}}
+  - {name: right_reasons_map-10, mitigation: {type: right_reasons_map, weight: 10}}
   - {name: hint-0_1, mitigation: {type: hint, weight: 0.1}}
   - {name: hint-1, mitigation: {type: hint, weight: 1}}
   - {name: hint-10, mitigation: {type: hint, weight: 10}}
-  - {name: right-reasons-0_1, mitigation: {type: right_reasons, weight: 0.1}}
-  - {name: right-reasons-1, mitigation: {type: right_reasons, weight: 1}}
-  - {name: right-reasons-10, mitigation: {type: right_reasons, weight: 10}}
-  - {name: activation-difference-0_1, mitigation: {type: activation_difference, weight: 0.1}}
-  - {name: activation-difference-1, mitigation: {type: activation_difference, weight: 1}}
-  - {name: activation-difference-10, mitigation: {type: activation_difference, weight: 10}}
+  - {name: right_reasons-0_1, mitigation: {type: right_reasons, weight: 0.1}}
+  - {name: right_reasons-1, mitigation: {type: right_reasons, weight: 1}}
+  - {name: right_reasons-10, mitigation: {type: right_reasons, weight: 10}}
+  - {name: activation_difference-0_1, mitigation: {type: activation_difference, weight: 0.1}}
+  - {name: activation_difference-1, mitigation: {type: activation_difference, weight: 1}}
+  - {name: activation_difference-10, mitigation: {type: activation_difference, weight: 10}}
   - {name: adversarial-0_3, mitigation: {type: adversarial, weight: 0.3}}
   - {name: adversarial-1, mitigation: {type: adversarial, weight: 1}}
   - {name: adversarial-3, mitigation: {type: adversarial, weight: 3}}
-  - {name: better-reasons-0_1, mitigation: {type: better_reasons, weight: 0.1}}
-  - {name: better-reasons-1, mitigation: {type: better_reasons, weight: 1}}
-  - {name: better-reasons-10, mitigation: {type: better_reasons, weight: 10}}
+  - {name: better_reasons-0_1, mitigation: {type: better_reasons, weight: 0.1}}
+  - {name: better_reasons-1, mitigation: {type: better_reasons, weight: 1}}
+  - {name: better_reasons-10, mitigation: {type: better_reasons, weight: 10}}
   - {name: cdep-1, mitigation: {type: cdep, weight: 1}}
   - {name: cdep-10, mitigation: {type: cdep, weight: 10}}
   - {name: cdep-100, mitigation: {type: cdep, weight: 100}}
@@ -75,4 +75,4 @@ experiments:
     batch_size: 8
 
 comparisons:
-  - {reference: cce, arms: [contrastive-5], metrics: [robust_accuracy]}
+  - {reference: baseline, arms: [contrastive-5], metrics: [robust_accuracy]}

@@ -21,48 +21,50 @@ evaluation: {methods: [hirescam], robustness: false}
 # Equal replicates have the same random numbers for initial weights, images, order of images and learning rate in
 # every arm.
 arms:
-  # With the initialization that `contrastive` has by default, the two arms differ only in the heatmap loss.
-  - &cce {name: cce, last_layer_init: uniform}
-  # The paper's loss, which it adds to the mean squared error.
-  - &heatmap {name: heatmap, classification_loss: mse, mitigation: {type: paper}}
-  - &contrastive {name: contrastive, mitigation: {type: contrastive}}
+  # With the initialization that `contrastive` needs, the two arms differ only in the heatmap loss.
+  - &baseline {name: baseline, last_layer_init: uniform}
+  # The paper's loss, which it adds to the mean squared error. It needs the default, a last layer near zero.
+  - &paper {name: paper, classification_loss: mse, mitigation: {type: paper}}
+  - &contrastive {name: contrastive, last_layer_init: uniform, mitigation: {type: contrastive}}
 
 experiments:
-  # A white box in a different corner for each class: models can ignore the heart. The cells of conv4 are 8 pixels
-  # apart. Those of the paper's layer, conv5, are 16 apart: too coarse for these small hearts, even for a perfect map.
+  # The marker, a white box, is in a different corner for each class: models can ignore the heart. The cells of conv4 are
+  # 8 pixels apart. Those of the paper's layer, conv5, are 16 apart: too coarse for these small hearts, even for a
+  # perfect map.
   - {name: shortcut, scenario: corner, target_layers: conv4}
-  # The paper's experiment 1: male bodies are larger and have less fat. `mse` is `heatmap` without the heatmap loss.
+  # The paper's experiment 1: male bodies are larger and have less fat. `baseline-mse` is `paper` without the
+  # heatmap loss.
   - name: size
     scenario: size
-    arms: [*cce, {name: mse, classification_loss: mse}, *heatmap, *contrastive]
-  # The paper's experiment 2: images of males have a marker in the corner.
-  - {name: marker, scenario: marker}
+    arms: [*baseline, {name: baseline-mse, classification_loss: mse}, *paper, *contrastive]
+  # The paper's experiment 2: images of males have a small tag in the corner.
+  - {name: tag, scenario: tag}
 
 comparisons:
   # Are predictions still correct if each image gets the box of another class?
-  - {experiment: shortcut, reference: cce, arms: [contrastive, heatmap], metrics: [accuracy_marker_swapped]}
+  - {experiment: shortcut, reference: baseline, arms: [contrastive, paper], metrics: [accuracy_marker_swapped]}
   # The paper's finding, and the same with a matched control.
-  - {reference: cce, arms: [contrastive, heatmap], metrics: [hirescam_inside]}
-  - {reference: mse, arms: [heatmap], metrics: [hirescam_inside]}
-  - {experiment: shortcut, reference: cce, arms: [contrastive, heatmap], metrics: [test_accuracy]}
+  - {reference: baseline, arms: [contrastive, paper], metrics: [hirescam_inside]}
+  - {reference: baseline-mse, arms: [paper], metrics: [hirescam_inside]}
+  - {experiment: shortcut, reference: baseline, arms: [contrastive, paper], metrics: [test_accuracy]}
 
 # The paper's results. It excludes models below a validation accuracy of 95 %.
 published:
   - experiment: size
     metric: hirescam_inside
-    reference: {arm: cce, models: 25, mean: 0.260}
-    treatment: {arm: heatmap, models: 23, mean: 0.796}
+    reference: {arm: baseline, models: 25, mean: 0.260}
+    treatment: {arm: paper, models: 23, mean: 0.796}
     u: 0
     p: 3.2e-9
-  - experiment: marker
+  - experiment: tag
     metric: hirescam_inside
-    reference: {arm: cce, models: 23, mean: 0.255}
-    treatment: {arm: heatmap, models: 22, mean: 0.796}
+    reference: {arm: baseline, models: 23, mean: 0.255}
+    treatment: {arm: paper, models: 22, mean: 0.796}
     u: 0
     p: 9.9e-9
-  - experiment: marker
+  - experiment: tag
     metric: hirescam_on_marker
-    reference: {arm: cce, models: 23, mean: 0.00018, median: 6e-5}
-    treatment: {arm: heatmap, models: 22, mean: 0.00085, median: 3e-10}
+    reference: {arm: baseline, models: 23, mean: 0.00018, median: 6e-5}
+    treatment: {arm: paper, models: 22, mean: 0.00085, median: 3e-10}
     u: 483
     p: 1.9e-7

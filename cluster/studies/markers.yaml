@@ -15,7 +15,7 @@ trials_per_arm: 5
 evaluation: {methods: [hirescam]}
 
 arms:
-  - {name: cce}
+  - {name: baseline}
   # A cell of the default layer, conv5, sees 78 x 78 pixels; one of conv3, 18 x 18.
   - {name: contrastive, mitigation: {type: contrastive}}
   - {name: contrastive-conv3, mitigation: {type: contrastive, target_layers: [conv3]}}
@@ -26,8 +26,8 @@ experiments:
   - {name: edge, scenario: edge}
   # The cells of conv5 that lie in the heart see these boxes.
   - {name: near, scenario: near}
-  # The paper's marker of 9 x 9 pixels, on all images of two classes and on no others.
-  - {name: small, scenario: marker, shortcut_strength: 1}
+  # The paper's tag of 9 x 9 pixels, on all images of two classes and on no others.
+  - {name: small, scenario: tag, shortcut_strength: 1}
 
 comparisons:
-  - {reference: cce, arms: [contrastive], metrics: [accuracy_marker_swapped]}
+  - {reference: baseline, arms: [contrastive], metrics: [accuracy_marker_swapped]}

@@ -13,24 +13,26 @@ preprocessing: inception
 images: {training: 10000, validation: 3000, test: 300}
 batch_size: 1
 optimizer: adam
+lr_schedule: constant
+class_weights: none
 trials_per_arm: 1
 min_validation_accuracy: 0.95
 # Only what the paper measures: accuracy, and HiResCAM on the unchanged test images.
 evaluation: {methods: [hirescam], robustness: false, variants: false}
 
 arms:
-  - name: heatmap
+  - name: paper
     classification_loss: mse
     mitigation: {type: paper, method: hirescam, target_class: predicted, weight: 1}
     trainable_layers: all
     epochs: 2
     learning_rate: [1.58e-6, 5e-6, 1.58e-5]
-  - name: cce
+  - name: baseline
     classification_loss: sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
     learning_rate: [1.88e-5, 7.07e-5, 2.66e-4]
 
 experiments:
-  - name: marker
-    scenario: marker
+  - name: tag
+    scenario: tag

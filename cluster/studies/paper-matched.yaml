@@ -1,7 +1,8 @@
 # The paper's question without its confounders: four losses for the same VGG16, with equal trainable layers, initial weights, images, order of
 # images, epochs and learning rates.
 #
-# Comparing `mse` with `heatmap` and `energy` shows the effect of a heatmap loss; comparing `cce` with `mse`, that of the classification loss.
+# Comparing `baseline-mse` with `paper` and `energy` shows the effect of a heatmap loss; comparing `baseline`
+# with `baseline-mse`, that of the classification loss.
 #
 # Before the first run: heatsweep fetch timm/vgg16.tv_in1k. To run a subset: --trials 2 --images 400.
 name: paper-matched
@@ -18,7 +19,8 @@ epochs: 2
 # Many steps matter more than large batches.
 batch_size: 2
 optimizer: adam
-# For all arms, although the energy loss has another default.
+lr_schedule: constant
+# For all arms, although the energy loss does better with `uniform`.
 last_layer_init: near_zero
 # All of the paper's trials above 4e-5 diverged, and the lowest rates of its range need more than two epochs.
 learning_rate: {low: 5e-6, high: 3e-5}
@@ -26,11 +28,11 @@ min_validation_accuracy: 0.95
 trials_per_arm: 25
 
 arms:
-  - name: cce
+  - name: baseline
     classification_loss: cross_entropy
-  - name: mse
+  - name: baseline-mse
     classification_loss: mse
-  - name: heatmap
+  - name: paper
     classification_loss: mse
     mitigation: {type: paper, method: hirescam, target_class: true, weight: 1}
   - name: energy
@@ -40,5 +42,5 @@ arms:
 experiments:
   - name: size
     scenario: size
-  - name: marker
-    scenario: marker
+  - name: tag
+    scenario: tag

@@ -26,18 +26,20 @@ preprocessing: inception
 images: {training: 10000, validation: 3000, test: 300}
 batch_size: 1
 optimizer: adam
+lr_schedule: constant
+class_weights: none
 min_validation_accuracy: 0.95
 # Only what the paper measures: accuracy, and HiResCAM on the unchanged test images.
 evaluation: {methods: [hirescam], robustness: false, variants: false}
 
 arms:
-  - name: cce
+  - name: baseline
     classification_loss: sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
     sampler: bayesian
     learning_rate: {low: 5e-6, high: 1e-3}
-  - name: heatmap
+  - name: paper
     classification_loss: mse
     mitigation: {type: paper, method: hirescam, target_class: predicted, weight: 1}
     trainable_layers: all
@@ -49,32 +51,32 @@ experiments:
   - name: size
     scenario: size
     trials_per_arm: 34
-  - name: marker
-    scenario: marker
+  - name: tag
+    scenario: tag
     trials_per_arm: 29
 
 # The paper's three tests. The first one gives the report's headline.
 comparisons:
-  - {reference: cce, arms: [heatmap], metrics: [hirescam_inside]}
-  - {experiment: marker, reference: cce, arms: [heatmap], metrics: [hirescam_on_marker]}
+  - {reference: baseline, arms: [paper], metrics: [hirescam_inside]}
+  - {experiment: tag, reference: baseline, arms: [paper], metrics: [hirescam_on_marker]}
 
 # The paper's results. It excludes models below a validation accuracy of 95 %.
 published:
   - experiment: size
     metric: hirescam_inside
-    reference: {arm: cce, models: 25, mean: 0.260}
-    treatment: {arm: heatmap, models: 23, mean: 0.796}
+    reference: {arm: baseline, models: 25, mean: 0.260}
+    treatment: {arm: paper, models: 23, mean: 0.796}
     u: 0
     p: 3.2e-9
-  - experiment: marker
+  - experiment: tag
     metric: hirescam_inside
-    reference: {arm: cce, models: 23, mean: 0.255}
-    treatment: {arm: heatmap, models: 22, mean: 0.796}
+    reference: {arm: baseline, models: 23, mean: 0.255}
+    treatment: {arm: paper, models: 22, mean: 0.796}
     u: 0
     p: 9.9e-9
-  - experiment: marker
+  - experiment: tag
     metric: hirescam_on_marker
-    reference: {arm: cce, models: 23, mean: 0.00018, median: 6e-5}
-    treatment: {arm: heatmap, models: 22, mean: 0.00085, median: 3e-10}
+    reference: {arm: baseline, models: 23, mean: 0.00018, median: 6e-5}
+    treatment: {arm: paper, models: 22, mean: 0.00085, median: 3e-10}
     u: 483
     p: 1.9e-7

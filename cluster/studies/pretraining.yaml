@@ -15,11 +15,11 @@ augmentation: {flip: [horizontal, vertical]}
 trials_per_arm: 6
 evaluation: {methods: [hirescam]}
 arms:
-  - {name: random}
-  - {name: pretrained, weights: timm/resnet18.a1_in1k}
+  - {name: baseline}
+  - {name: baseline-pretrained, weights: timm/resnet18.a1_in1k}
 
 experiments:
   - {name: cells, scenario: clean, dataset: solar-cells}
 
 comparisons:
-  - {reference: random, arms: [pretrained], metrics: [test_accuracy]}
+  - {reference: baseline, arms: [baseline-pretrained], metrics: [test_accuracy]}

@@ -13,13 +13,13 @@ lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 6
 
 arms:
-  - {name: cce, last_layer_init: uniform}
-  - {name: heatmap, classification_loss: mse, mitigation: {type: paper}}
-  - {name: contrastive, mitigation: {type: contrastive}}
+  - {name: baseline, last_layer_init: uniform}
+  - {name: paper, classification_loss: mse, mitigation: {type: paper}}
+  - {name: contrastive, last_layer_init: uniform, mitigation: {type: contrastive}}
 
 experiments:
   - {name: shortcut, scenario: corner, target_layers: conv4}
 
 # Six pairs are the minimum for one significant difference.
 comparisons:
-  - {reference: cce, arms: [contrastive], metrics: [accuracy_marker_swapped]}
+  - {reference: baseline, arms: [contrastive], metrics: [accuracy_marker_swapped]}

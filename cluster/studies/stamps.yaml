@@ -8,24 +8,25 @@ model: compact
 images: {training: 600, validation: 100, test: 260}
 epochs: 10
 batch_size: 8
+optimizer: adam
 learning_rate: {low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 7
 evaluation: {methods: [hirescam]}
 arms:
-  - {name: plain}
+  - {name: baseline}
   - {name: recommended, mitigation: recommended}
-  - {name: contrastive, mitigation: {type: contrastive}}
+  - {name: contrastive, last_layer_init: uniform, mitigation: {type: contrastive}}
   # A cell of this layer sees 18 x 18 pixels instead of 78 x 78.
-  - {name: contrastive-conv3, mitigation: {type: contrastive, target_layers: [conv3]}}
+  - {name: contrastive-conv3, last_layer_init: uniform, mitigation: {type: contrastive, target_layers: [conv3]}}
 
 experiments:
   - {name: corner, scenario: stamp}
   - {name: anywhere, scenario: moving_stamp}
   # The same photographs without timestamps, for reference.
-  - {name: ceiling, scenario: clean, dataset: solar-cells, arms: [{name: plain}]}
+  - {name: ceiling, scenario: clean, dataset: solar-cells, arms: [{name: baseline}]}
 
 # robust_accuracy is estimated from masks. Its true value is known here: accuracy_marker_swapped in results.csv, with the timestamp on all functional
 # cells and on no defective one.
 comparisons:
-  - {reference: plain, arms: [recommended], metrics: [robust_accuracy]}
+  - {reference: baseline, arms: [recommended], metrics: [robust_accuracy]}

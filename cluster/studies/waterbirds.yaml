@@ -26,10 +26,10 @@ experiments:
       group: place
       size: [160, 192]
     arms:
-      - {name: cross_entropy}
+      - {name: baseline}
       - {name: paper, mitigation: paper}
-      - {name: energy, mitigation: energy}
-      - {name: contrastive, mitigation: contrastive}
+      - {name: energy, last_layer_init: uniform, mitigation: energy}
+      - {name: contrastive, last_layer_init: uniform, mitigation: contrastive}
 
 comparisons:
-  - {reference: cross_entropy, arms: [paper, energy, contrastive], metrics: [worst_group_accuracy, hirescam_inside]}
+  - {reference: baseline, arms: [paper, energy, contrastive], metrics: [worst_group_accuracy, hirescam_inside]}

@@ -12,6 +12,7 @@ min_validation_accuracy: 0.9
 classification_loss: mse
 last_layer_init: near_zero
 sampler: sobol
+optimizer: adam
 learning_rate: {low: 3.0e-4, high: 3.0e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 epochs: 4

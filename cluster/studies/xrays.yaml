@@ -19,8 +19,8 @@ experiments:
     data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}, stamp: tuberculosis}
     arms:
       - {name: baseline}
-      - {name: heatmap_loss, mitigation: cam_variance}
-      - {name: weight_0, mitigation: {type: cam_variance, weight: 0}}
+      - {name: cam_variance, mitigation: cam_variance}
+      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}
       - {name: recommended, mitigation: recommended}
   # What a mitigation can reach.
   - name: clean

@@ -186,9 +186,11 @@ def run_study(program, directory, name, network, data, external, metric):
     lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false}"]
     if external:
         lines.append(f"external: {external}")
-    lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: none}"]
-    lines += [f"      - {{name: {mitigation}, mitigation: {mitigation}}}" for mitigation in mitigations]
-    lines.append(f"comparisons: [{{reference: none, arms: [{', '.join(mitigations)}], metrics: [{metric}]}}]")
+    lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: baseline}"]
+    for mitigation in mitigations:
+        start = ", last_layer_init: uniform" if mitigation == "contrastive" else ""
+        lines.append(f"      - {{name: {mitigation}, mitigation: {mitigation}{start}}}")
+    lines.append(f"comparisons: [{{reference: baseline, arms: [{', '.join(mitigations)}], metrics: [{metric}]}}]")
     (directory / f"{name}.yaml").write_text("\n".join(lines) + "\n")
     subprocess.run([program, "run", f"{name}.yaml"], cwd=directory, check=True)
 

@@ -9,8 +9,8 @@ struct CancelCommand: ParsableCommand {
       arms that are paired with a cancelled one. Trials stay cancelled when the study is resumed; 'heatsweep run \
       DIRECTORY --retry ID' continues them.
 
-      Examples: heatsweep cancel results size-heatmap-07
-                heatsweep cancel results --arm heatmap
+      Examples: heatsweep cancel results size-paper-07
+                heatsweep cancel results --arm paper
       """)
 
   @OptionGroup var results: ResultsArgument

@@ -25,7 +25,7 @@ struct ExportCommand: ParsableCommand {
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
       trials. It can be written while the study is running; run the command again to add later trials.
       Examples: heatsweep export results
-                heatsweep export results --trial size-heatmap-00 --format safetensors
+                heatsweep export results --trial size-paper-00 --format safetensors
                 heatsweep export results --format tensorboard
       """)
 

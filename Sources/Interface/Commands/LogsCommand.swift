@@ -7,7 +7,7 @@ struct LogsCommand: ParsableCommand {
     discussion: """
       The log of a trial has all its attempts, on whichever host they ran.
 
-      Example: heatsweep logs results size-heatmap-07 --follow
+      Example: heatsweep logs results size-paper-07 --follow
       """)
 
   @OptionGroup var results: ResultsArgument

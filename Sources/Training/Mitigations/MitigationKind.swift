@@ -126,7 +126,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   package var defaultWeight: Double { loss?.defaultWeight ?? 1 }
 
   /// Whether the last layer needs uniform initial weights; see `NamedLoss.needsUniformLastLayer`. Nothing is known
-  /// about a function, so it gets the safer start.
+  /// about a function, so the safer start is advised.
   package var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
 }
 

@@ -75,7 +75,7 @@ extension EndToEndTests {
 
     @Test func `another experiment mixes nothing`() throws {
       try makeTrainingEarlier()
-      let run = try run(Self.study + "  - {name: marker, scenario: marker, trials_per_arm: 1}\n")
+      let run = try run(Self.study + "  - {name: marker, scenario: tag, trials_per_arm: 1}\n")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(try versions() == ["0", "0", "0", "0", Self.current, Self.current])
       #expect(!hasCaveat)

@@ -24,18 +24,19 @@ extension EndToEndTests {
       trials_per_arm: 1
       experiments:
         - name: hearts
-          scenario: marker
+          scenario: tag
           images: {training: 16, validation: 8, test: 8}
           epochs: 1
           batch_size: 8
           arms:
             - name: plain
             - {name: paper, classification_loss: mse, mitigation: paper}
-            - {name: contrastive, mitigation: contrastive}
+            - {name: contrastive, last_layer_init: uniform, mitigation: contrastive}
             - {name: reasons, mitigation: right_reasons}
             - {name: exchange, mitigation: background_exchange}
             - name: sampled
               optimizer: sgd
+              lr_schedule: constant
               last_layer_init: uniform
               sampler: sobol
               learning_rate: {low: 0.001, high: 0.01}

@@ -42,6 +42,12 @@ struct YAMLFields: ExpressibleByDictionaryLiteral, CustomStringConvertible {
     set { values[name] = newValue }
   }
 
+  func setting(_ name: String, to value: String?) -> YAMLFields {
+    var fields = self
+    fields[name] = value
+    return fields
+  }
+
   var names: [String] { values.keys.sorted() }
 
   /// A line per field.

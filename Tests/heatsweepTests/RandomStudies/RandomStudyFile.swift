@@ -25,9 +25,9 @@ struct RandomStudyFile {
   }
 
   private(set) var images = Images.hearts
-  private(set) var study: YAMLFields = ["name": "random"]
+  var study: YAMLFields = ["name": "random"]
   private(set) var experiment: YAMLFields = ["name": "discs"]
-  private(set) var arms: [YAMLFields] = []
+  var arms: [YAMLFields] = []
   private(set) var mitigations: [YAMLFields] = []
   private(set) var augmentations: [YAMLFields] = []
   private var layers: [String] = []
@@ -78,9 +78,9 @@ struct RandomStudyFile {
       experiment["data"] = "\(dataset.data)"
       return
     }
-    let scenario = draw.one(of: ["size", "marker", "marker", "corner", "edge", "near", "decoy", "decoy", "clean"])
+    let scenario = draw.one(of: ["size", "tag", "tag", "corner", "edge", "near", "decoy", "decoy", "clean"])
     experiment["scenario"] = scenario
-    if ["marker", "decoy"].contains(scenario) {
+    if ["tag", "decoy"].contains(scenario) {
       draw.some(of: ["shortcut_strength": ["0.7", "1"]], 0.5, into: &experiment)
     }
     experiment["images"] = "{training: 16, validation: 8, test: 8}"
@@ -104,7 +104,7 @@ struct RandomStudyFile {
     if start == .random, dataset != nil, draw.chance(0.08) { study["model"] = "compact" }
   }
 
-  private mutating func drawArm(named name: String, isAlone: Bool) -> YAMLFields {
+  mutating func drawArm(named name: String, isAlone: Bool) -> YAMLFields {
     var arm: YAMLFields = ["name": name]
     let isFrozen = start != .random && draw.chance(0.6)
     let isProbe = isFrozen && layers[layers.count - 2] == "global average" && draw.chance(0.6)
@@ -128,6 +128,11 @@ struct RandomStudyFile {
       arm["sampler"] = draw.one(of: ["sobol", "bayesian"])
     }
     arm["mitigation"] = drawMitigations(isProbe: isProbe)
+    if start != .random, !isProbe, arm["trainable_layers"]?.contains("head") == true {
+      arm["optimizer"] = arm["optimizer"] ?? "adamw"
+      if arm["batch_size"] == "1" { arm["class_weights"] = "none" }
+    }
+    if isProbe, arm["mitigation"]?.contains("last_layer_retraining") == true { arm["refit"] = "false" }
     if isSearch, let mitigations = arm["mitigation"], draw.chance(0.5) {
       arm["mitigation"] = "{choice: [none, \(mitigations)]}"
     }
@@ -153,7 +158,7 @@ struct RandomStudyFile {
     draw.some(of: values, 0.13, into: &arm)
     if arm["classification_loss"] == nil { draw.some(of: ["label_smoothing": ["0.1"]], 0.13, into: &arm) }
     if ["adamw", "sgd"].contains(arm["optimizer"]) { draw.some(of: ["weight_decay": ["0", "0.1"]], 0.5, into: &arm) }
-    draw.some(of: ["learning_rate": ["0.003", "0.01", "0.01", "0.01", "10"]], 0.6, into: &arm)
+    draw.some(of: ["learning_rate": ["0.003", "0.01", "0.01", "{low: 0.005, high: 0.01}", "10"]], 0.6, into: &arm)
     if draw.chance(0.2) { arm["augmentation"] = drawAugmentation() }
   }
 

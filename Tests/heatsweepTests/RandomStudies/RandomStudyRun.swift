@@ -103,6 +103,7 @@ final class RandomStudyRun {
   private func requireCompletion() throws -> [TrialRecord] {
     let run = try succeed(["run", "study.yaml", "--workers", "1", "--output", "output"] + cacheOptions)
     try require(!run.errors.contains(/warning: refused|failed on/), "the coordinator refuses or retries: \(run.errors)")
+    try require(file.arms.count == 1 || run.errors.contains("The arms of experiment"), "no differences: \(run.errors)")
     try require(sandbox.exists("report.html"), "there is no report: \(run.errors)")
     let records = try StudyDirectory(sandbox.output).records
     try require(records.allSatisfy { $0.result != nil }, "a trial has no result: \(run.errors)")
@@ -259,11 +260,23 @@ final class RandomStudyRun {
 
   // MARK: An interrupted trial continues on any worker
 
-  /// Runs the study again, and interrupts it at a chosen batch. No two workers share a directory.
+  /// Writes `moved.yaml`, which must mean the same as the study: its arms are reversed, and their defaults are written.
+  private func writeEquivalentStudy() throws {
+    let experiment = try StudyDirectory(sandbox.output).study.fullExperiments[0]
+    var equivalent = file
+    equivalent.arms = try file.arms.reversed().map { arm in
+      let defaults = try experiment.unwrittenDefaults(of: arm, inheriting: file.study)
+      return defaults.names.reduce(arm) { $0.setting($1, to: defaults[$1]) }
+    }
+    try sandbox.write(equivalent.text, to: "moved.yaml")
+  }
+
+  /// Runs an equivalent study, and interrupts it at a chosen batch. No two workers share a directory.
   private func requireResumption(of records: [TrialRecord]) throws {
+    try writeEquivalentStudy()
     try succeed(["keys", "make", "attic", "--keys", "keys"])
     let coordinator = try sandbox.start(
-      ["coordinator", "study.yaml", "--bind", "tcp://127.0.0.1:0", "--keys", "keys", "--output", "moved"] + cacheOptions
+      ["coordinator", "moved.yaml", "--bind", "tcp://127.0.0.1:0", "--keys", "keys", "--output", "moved"] + cacheOptions
     )
     let endpoint = try wait(for: /listening on (\S+)\n/, in: coordinator)
     let key = "keys/workers/attic.key"
@@ -341,7 +354,7 @@ final class RandomStudyRun {
 
   private func requireFilesOnlyWhereAllowed() throws {
     let cache = cacheOptions.isEmpty ? ["cache/"] : cacheOptions[0] == "--cache" ? ["elsewhere/"] : []
-    let named = ["checked/", "output/", "moved/", "second/", "keys/", "exported.", "predicted.csv", "generated/"]
+    let named = ["checked/", "output/", "moved", "second/", "keys/", "exported.", "predicted.csv", "generated/"]
     let allowed = cache + named
     for path in try Self.files(in: sandbox.root).subtracting(inputs) where !allowed.contains(where: path.hasPrefix) {
       // What the programs have printed, and records such as the list of studies, which are too small for an image.

@@ -47,7 +47,7 @@ extension EndToEndTests {
           \(setting): {choice: \(values)}
           evaluation: {methods: [hirescam], robustness: false, variants: false}
           arms: [{name: a}]
-          experiments: [{name: marker, scenario: marker}]
+          experiments: [{name: marker, scenario: tag}]
           \(TinyStudy.lightModel)
           """)
       try sandbox.succeed(SmallStudy.run)

@@ -38,6 +38,8 @@ extension EndToEndTests {
           model: {layers: [\(layers.joined(separator: ", "))]}
           weights: start.safetensors
           trainable_layers: head
+          optimizer: adamw
+          class_weights: none
           batch_size: 1
           experiments: [{name: size, scenario: size, arms: [{name: a, mitigation: contrastive}]}]
           """)

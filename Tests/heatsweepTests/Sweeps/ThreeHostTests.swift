@@ -74,7 +74,7 @@ extension EndToEndTests {
       try scans.write(100..<300, to: sandbox.root.appending(path: "new"))
       try sandbox.runStudy(
         data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: a}, {name: b, mitigation: recommended}",
-        settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
+        settings: "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\nepochs: 1\ntrials_per_arm: 3")
       try FileManager.default.copyItem(at: sandbox.output, to: sandbox.root.appending(path: "alone"))
       try sandbox.succeed("test", "alone", "new/images.csv")
 

@@ -20,8 +20,8 @@ package protocol NamedLoss: Sendable {
   /// The weight if a study sets none. `cluster/studies/default-weights.yaml` measures which one is best.
   static var defaultWeight: Double { get }
 
-  /// Whether the last layer starts as in PyTorch instead of near zero, unless a study says otherwise. With the
-  /// losses that set it, this raises the accuracy with a misleading shortcut.
+  /// Whether the last layer should start as in PyTorch instead of near zero, which a study is then advised to set.
+  /// With these losses, it raises the accuracy with a misleading shortcut.
   static var needsUniformLastLayer: Bool { get }
 
   /// The power of the distance between regions by which the weight is scaled. It is 0 except for losses on input

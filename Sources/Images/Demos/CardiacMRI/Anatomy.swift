@@ -38,7 +38,7 @@ package enum Diagnosis: Int, CaseIterable, Codable, Sendable {
 /// A person's sex, heart and body fat as the images show them, in pixels. Distributions are the same as in the
 /// published generator of the paper's images (see `README.md`).
 package struct Anatomy {
-  /// Influences size and fat in the `size` dataset. In the `marker` dataset, males have the marker by default.
+  /// Influences size and fat in the `size` dataset. In the `tag` dataset, males have the tag by default.
   package var isMale: Bool
 
   package var right: Ventricle
@@ -69,7 +69,7 @@ package struct Anatomy {
       headroom = 10 * size
       meanFatPercent = (isMale ? 26 : 36.4) + (hasDilatedHeart ? 2 : 0)
       fatPercentDeviation = isMale ? 7.9 : 9.7
-    case .marker, .corner, .edge, .near:
+    case .tag, .corner, .edge, .near:
       size = 1
       headroom = 18
       meanFatPercent = hasDilatedHeart ? 33 : 31

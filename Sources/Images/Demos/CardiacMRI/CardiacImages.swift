@@ -8,7 +8,7 @@ import Randomness
 package struct CardiacImages: DatasetGenerator {
   package var dataset: SyntheticDataset
 
-  /// The fraction of the images of the dataset `marker`, 0...1, in which the class decides whether there is a marker;
+  /// The fraction of the images of the dataset `tag`, 0...1, in which the class decides whether there is a marker;
   /// in the others, chance decides. If it is `nil`, the images of males have the marker, as in the paper (see
   /// `README.md`).
   package var shortcutStrength: Double?
@@ -57,19 +57,19 @@ package struct CardiacImages: DatasetGenerator {
     let explanation =
       switch (dataset, shortcutStrength) {
       case (.size, _): ". Body size and body fat depend on the sex; there is no other shortcut."
-      case (.marker, let strength?):
+      case (.tag, let strength?):
         ". A white square in the corner indicates the class in \(DemoWording.percent(strength)) of the images and is "
           + "random in the others."
-      case (.marker, nil):
+      case (.tag, nil):
         ". A white square in the corner marks all males. Because diseases are unequally common among the sexes, models "
-          + "can use the marker instead of the heart."
+          + "can use this tag instead of the heart."
       case (.corner, _): " with a white box in a different corner for each class, so that models can ignore the heart."
       case (.edge, _): " with a white box at another edge for each class, so that models can ignore the heart."
       case (.near, _): " with a white box beside the heart, at another position for each class."
       }
     let strength = shortcutStrength.map { "; shortcut strength \(String(format: "%g", $0))" } ?? ""
     var description = DatasetDescription(
-      title: "synthetic cardiac images, scenario “\(dataset.rawValue)”\(strength)",
+      title: "synthetic cardiac images, scenario “\(dataset)”\(strength)",
       explanation: "Synthetic cardiac images\(explanation)",
       shortcut: dataset.hasMarkers ? "the marker" : "the body around the heart",
       shortcutRegion: dataset.hasMarkers ? .marker : nil, isShortcutMarked: false)

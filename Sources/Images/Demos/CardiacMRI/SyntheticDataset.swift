@@ -7,8 +7,9 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   /// The paper's experiment 1: body size and fat differ between the sexes. No markers.
   case size
 
-  /// The paper's experiment 2: bodies of one size, and a white marker in the corner of each male's image.
-  case marker
+  /// The paper's experiment 2: bodies of one size, and a white tag in the corner of each male's image.
+  /// Output directories store it under its name in version 1.0.
+  case tag = "marker"
 
   /// An extreme shortcut: a white box in a different corner for each class.
   case corner
@@ -21,16 +22,16 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
 
   package var hasMarkers: Bool { self != .size }
 
-  /// The marker of the `marker` dataset, one pixel from the edges.
-  private static let lowerRightMarker = PixelRectangle(rows: 95..<104, columns: 125..<134)
+  /// The square of the `tag` dataset, one pixel from the edges.
+  private static let tagSquare = PixelRectangle(rows: 95..<104, columns: 125..<134)
 
-  /// A white square outside heart and fat; `nil` for none. Except in the `marker` dataset, each class has
+  /// A white square outside heart and fat; `nil` for none. Except in the `tag` dataset, each class has
   /// its own position.
-  /// - Parameter isMarked: whether an image of the `marker` dataset has the marker. Ignored for the other datasets.
+  /// - Parameter isMarked: whether an image of the `tag` dataset has the marker. Ignored for the other datasets.
   func marker(for diagnosis: Diagnosis, isMarked: Bool) -> PixelRectangle? {
     switch self {
     case .size: return nil
-    case .marker: return isMarked ? Self.lowerRightMarker : nil
+    case .tag: return isMarked ? Self.tagSquare : nil
     case .corner: return Self.square(for: diagnosis, side: 19, at: [(0, 0), (0, 116), (86, 0), (86, 116)])
     case .edge: return Self.square(for: diagnosis, side: 12, at: [(0, 61), (46, 123), (46, 0), (93, 61)])
     case .near: return Self.square(for: diagnosis, side: 12, at: [(38, 20), (38, 103), (66, 20), (66, 103)])
@@ -50,10 +51,10 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
     let noMarkers = [PixelRectangle?](repeating: nil, count: isMarked.count)
     switch self {
     case .size: return [:]
-    case .marker:
+    case .tag:
       return [
-        .removed: noMarkers, .added: isMarked.map { _ in Self.lowerRightMarker },
-        .swapped: isMarked.map { $0 ? nil : Self.lowerRightMarker },
+        .removed: noMarkers, .added: isMarked.map { _ in Self.tagSquare },
+        .swapped: isMarked.map { $0 ? nil : Self.tagSquare },
       ]
     case .corner, .edge, .near:
       // Moves the marker to the position of the next class.
@@ -75,7 +76,7 @@ extension ImageDataset {
   /// alternate.
   /// - Parameters:
   ///   - seed: sets that must not overlap, such as training and test images, need different seeds.
-  ///   - shortcutStrength: for the `marker` dataset. The fraction of images, 0...1, in which the class decides whether
+  ///   - shortcutStrength: for the `tag` dataset. The fraction of images, 0...1, in which the class decides whether
   ///     there is a marker: HCM and ARV images have one. In the remaining images, chance decides. If `nil`, the images
   ///     of males have the marker.
   package init(synthetic: SyntheticDataset, count: Int, seed: UInt64, shortcutStrength: Double? = nil) {

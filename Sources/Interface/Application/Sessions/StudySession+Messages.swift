@@ -17,10 +17,16 @@ extension StudySession {
   /// Logs notes on the design of the study and on its datasets. The warnings among them start with `warning:`.
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
+    logSettings()
     var lines = [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes
-    lines += study.settingWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)
     Logger.console.log(level: .info, lines: lines)
+  }
+
+  /// Logs the settings in which the arms differ, and the warnings about settings.
+  func logSettings() {
+    let differences = studyRun.study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
+    Logger.console.log(level: .info, lines: differences + studyRun.study.settingWarnings.map { "warning: \($0)" })
   }
 
   /// Logs the size of a run with `--trials` or `--images`, and the estimated cost of the study without these limits.

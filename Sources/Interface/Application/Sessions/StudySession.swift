@@ -100,7 +100,9 @@ package struct StudySession {
     defer { withExtendedLifetime(lock) {} }
     do {
       let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
-      if let changes { Logger.console.info("\(changes)") }
+      guard let changes else { return }
+      Logger.console.info("\(changes)")
+      logSettings()
     } catch let conflict as EditConflict {
       guard archivesOldResults else { throw HeatsweepError("\(directory.path): \(conflict.message)") }
       try archiveResults(because: conflict)

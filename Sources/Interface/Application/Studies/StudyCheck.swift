@@ -31,6 +31,9 @@ package enum StudyCheck {
         print("\(line)\n")
       }
     }
+    for table in study.armDifferences {
+      print("\(table)\n")
+    }
     // The speed is measured with one thread, which a worker has by default.
     Threads.setCount(1)
     print(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")

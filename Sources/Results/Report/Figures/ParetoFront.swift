@@ -69,10 +69,10 @@ extension ExperimentAnalysis {
 
   private var tradeOffs: [TradeOff] {
     let sweptNames = Set(
-      arms.map(\.settings).filter { $0.sweep != nil || settings.samplesTunedHyperparameters($0) }.map(\.baseName))
+      arms.map(\.settings).filter { $0.sweep != nil || $0.samplesTunedHyperparameters }.map(\.baseName))
     let byArm = Dictionary(grouping: leaderboard.ranking.configurations, by: \.arm.name)
     let all = arms.flatMap { arm -> [TradeOff] in
-      let isSearched = settings.samplesTunedHyperparameters(arm.settings)
+      let isSearched = arm.settings.samplesTunedHyperparameters
       return byArm[arm.name, default: []].prefix(isSearched ? .max : 1).compactMap { configuration in
         let records = isSearched ? configuration.trials : arm.records
         let models = ArmAnalysis(

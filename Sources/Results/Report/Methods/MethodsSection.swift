@@ -44,8 +44,10 @@ extension StudyReport {
     } else if !isStoppedEarly {
       paragraph += " Trials were not stopped early."
     }
-    if analysis.records.contains(where: { $0.trial.arm.refit }) {
-      paragraph += " After its validation, the head was trained again, on all images outside the test fold."
+    let refitted = analysis.records.map(\.trial.arm).filter(\.refit).map(\.name)
+    if !refitted.isEmpty {
+      let arms = refitted.count == analysis.records.count ? "" : " of \(refitted.uniqued().list("and"))"
+      paragraph += " After its validation, the head\(arms) was trained again, on all images outside the test fold."
     }
     if study.experiments.contains(where: { $0.usesBFloat16 }) {
       paragraph += " The matrix products of frozen layers took their operands in bfloat16."

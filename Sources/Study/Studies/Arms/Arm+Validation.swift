@@ -32,7 +32,13 @@ extension Arm {
         """
     }
     if let name = mitigationRequiringLinearProbe?.name, !isLinearProbe {
-      return "`\(name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs`"
+      guard trainsPretrainedHead else {
+        return "`\(name)` needs a linear probe; set `weights` and `trainable_layers: head` for all arms"
+      }
+      return """
+        `\(name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs` for all arms, \
+        or use `mitigation: region_pooling`
+        """
     }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
@@ -45,14 +51,12 @@ extension Arm {
     let areImagesRead = source.format.isResolved
     if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
     // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
-    // The default optimizer depends on the network, and so on the images. Without them, any frozen backbone passes.
-    let mayBeLinearProbe = isLinearProbe || (!areImagesRead && frozenBackbonePlan != nil)
-    guard mayBeLinearProbe else {
+    guard isLinearProbe else {
       return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
     // A mitigation that needs counterexamples retrains the head itself, on those images.
     let retraining = mitigations.first { $0.implementation.requirement == .counterexamples }
-    return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; remove one of them" }
+    return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; set `refit: false` for all arms" }
   }
 
   /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X, which is known once the images are read.
@@ -118,19 +122,19 @@ extension Arm {
   }
 
   /// Checks that L-BFGS can fit the head as a linear probe: a logistic regression on cached features.
-  func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
+  private func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
     guard let problem = linearProbeProblem(on: backbone, format: format) else { return nil }
     // If a mitigation works only with L-BFGS, changing the optimizer is no remedy: the mitigation has to be replaced.
     if let mitigation = mitigationRequiringLinearProbe {
-      return "`\(mitigation.name)` \(problem); to train by gradient descent, use `mitigation: contrastive`"
+      return "`\(mitigation.name)` \(problem); use `mitigation: region_pooling`, with `optimizer: adamw` for all arms"
     }
-    return "`optimizer: lbfgs` \(problem); set `optimizer: adamw`"
+    return "a linear probe (`optimizer: lbfgs`) \(problem); set `optimizer: adamw` for all arms"
   }
 
   private func linearProbeProblem(on backbone: Network, format: ImageFormat) -> String? {
-    guard let plan = frozenBackbonePlan else {
-      return "needs `weights`, `trainable_layers: head` and no `augmentation`"
-    }
+    guard trainsPretrainedHead else { return "needs `weights` and `trainable_layers: head`" }
+    guard let plan = frozenBackbonePlan else { return "is fitted to stored features, without `augmentation`" }
+    guard mitigations.allSatisfy({ $0.delayEpochs == 0 }) else { return "has no epochs, and so no `delay_epochs`" }
     let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
     guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }

@@ -10,8 +10,6 @@ extension ArmSetting {
   /// This is their order in the manual, in tables, and in the names of the arms that a grid search generates.
   package static let all = modelSettings + lossSettings + optimizationSettings + searchSettings
 
-  static let forGradientDescent = all.filter(\.requiresGradientDescent)
-
   static let learningRateName = "learning_rate"
   static let mitigationName = "mitigation"
 
@@ -76,8 +74,8 @@ extension ArmSetting {
       """
       The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
       of training images), weights by name such as `{abnormal: 3}`, with 1 for the other classes, or a list in the \
-      order of the classes. The default is `balanced` with `lbfgs`, and otherwise `none`. As in PyTorch, the loss is \
-      the weighted mean over each batch. Validation and test losses are not weighted.
+      order of the classes. The default is `balanced` for the head of a pretrained network, and otherwise `none`. As \
+      in PyTorch, the loss is the weighted mean over each batch. Validation and test losses are not weighted.
       """,
       columns: [.list("class_weights") { $0.classWeights.fieldValues }], checkedBy: { _ = try ClassWeights($0) }),
     .hyperparameter(
@@ -103,9 +101,9 @@ extension ArmSetting {
     .choice(
       "last_layer_init", \.lastLayerInit, title: "last-layer initialization", requiresGradientDescent: true,
       """
-      The initial weights of the layer that computes the logits: `near_zero`, or `uniform` as in PyTorch. The default \
-      is `uniform` with user-defined losses (`formula`) and the losses `contrastive`, `energy`, `l1` and `dice`, and \
-      otherwise `near_zero`. Set it for the whole study, so that arms differ only in their losses.
+      The initial weights of the layer that computes the logits: `near_zero` (default), which suits the loss `paper`, \
+      or `uniform` as in PyTorch, which suits `contrastive`, `energy`, `l1`, `dice` and formulas. Set it for the whole \
+      study, so that arms differ only in their losses.
       """),
     .choice(
       "batch_norm", \.batchNorm,
@@ -116,15 +114,14 @@ extension ArmSetting {
     .choice(
       "optimizer", \.optimizer,
       """
-      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. On a \
-      frozen network, `lbfgs` is the default, unless an option of SGD or Adam, such as `epochs`, is set. Otherwise, \
-      the default is `adam` if `learning_rate` is set, or else `adamw`.
+      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. The \
+      default is `lbfgs` if only the linear head of a pretrained network is trained, and otherwise `adamw`.
       """),
     .hyperparameter(
       "weight_decay", \.weightDecay, in: StudyLimits.weightDecay,
       """
       For `adamw` and `sgd`, as in PyTorch. The default is 0 for `sgd` and 0.01 for `adamw`, or 0.1 for the head of a \
-      pretrained network with the default learning rate.
+      pretrained network.
       """),
     .hyperparameter(
       learningRateName, \.learningRate, in: StudyLimits.learningRate,
@@ -143,7 +140,7 @@ extension ArmSetting {
     ArmSetting(
       "lr_schedule", \.learningRateSchedule, title: "learning rate schedule", requiresGradientDescent: true,
       """
-      `constant`, or `{warmup_ratio: 0.1, decay: linear}`, which is the default unless `learning_rate` is set. \
+      `constant`, or `{warmup_ratio: 0.1, decay: linear}`, which is the default. \
       `warmup_ratio` is the fraction of the steps in which the rate rises linearly; 0 if the mapping leaves it \
       out. `decay` is required: `none`, or `linear` or `cosine` for a decay to zero.
       """,
@@ -193,8 +190,7 @@ extension ArmSetting {
       "refit", \.refit, title: "refitted with validation images",
       """
       Whether the head is trained again before the test, on the training and validation images together. This needs a \
-      linear probe (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \
-      these conditions, so that all arms learn from the same images.
+      linear probe (`optimizer: lbfgs`), and a cross-validation. It is then the default.
       """,
       columns: [.text("refit") { "\($0.refit)" }], parsedBy: { try $0.bool() }),
   ]

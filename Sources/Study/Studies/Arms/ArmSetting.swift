@@ -112,6 +112,9 @@ extension Arm {
   /// Returns whether both arms have the same value and sampling ranges of a setting, or one of them ignores it.
   package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
     guard uses(setting), other.uses(setting) else { return true }
+    // Assumptions only record which fields are not written.
+    var other = other
+    other.weights?.assumptions = weights?.assumptions ?? []
     return setting.areEqual(self, other) && dimensions(within: setting.name) == other.dimensions(within: setting.name)
   }
 }

@@ -67,7 +67,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
       throw field.error(
         """
         class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger \
-        `batch_size`
+        `batch_size`, or `class_weights: none`
         """)
     }
   }

@@ -42,7 +42,4 @@ package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
 
   /// A quasi-Newton method that fits a linear probe on all frozen features at once. It counts as one epoch.
   case lbfgs
-
-  /// The weight decay if the study sets none, as in PyTorch.
-  var defaultWeightDecay: Double { self == .adamw ? 0.01 : 0 }
 }

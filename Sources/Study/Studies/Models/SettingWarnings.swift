@@ -4,14 +4,21 @@ import ModelExchange
 import Networks
 
 extension Study {
+  private static let refitWarning = """
+    the models learn from fewer images than the linear probes, which are refitted with the validation images; set \
+    `refit: false` for all arms
+    """
+
   /// Warnings about settings that probably do not do what the user intends, one line each.
   package var settingWarnings: [String] {
     var warnings = ArmWarnings()
     for experiment in experiments {
+      let isAnyRefitted = experiment.alternatives.contains(where: \.refit)
       for arm in experiment.alternatives {
         experiment.addMitigationWarnings(for: arm, to: &warnings)
         experiment.addRandomWeightWarnings(for: arm, to: &warnings)
         experiment.addPretrainedWeightWarnings(for: arm, to: &warnings)
+        if !arm.refit, isAnyRefitted { warnings.add(Self.refitWarning, about: arm) }
       }
     }
     // Each file is read once. Fused layers do not matter if only the head is trained.
@@ -40,6 +47,14 @@ extension Experiment {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
+    let needsUniformLastLayer = arm.mitigations.contains { $0.type.needsUniformLastLayer && $0.weight > 0 }
+    if needsUniformLastLayer, arm.lastLayerInit == .nearZero {
+      warnings.add(
+        """
+        with a last layer near zero, the heatmap loss can keep models from learning the classes; set \
+        `last_layer_init: uniform` for all arms
+        """, about: arm)
+    }
     // `cam_variance` stays active at weight 0, since the weight only scales its regularizer.
     for mitigation in arm.mitigations
     where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type != .camVariance) {
@@ -62,9 +77,8 @@ extension Experiment {
   }
 
   fileprivate func addPretrainedWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
-    guard let weights = arm.weights, weights.isResolved else { return }
-    warnings.add(assumedInferenceSettingsWarning(for: arm))
-    guard arm.inputNormalization == nil else { return }
+    guard let weights = arm.weights, !weights.assumptions.isEmpty else { return }
+    guard arm.inputNormalization == nil else { return warnings.add(assumedInferenceSettingsWarning(for: arm)) }
     warnings.add(
       """
       \(weights.title) does not state the preprocessing of its images, so heatsweep scales them from -1 to 1; set \

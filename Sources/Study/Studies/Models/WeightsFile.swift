@@ -15,7 +15,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The number of recorded hashes of training images; 0 unless heatsweep produced the weights from image files.
   package private(set) var imageHashCount = 0
 
-  /// The inference settings of a third-party model, such as its input size, that are assumed, and not declared.
+  /// The inference settings of the weights, such as their input size, that are assumed, and not declared.
   package var assumptions: [InferenceSettings.Kind] = []
 
   /// The name of the file, or of its folder if the file has the generic name `model.safetensors`.

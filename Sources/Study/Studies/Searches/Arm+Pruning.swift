@@ -36,10 +36,11 @@ extension Experiment {
         pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
         """
     }
-    guard !samplesTunedHyperparameters(arm) else { return nil }
+    // Linear probes are never pruned.
+    guard !arm.samplesTunedHyperparameters, !arm.alternatives.allSatisfy(\.isLinearProbe) else { return nil }
     return """
       the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \
-      or give a setting a range or a `{choice: [...]}`
+      or give a setting a range or a `{choice: [...]}`; a narrow range of learning rates also needs `sampler: sobol`
       """
   }
 }

@@ -1,8 +1,24 @@
 import Search
 
 extension Arm {
+  /// A range is narrow if `high / low` is below this: just under 10, so that a rounded decade is not narrow.
+  private static let maxNarrowRatio = 9.99
+
   /// Whether a trial's hyperparameters depend on the results of others, and are unknown until it begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
+
+  /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
+  package var samplesTunedHyperparameters: Bool { !searchSpace.dimensions.allSatisfy(variesOnlyReplicates) }
+
+  /// Returns whether a dimension only varies the replicates, and is not searched for its best value.
+  ///
+  /// That is the case for a narrow range of random learning rates, such as `{low: 1e-3, high: 2e-3}`. The range
+  /// `{low: 1e-4, high: 1e-2}` is a search, and so is any range with `sampler: sobol`.
+  func variesOnlyReplicates(_ dimension: SearchDimension) -> Bool {
+    guard dimension.name == ArmSetting.learningRateName, sampler == .random, let rates = dimension.distribution.bounds
+    else { return false }
+    return rates.upperBound < Self.maxNarrowRatio * rates.lowerBound
+  }
 
   /// Whether a pruner or a sampler may compare trials that have `comparesEpochs` with trials that do not.
   package var searchesEpochSelection: Bool {

@@ -7,7 +7,7 @@ extension Study {
       guard let foldCount = experiment.source.foldCount else { return nil }
       let trials = "\(experiment.trialsPerArm.counted("trial")) per arm"
       let roundedUp = experiment.requestedTrialsPerArm.map { "\(trials) instead of \($0)" }
-      guard experiment.arms.contains(where: experiment.samplesTunedHyperparameters) else {
+      guard experiment.arms.contains(where: \.samplesTunedHyperparameters) else {
         return roundedUp.map { "\($0), so that all \(foldCount) folds are tested equally often." }
       }
       let rounds = (experiment.trialsPerArm / foldCount).counted("round")

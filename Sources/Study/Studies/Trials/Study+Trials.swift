@@ -5,8 +5,7 @@ extension Study {
   /// Returns all trials, ordered by number.
   ///
   /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that additional experiments,
-  /// arms or trials do not change the existing ones. The exception is a second arm in a cross-validation whose first
-  /// arm has a narrow range of learning rates, which then is no longer searched (see `variesOnlyReplicates`).
+  /// arms or trials do not change the existing ones.
   package func trials() -> [Trial] {
     var trials: [Trial] = []
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
@@ -14,11 +13,13 @@ extension Study {
       let digits = max(2, "\(fullExperiment.trialsPerArm - 1)".count)
       for arm in experiment.arms {
         let alternativesDigest = arm.alternativesDigest
+        let usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(arm)
         for replicate in 0..<experiment.trialsPerArm {
           let padding = String(repeating: "0", count: digits - "\(replicate)".count)
           let id = "\(experiment.name)-\(arm.name)-\(padding)\(replicate)"
           var trial = trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment)
           trial.alternativesDigest = alternativesDigest
+          trial.experiment.usesBFloat16 = usesBFloat16
           trials.append(trial)
         }
       }
@@ -93,7 +94,7 @@ extension Study {
     }
     // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
     return dimensions.map { dimension in
-      let index = experiment.variesOnlyReplicates(dimension, of: arm) ? replicate : repetition
+      let index = arm.variesOnlyReplicates(dimension) ? replicate : repetition
       // Seeds depend on the spelling of this label, which therefore must not change.
       let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(

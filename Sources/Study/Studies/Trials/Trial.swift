@@ -6,7 +6,7 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The position in the study, from 0.
   package var number: Int
 
-  /// The unique ID, which is also the name of the trial's directory, such as `size-heatmap-07`.
+  /// The unique ID, which is also the name of the trial's directory, such as `size-paper-07`.
   package var id: String
 
   /// The position in the arm, from 0. Trials of an experiment with the same replicate have the same seed, so that arms

@@ -12,15 +12,12 @@ struct ArmModel {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
-    /// Whether all arms set `classification_loss`, which tells if an ONNX model's outputs are for softmax or sigmoid.
-    let isLossKnown: Bool
-
     /// The models by the YAML texts of `fieldNames`; a text is `nil` if its field is not set.
     private(set) var models: [[String?]: ArmModel] = [:]
 
     mutating func load(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
       let key = fieldNames.map { fields[$0]?.node.flowText }
-      let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory, isLossKnown: isLossKnown)
+      let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory)
       models[key] = model
       return model
     }
@@ -35,13 +32,13 @@ struct ArmModel {
   let network: Network?
 
   /// All fields that the initializer reads.
-  private static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
+  private static let fieldNames = ["model", "target_layers", "weights", "preprocessing", "classification_loss"]
 
-  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?, isLossKnown: Bool) throws {
+  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
-    targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
+    let layers = try fields["target_layers"]?.layerNames() ?? []
+    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: layers, in: directory)
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
 
     var weights = embeddedWeights
@@ -56,12 +53,26 @@ struct ArmModel {
     if let thirdParty {
       if let reason = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(reason) }
       weights?.assumptions = thirdParty.assumptions(
-        for: experiment.source, isNormalizationKnown: normalization != nil, isLossKnown: isLossKnown)
+        for: experiment.source, isNormalizationKnown: normalization != nil,
+        isLossKnown: fields["classification_loss"] != nil)
+    } else if normalization == nil, weights?.isResolved == true {
+      weights?.assumptions = [.preprocessing]
     }
+    // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
+    let defaultLayers = layers.isEmpty || network == nil ? [] : (try? kind.network(for: format))?.attributionLayers
+    targetLayers = layers == defaultLayers ? [] : layers
     self.kind = kind
     self.network = network
     self.weights = weights
-    inputNormalization = normalization ?? thirdParty?.inference.normalization
+    let isDefault = normalization == .inception && thirdParty == nil && Self.lacksNormalization(weights, of: network)
+    inputNormalization = isDefault ? nil : normalization ?? thirdParty?.inference.normalization
+  }
+
+  /// Returns whether the weights are random, or are known to state no normalization.
+  private static func lacksNormalization(_ weights: WeightsFile?, of network: Network?) -> Bool {
+    guard let weights else { return true }
+    guard let network, weights.isResolved else { return false }
+    return (try? weights.declaredNormalization(for: network)) == nil
   }
 
   /// Reads the field `model`. Only an ONNX file has embedded weights.

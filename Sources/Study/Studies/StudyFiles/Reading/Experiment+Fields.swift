@@ -1,5 +1,6 @@
 import Demos
 import Documents
+import Foundation
 
 extension Experiment {
   /// The fields that a study file may set for the study or an experiment.
@@ -66,14 +67,15 @@ extension Experiment {
     FieldDefinition(
       "scenario",
       """
-      Synthetic cardiac images: `size`, `marker`, or a white box whose position encodes the class: `corner`, `edge`, \
-      or `near` the heart. Or images of a `dataset`: `decoy` (a patch whose gray level encodes the class only in the \
-      training set), `stamp` and `moving_stamp` (a timestamp in one corner or anywhere), and `clean` (no shortcut).
+      Synthetic cardiac images: `size` and `tag`, the paper's experiments 1 and 2, or a white box, the marker, whose \
+      position encodes the class: `corner`, `edge`, or `near` the heart. Or images of a `dataset`: `decoy` (a patch \
+      whose gray level encodes the class only in the training set), `stamp` and `moving_stamp` (a timestamp in one \
+      corner or anywhere), and `clean` (no shortcut).
       """),
     FieldDefinition(
       "shortcut_strength",
       """
-      The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `marker` encodes the \
+      The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `tag` encodes the \
       sex instead. The default is 1 for `decoy` and 0.9 for timestamps, which puts them on 95 % of the defective and \
       5 % of the intact solar cells.
       """),
@@ -103,19 +105,41 @@ extension Experiment {
   }
 
   /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
-  init(_ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+  init(
+    _ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?,
+    usage: inout FieldUsage
+  ) throws {
     try self.init(withoutArms: field, inheriting: study, seed: seed, context: context)
-    let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
-    let isLossKnown = armFields.allSatisfy { $0.fields["classification_loss"] != nil }
-    var models = ArmModel.Cache(directory: context?.directory, isLossKnown: isLossKnown)
-    arms = try armFields.map { try readArm($0, models: &models) }
+    let fields = try Self.ownFields(of: field).inheriting(study)
+    let armFields = try readArms(fields, directory: context?.directory, usage: &usage)
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, fields) in zip(arms, armFields.map(\.fields)) {
       if let error = pruningError(for: arm) { throw try fields.required("pruner").error(error) }
     }
-    enableRefitByDefault(armFields)
-    usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
+    usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision.usesBFloat16
     roundTrialsUpToFolds()
+  }
+
+  /// Reads `arms`, and returns the fields of each.
+  private mutating func readArms(_ fields: DocumentFields, directory: URL?, usage: inout FieldUsage) throws
+    -> [ArmFields]
+  {
+    var models = ArmModel.Cache(directory: directory)
+    var armsByName: [String: Arm] = [:]
+    var armFields: [ArmFields] = []
+    for point in try ArmFields.all(of: fields) {
+      let (arm, usedNames) = try readArm(point, models: &models)
+      usage.record(point.fields, using: usedNames)
+      if let earlier = armsByName.updateValue(arm, forKey: arm.name.lowercased()) {
+        // Grid points that differ only in values without an effect are the same arm.
+        if earlier.sweep == arm.sweep { continue }
+        let name = DocumentField.quoted(arm.name)
+        throw point.fields.mapping.error("two arms get the name \(name); remove one, or name them in `arms`")
+      }
+      arms.append(arm)
+      armFields.append(point)
+    }
+    return armFields
   }
 
   private static func ownFields(of field: DocumentField) throws -> DocumentFields {
@@ -155,20 +179,6 @@ extension Experiment {
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }
-  }
-
-  /// Enables `refit` in the arms that omit the field, if all arms support it, so that they learn from the same images.
-  private mutating func enableRefitByDefault(_ armFields: [ArmFields]) {
-    guard alternatives.allSatisfy({ $0.refitError(on: source) == nil }) else { return }
-    for index in arms.indices where armFields[index].fields["refit"] == nil {
-      arms[index].updateAlternatives { $0.refit = true }
-    }
-  }
-
-  /// Returns whether an arm has frozen layers that bfloat16 would speed up.
-  private func gainsFromBFloat16(_ arm: Arm) -> Bool {
-    guard source.format.isResolved, arm.isPretrained, arm.trainableLayers != .all else { return false }
-    return (try? arm.backbone(for: source.format))?.gainsFromBFloat16 == true
   }
 
   /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.

@@ -17,23 +17,30 @@ extension Experiment {
   ///
   /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives. Each is read like an arm of its own, so
   /// that it gets the defaults of its optimizer, and its mistakes are reported before any trial samples it.
-  func readArm(_ armFields: ArmFields, models: inout ArmModel.Cache) throws -> Arm {
+  /// - Returns: the arm, and the names of the settings that one of its alternatives uses.
+  func readArm(_ armFields: ArmFields, models: inout ArmModel.Cache) throws -> (arm: Arm, usedNames: Set<String>) {
     var alternatives: [Alternative] = []
     var seen: Set<SettingValues> = []
+    var usedNames: Set<String> = []
+    // Values without an effect do not count: with L-BFGS, all values of `epochs` give the same alternative or arm.
     for (fields, values) in try SweepExpander<SampledValue>.expand(arm: armFields.fields) {
       let reader = ArmReader(fields: fields, model: try models.load(fields, in: self), experiment: self)
-      var arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
-      arm.sweep = armFields.gridPoint
-      // Settings without an effect do not count: with L-BFGS, all choices of `epochs` give the same alternative.
-      let usedSettings = ArmSetting.all.filter(arm.uses).map(\.name)
-      let alternative = Alternative(arm: arm, sampledValues: values.filter { usedSettings.contains($0.settingName) })
+      let arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
+      let names = reader.usedSettings(of: arm).map(\.name)
+      usedNames.formUnion(names)
+      let alternative = Alternative(arm: arm, sampledValues: values.filter { names.contains($0.settingName) })
       if seen.insert(alternative.choices).inserted { alternatives.append(alternative) }
     }
     // An arm is stored as its first alternative, which exists even without choices.
     var arm = alternatives[0].arm
     arm.otherAlternatives = alternatives.dropFirst().map(\.arm)
     arm.searchSpace = SearchSpace(of: alternatives)
-    return arm
+    let effective = armFields.keepingGridValues(of: usedNames)
+    arm.updateAlternatives {
+      $0.name = effective.name
+      $0.sweep = effective.gridPoint
+    }
+    return (arm, usedNames)
   }
 }
 

@@ -5,9 +5,9 @@ import Foundation
 
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
-  /// Synthetic cardiac MRI images, whose class is the size of the heart. `marker` adds a marker that correlates with
-  /// the class, by `shortcut_strength`.
-  case size, marker
+  /// Synthetic cardiac MRI images, whose class is the size of the heart. `tag` adds a small white square that
+  /// correlates with the sex or, by `shortcut_strength`, with the class.
+  case size, tag
 
   /// Synthetic cardiac MRI images, whose class is the position of a white box in a corner, at an edge or by the heart.
   case corner, edge, near
@@ -24,10 +24,10 @@ private enum Scenario: String, CaseIterable {
   /// Throws if a field is set that has no effect on the scenario.
   func checkFieldsApply(_ fields: DocumentFields) throws {
     let problem = "does not apply to the scenario `\(rawValue)`"
-    if let field = fields["shortcut_strength"], ![.marker, .decoy, .stamp, .movingStamp].contains(self) {
+    if let field = fields["shortcut_strength"], ![.tag, .decoy, .stamp, .movingStamp].contains(self) {
       throw field.error("\(problem); remove it")
     }
-    if let field = fields["dataset"], [.size, .marker, .corner, .edge, .near].contains(self) {
+    if let field = fields["dataset"], [.size, .tag, .corner, .edge, .near].contains(self) {
       throw field.error("\(problem), whose images are synthetic; remove it")
     }
   }
@@ -44,7 +44,7 @@ private enum Scenario: String, CaseIterable {
 
     switch self {
     case .size: return .cardiac(CardiacImages(.size))
-    case .marker: return .cardiac(CardiacImages(.marker, shortcutStrength: strength))
+    case .tag: return .cardiac(CardiacImages(.tag, shortcutStrength: strength))
     case .corner: return .cardiac(CardiacImages(.corner))
     case .edge: return .cardiac(CardiacImages(.edge))
     case .near: return .cardiac(CardiacImages(.near))

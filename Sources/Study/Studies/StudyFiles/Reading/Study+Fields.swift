@@ -91,8 +91,9 @@ extension Study {
   private mutating func readExperiments(
     _ list: DocumentField, inheriting fields: DocumentFields, context: StudyFile.Context?
   ) throws {
+    var usage = FieldUsage()
     for item in try list.items(expected: "experiments") {
-      let experiment = try Experiment(item, inheriting: fields, seed: seed, context: context)
+      let experiment = try Experiment(item, inheriting: fields, seed: seed, context: context, usage: &usage)
       experiments.append(experiment)
       guard fullTrialCount <= Self.maxTrials else {
         throw list.error("too many trials; the limit is \(Self.maxTrials) per study")
@@ -107,5 +108,6 @@ extension Study {
           "trials of another experiment are named \(DocumentField.quoted(prefix)) too; rename the experiment or arm")
       }
     }
+    try usage.requireAllUsed()
   }
 }

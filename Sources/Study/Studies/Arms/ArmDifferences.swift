@@ -1,0 +1,69 @@
+import Documents
+import Search
+
+extension Study {
+  /// A table of the resolved settings in which the arms differ, under a heading, for each experiment with several arms.
+  /// Experiments with the same table share it.
+  package var armDifferences: [String] {
+    let compared = experiments.filter { $0.arms.count > 1 }
+    let tables = compared.map { ArmDifferences(among: $0.arms).lines }
+    return tables.uniqued().map { table in
+      let names = zip(compared, tables).filter { $1 == table }.map(\.0.name)
+      let subject = "The arms of \(names.count == 1 ? "experiment" : "experiments") \(names.list("and"))"
+      guard !table.isEmpty else { return "\(subject) have the same settings." }
+      return (["\(subject) differ in these settings:"] + table).joined(separator: "\n  ")
+    }
+  }
+}
+
+/// The settings that have several values among the arms to which they apply.
+private struct ArmDifferences {
+  private let names: [String]
+
+  /// For each field, its name and then its value in each arm.
+  private let rows: [[String]]
+
+  init(among arms: [Arm]) {
+    names = arms.map(\.name)
+    rows = ArmSetting.all.flatMap { Self.rows(of: $0, among: arms) }
+  }
+
+  /// The table, with a line per arm or per field, whichever is narrower; empty if the arms do not differ.
+  var lines: [String] {
+    guard !rows.isEmpty else { return [] }
+    let byField = [["arm"] + names] + rows
+    let byArm = byField[0].indices.map { index in byField.map { $0[index] } }
+    let tables = [byArm, byField].map { TextTable($0, textColumns: .max).lines }
+    return tables.min { $0.map(\.count).max() ?? 0 < $1.map(\.count).max() ?? 0 } ?? []
+  }
+
+  private static func rows(of setting: ArmSetting, among arms: [Arm]) -> [[String]] {
+    func row(_ field: String, _ values: [String?]) -> [String]? {
+      Set(values.compactMap(\.self)).count > 1 ? [field] + values.map { $0 ?? "-" } : nil
+    }
+
+    let rows = setting.columns.compactMap { column in row(column.field, arms.map { $0.text(of: column, in: setting) }) }
+    guard rows.isEmpty else { return rows }
+    // Different networks and files can have the same name, and are then numbered.
+    let owners = arms.map { arm in arms.firstIndex { $0.uses(setting) && $0.hasSame(setting, as: arm) } }
+    let distinct = owners.uniqued()
+    let values = zip(arms, owners).map { arm, owner in
+      arm.text(of: setting.columns[0], in: setting).map { "\($0) (\((distinct.firstIndex(of: owner) ?? 0) + 1))" }
+    }
+    return row(setting.name, values).map { [$0] } ?? []
+  }
+}
+
+extension Arm {
+  /// Returns the values and ranges that trials can have in a column; `nil` if it does not apply to the arm.
+  fileprivate func text(of column: SettingColumn, in setting: ArmSetting) -> String? {
+    let texts = zip(alternatives, searchSpace.subspaces).compactMap { alternative, subspace -> String? in
+      guard alternative.uses(setting) else { return nil }
+      let dimensions = subspace.dimensions.map { searchSpace.dimensions[$0] }
+      let range = dimensions.first { SettingPath($0.name).withoutIndex == column.field }?.distribution.bounds
+      guard let range else { return column.valueInArm(alternative)?.description }
+      return "\(SettingValue.number(range.lowerBound)) to \(SettingValue.number(range.upperBound))"
+    }
+    return texts.isEmpty ? nil : texts.uniqued().joined(separator: " or ")
+  }
+}

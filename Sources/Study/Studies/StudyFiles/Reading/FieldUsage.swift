@@ -1,0 +1,29 @@
+import Documents
+
+/// A record of the fields that arms use and ignore. An inherited field may suit only some arms, but not none.
+struct FieldUsage {
+  private var usedPaths: Set<String?> = []
+  private var ignored: [DocumentField] = []
+
+  /// Records the fields of an arm, including the inherited ones.
+  mutating func record(_ fields: DocumentFields, using settingNames: Set<String>) {
+    for name in Arm.fields.names {
+      guard let field = fields[name] else { continue }
+      if settingNames.contains(name) {
+        usedPaths.insert(field.path)
+      } else {
+        ignored.append(field)
+      }
+    }
+  }
+
+  /// Throws if all arms that have a field ignore it.
+  func requireAllUsed() throws {
+    guard let field = ignored.first(where: { !usedPaths.contains($0.path) }) else { return }
+    throw field.error(
+      """
+      applies to no arm, since linear probes (`optimizer: lbfgs`) are fitted without gradient descent; remove it, or \
+      set `optimizer: adamw` for all arms
+      """)
+  }
+}

@@ -1,0 +1,112 @@
+import Datasets
+import Documents
+import Foundation
+import Studies
+import TestKit
+import Testing
+
+/// Holds random studies against the guarantee that a study file means what it says.
+///
+/// Nothing is trained: `Trial.identity` covers all that determines a model, and `RandomStudyTests` compares weights.
+@Suite struct RandomSettingsTests {
+  /// The first seeds of each kind of study. Most defaults concern linear probes and folds, which few studies have.
+  private static var seeds: [UInt64] {
+    let all = [UInt64](0..<500)
+    if isThorough { return all }
+    let files = all.map { (seed: $0, file: RandomStudyFile(seed: $0)) }.filter { $0.file.dataset?.classCount ?? 0 < 4 }
+    let kinds = Dictionary(grouping: files) { _, file in
+      ["folds: ", "start.", "global average"].map(file.text.contains)
+    }
+    return kinds.values.flatMap { $0.prefix(2).map(\.seed) }.sorted()
+  }
+
+  @Test(.serialized, arguments: seeds) func `study file means what it says`(seed: UInt64) throws {
+    let variants = try StudyVariants(seed: seed)
+    try variants.expectWrittenDefaultsChangeNothing()
+    try variants.expectArmsAreIndependent()
+    try variants.expectFieldsChangeOnlyThemselves()
+  }
+}
+
+/// A random study, which is resolved with different arms.
+private struct StudyVariants {
+  private static let followersOfNetwork = [
+    "optimizer", "class_weights", "learning_rate", "weight_decay", "epochs", "batch_size", "refit",
+  ]
+
+  /// The settings whose defaults may follow a field, as the manual lists them.
+  private static let followers = [
+    "weights": followersOfNetwork + ["preprocessing"], "trainable_layers": followersOfNetwork,
+    "optimizer": ["weight_decay", "refit"],
+  ]
+
+  private let sandbox: StudySandbox
+  private let datasets = DatasetStore(cache: nil)
+  private var file: RandomStudyFile
+
+  /// Random arms that are accepted, each with the study in which it is alone.
+  private var arms: [(fields: YAMLFields, alone: Study)] = []
+
+  init(seed: UInt64) throws {
+    sandbox = try StudySandbox()
+    file = RandomStudyFile(seed: seed)
+    file.study["comparisons"] = nil
+    file.study["published"] = nil
+    try file.write(to: sandbox.root)
+    // The less an arm says, the more defaults it has.
+    let plain: [YAMLFields] = [["name": "plain"], ["name": "head", "trainable_layers": "head"]]
+    for fields in plain + (0..<4).map({ file.drawArm(named: "arm\($0)", isAlone: false) }) {
+      if let alone = try? study(with: [fields]) { arms.append((fields, alone)) }
+    }
+    // Of 500 studies, a few have images that are refused.
+    #expect(arms.count > 1 || isThorough)
+  }
+
+  private func study(with arms: [YAMLFields]) throws -> Study {
+    var edited = file
+    edited.arms = arms
+    return try StudyFile(text: edited.text, name: "study.yaml", directory: sandbox.root).resolved(with: datasets)
+  }
+
+  private func identities(of arm: YAMLFields, in trials: [Trial]) -> [String] {
+    trials.filter { $0.arm.baseName == arm["name"] }.map(\.identity)
+  }
+
+  /// Writes one default at a time, since the others would hide what follows from it.
+  func expectWrittenDefaultsChangeNothing() throws {
+    for (fields, alone) in arms {
+      let defaults = try alone.experiments[0].unwrittenDefaults(of: fields, inheriting: file.study)
+      let written = defaults.names.map { fields.setting($0, to: defaults[$0]).setting("name", to: $0) }
+      let trials = try study(with: written).trials()
+      let expected = identities(of: fields, in: alone.trials())
+      for arm in written {
+        #expect(identities(of: arm, in: trials) == expected, "\(arm)")
+      }
+    }
+  }
+
+  func expectArmsAreIndependent() throws {
+    for order in [arms, arms.reversed()] where !order.isEmpty {
+      let trials = try study(with: order.map(\.fields)).trials()
+      for (fields, alone) in arms {
+        #expect(identities(of: fields, in: trials) == identities(of: fields, in: alone.trials()), "\(fields)")
+      }
+    }
+  }
+
+  /// Gives the first arms one field of another arm at a time. That may be refused, but never has a side effect.
+  func expectFieldsChangeOnlyThemselves() throws {
+    let edits = arms.flatMap { arm in arm.fields.names.filter { $0 != "name" }.map { [$0, arm.fields[$0] ?? ""] } }
+    for (fields, alone) in arms.prefix(2) {
+      let original = alone.experiments[0].arms[0]
+      for edit in edits.uniqued() {
+        let name = edit[0]
+        guard let edited = try? study(with: [fields.setting(name, to: edit[1])]) else { continue }
+        let others = ArmSetting.all.filter { $0.name != name && !Self.followers[name, default: []].contains($0.name) }
+        for arm in edited.experiments[0].alternatives {
+          #expect(others.filter { !arm.hasSame($0, as: original) }.map(\.name) == [], "\(edit) in \(fields)")
+        }
+      }
+    }
+  }
+}
