@@ -39,6 +39,13 @@ import TrialResults
     #expect(arm(patience: 2).isComplete(after: epochs(accuracies)) == isComplete)
   }
 
+  @Test func `epochs of the warm-up do not count for the patience`() {
+    var arm = arm(patience: 2)
+    arm.learningRateSchedule.warmupRatio = 0.4
+    #expect(!arm.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5])))
+    #expect(arm.isComplete(after: epochs([0.5, 0.5, 0.5, 0.5, 0.5])))
+  }
+
   /// The validation images may have the same shortcut as the training images.
   @Test func `robust accuracy counts if it is known`() {
     let results = epochs([0.7, 0.8, 0.9], robust: [0.6, 0.5, 0.4])

@@ -9,7 +9,8 @@ extension Arm {
     guard let patience,
       let best = comparedEpochs(results).max(by: { results[$0].selectionAccuracy < results[$1].selectionAccuracy })
     else { return false }
-    return results.count - 1 - best >= patience
+    // While the learning rate is low, a lack of progress says nothing.
+    return results.count - max(best + 1, warmupEpochs) >= patience
   }
 
   /// The index of the epoch to keep if training ends after the epochs with these results; `nil` without epochs.

@@ -20,16 +20,16 @@ struct BackgroundExchange: Mitigation {
     var random = RandomGenerator(seed: seed)
     let masks = image.masks
     let format = masks.images.format
-    guard random.uniform() < fraction, image.hasMask || !masks.hasMasks else { return nil }
+    guard random.uniform() < fraction, image.hasMask || !masks.dividesImages else { return nil }
     var pixels = image.pixels()
     var region = image.irrelevantPixels()
     // The light on an object depends on its background. An artifact does not change what is around it.
-    if !masks.hasMasks || (fill == .exchangeAll && !format.masksMarkIrrelevantRegion) {
+    if !masks.dividesImages || (fill == .exchangeAll && !format.masksMarkIrrelevantRegion) {
       guard let donor = masks.randomImage(otherThan: image.index, &random) else { return nil }
       let details = ImageDetails(pixels, width: format.width, channels: image.channels, ignoring: region)
       details.draw(with: masks.appearance(of: donor, channels: image.channels), into: &pixels)
     }
-    guard masks.hasMasks else { return pixels }
+    guard masks.dividesImages else { return pixels }
     let other = fill == .noise ? nil : masks.randomImage(otherThan: image.index, &random)
     // Images without an artifact are changed too. Otherwise, traces of the change would reveal the class.
     if !region.contains(true), let markedImage = masks.randomImageWithIrrelevantRegion(like: image.index, &random) {

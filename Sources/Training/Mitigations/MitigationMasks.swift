@@ -66,26 +66,30 @@ package struct MitigationMasks: Sendable {
 
   /// - Parameters:
   ///   - fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
-  ///   - predicted: the predicted regions of the dataset, and the position of each image in it.
+  ///   - predicted: the predicted regions of the dataset.
   package init(
-    _ kind: MaskKind, of images: ImageDataset, fraction: Double = 1,
-    predicted: (regions: PredictedRegions, positions: [Int])? = nil, seed: UInt64, cache: Cache
+    _ kind: MaskKind, ofTrainingImagesIn sets: ImageSets, fraction: Double, predicted: PredictedRegions?, seed: UInt64,
+    cache: Cache
   ) {
+    let images = sets.training
+    let positions = sets.positions(of: .training)
     self.kind = kind
     self.images = images
     self.cache = cache
     imageSeed = seed
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
     shuffledSources = Self.shuffledSources(count: images.count, seed: self.seed)
-    let maps = predicted.map { regions, positions in positions.map { regions[$0] } } ?? []
+    let maps = predicted.map { regions in positions.map { regions[$0] } } ?? []
     predictedMaps = maps
-    regionDigest = predicted?.regions.digest ?? ""
+    regionDigest = predicted?.digest ?? ""
 
     func isPredicted(_ image: Int) -> Bool {
       !maps.isEmpty && maps[image] != nil
     }
 
-    let isUsed = Self.usedMasks(of: images, fraction: fraction, seed: seed).enumerated().map { $1 || isPredicted($0) }
+    // The masks are sampled from the whole dataset, so that all folds and the localizer use the same ones.
+    let isSampled = sets.usedMasks(fraction: fraction, seed: seed)
+    let isUsed = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
     let fold = images.fold(of:)
@@ -94,18 +98,6 @@ package struct MitigationMasks: Sendable {
       members.filter { isPredicted($0) || images.hasIrrelevantPixels($0) }
     }
     allImages = Dictionary(grouping: isUsed.indices, by: fold)
-  }
-
-  /// Returns whether each image has a mask that is among a random fraction of all masks.
-  static func usedMasks(of images: ImageDataset, fraction: Double, seed: UInt64) -> [Bool] {
-    var isUsed = images.hasMask
-    guard fraction < 1 else { return isUsed }
-    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
-    let order = random.permutation(of: isUsed.count).filter { images.hasMask[$0] }
-    for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
-      isUsed[image] = false
-    }
-    return isUsed
   }
 
   package var hasPredictedRegions: Bool { !predictedMaps.isEmpty }
@@ -119,6 +111,9 @@ package struct MitigationMasks: Sendable {
 
   /// Whether any image has a mask that is used.
   package var hasMasks: Bool { !imagesWithMask.isEmpty }
+
+  /// Whether masks divide images into a relevant and an irrelevant region.
+  var dividesImages: Bool { hasMasks && kind != .whole }
 
   /// Assigns each image the mask of the next one in a random cycle, so that no image gets its own.
   private static func shuffledSources(count: Int, seed: UInt64) -> [Int] {

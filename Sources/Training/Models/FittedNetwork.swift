@@ -42,15 +42,17 @@ package struct FittedNetwork: Sendable {
 
   package var hasFiniteWeights: Bool { weights.allSatisfy(\.value.buffer.isFinite) }
 
-  /// Returns whether a layer has the same output in both networks, since they share all weights up to it.
+  /// Returns whether a layer has the same output in both networks, since they share all layers and weights up to it.
   package func sharesOutput(of layer: Int, with other: FittedNetwork) -> Bool {
     guard layer < min(network.layers.count, other.network.layers.count), network.identity == other.network.identity,
       network.layers[layer].name == other.network.layers[layer].name,
       network.layers[layer].shape == other.network.layers[layer].shape
     else { return false }
-    return weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
+    let sharesWeights = weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
       $0.value.buffer === $1.value.buffer
     }
+    return sharesWeights
+      && Network.Description(network, through: layer) == Network.Description(other.network, through: layer)
   }
 }
 

@@ -91,7 +91,7 @@ struct ModelFitting {
     let weights = trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights
     for (index, branch) in trial.branches.enumerated() {
       model.branches[index].patientClassifier = PatientClassifier(
-        trainedOn: sets.training, observations, branch: index, takesLogits: branch.hasHeadOnlyMitigation,
+        trainedOn: sets.training, observations, branch: index, takesLogits: branch.mitigatesOnlyLogits,
         offsets: trial.arm.mitigations.logitOffsets(of: sets.training),
         classWeights: { weights.values(classIndices: $0, classCount: sets.training.format.classes.count) })
     }

@@ -51,9 +51,14 @@ struct ModelPreparation {
   /// Returns a text that identifies a localizer on pretrained layers.
   private func localizerKey(maskFraction: Double) -> String {
     let backbone = trial.baseNetwork
+    let sets = trialImages.sets
+    let isSharedByFolds =
+      sets.training.format.segments.isEmpty
+      || sets.crossFittingHalves(maskFraction: maskFraction, seed: trial.imageSeed) != nil
     let parts = [
-      backbone.identity, "\(backbone.featureLayerIndex)", trial.arm.weights?.digest ?? "",
-      trialImages.sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
+      features.cache.key(ofLayer: backbone.layers.count - 1, in: backbone), "\(backbone.featureLayerIndex)",
+      trial.arm.weights?.digest ?? "", (isSharedByFolds ? sets.original : sets).digest,
+      "\(trial.imageSeed) \(maskFraction)",
     ]
     return parts.joined(separator: " ")
   }

@@ -262,6 +262,8 @@ extension TrainingStep {
     hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
     hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsExceptGroupAdjustment)) ?? Data())
     hash.update(sorted.map(\.key).joined(separator: "\n"))
+    // With a `mask_fraction`, the split decides which masks are used.
+    hash.update(Data(step.mitigations.flatMap(\.masks.isUsed).map { $0 ? 1 : 0 }))
     hash.update(images.predictedRegions.values.map(\.digest).sorted().joined())
     let source = FeatureSource(
       name: "changed \(hash.hexDigest) \(trial.imageSeed) \(versions)", imageCount: versions * training.count

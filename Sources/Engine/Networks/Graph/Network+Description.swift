@@ -3,15 +3,16 @@ import Kernels
 // Serialization without weights. Operations are identified by type name.
 extension Network {
   /// A network without its weights and its image size.
-  package struct Description: Codable, Equatable, Sendable {
+  package struct Description: Codable, Hashable, Sendable {
     package let name: String
     package let channels: Int
     private let layers: [LayerDescription]
 
-    package init(_ network: Network, name: String? = nil) {
+    /// - Parameter lastLayer: the index of the last layer to describe.
+    package init(_ network: Network, name: String? = nil, through lastLayer: Int = .max) {
       self.name = name ?? network.name
       channels = network.imageChannels
-      layers = network.layers.map(LayerDescription.init)
+      layers = network.layers.enumerated().prefix { $0.offset <= lastLayer }.map { LayerDescription($0.element) }
     }
 
     package func network(for inputShape: Shape) throws -> Network {
@@ -32,7 +33,7 @@ extension Network {
     }
   }
 
-  private struct LayerDescription: Codable, Equatable, Sendable {
+  private struct LayerDescription: Codable, Hashable, Sendable {
     let name: String
     let aliases: [String]
     let operation: any LayerOperation
@@ -69,6 +70,10 @@ extension Network {
       try fields.encode(inputs, forKey: .inputs)
       try fields.encode(OperationRegistry.name(of: type(of: operation)), forKey: .operation)
       try operation.encode(to: fields.superEncoder(forKey: .settings))
+    }
+
+    func hash(into hasher: inout Hasher) {
+      hasher.combine(name)
     }
 
     static func == (a: LayerDescription, b: LayerDescription) -> Bool {

@@ -122,6 +122,12 @@ extension Arm {
   /// Whether all seeds give the same model: it is a linear probe whose mitigations need nothing but the logits.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
+  /// The number of epochs in which the learning rate still rises.
+  package var warmupEpochs: Int {
+    // The epsilon absorbs floating-point error, which would otherwise add an epoch.
+    Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
+  }
+
   /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
   package var comparesEpochs: Bool { keep == .best || patience != nil }
 }

@@ -167,7 +167,8 @@ extension ArmSetting {
       "patience", \.patience, requiresGradientDescent: true,
       """
       Ends the training after this number of epochs without a higher validation accuracy (the one that `keep: best` \
-      maximizes); `none` by default, shown as 0 in result tables. `lr_schedule` still spans all `epochs`.
+      maximizes); `none` by default, shown as 0 in result tables. Epochs of the warm-up do not count, and \
+      `lr_schedule` still spans all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [

@@ -15,8 +15,6 @@ extension Arm {
     // Last-layer retraining and ensembles finish the model only after the epochs that a pruner compares.
     let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
-    // The epsilon absorbs floating-point error, which would otherwise add an epoch.
-    let warmupEpochs = Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
     return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
 

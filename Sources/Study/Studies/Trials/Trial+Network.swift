@@ -39,13 +39,13 @@ extension Trial {
     }
   }
 
-  /// Whether a mitigation affects only the weights of the head. A `PatientClassifier` must then take the logits as its
-  /// input, since the features would bypass the mitigation.
-  package var hasHeadOnlyMitigation: Bool {
+  /// Whether a mitigation protects the logits, while the features may still show the shortcut. A `PatientClassifier`
+  /// must then take the logits as its input, since the features would bypass the mitigation.
+  package var mitigatesOnlyLogits: Bool {
     let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigationRequiringLinearProbe != nil
     // Group logit adjustment uses neither, and does not count: `PatientClassifier` applies the same offsets itself.
-    let usesHeatmapsOrEditedImages = arm.mitigationInput != .nothing
-    return retrainsOrPenalizesHead || (arm.trainableLayers == .head && usesHeatmapsOrEditedImages)
+    let usesHeatmapsOrEditedImages = arm.mitigations.contains { $0.implementation.input != .nothing && $0.weight > 0 }
+    return retrainsOrPenalizesHead || usesHeatmapsOrEditedImages
   }
 }
 

@@ -1,4 +1,5 @@
 import Images
+import Randomness
 
 /// Which images have a mask that mitigations use, and which need a localizer.
 extension ImageSets {
@@ -7,7 +8,7 @@ extension ImageSets {
   func usedMasks(fraction: Double, seed: UInt64) -> [Bool] {
     DatasetSplit.allCases.flatMap { split -> [Bool] in
       let images = original[split]
-      let isMasked = MitigationMasks.usedMasks(of: images, fraction: fraction, seed: seed)
+      let isMasked = images.sampledMasks(fraction: fraction, seed: seed)
       // The other slices of a volume with a mask show where the region is not.
       let patients = images.patientIndices
       let maskedPatients = Set(zip(patients, isMasked).filter(\.1).map(\.0))
@@ -16,6 +17,14 @@ extension ImageSets {
         return isMasked[image] || (isEmptySlice && maskedPatients.contains(patients[image]))
       }
     }
+  }
+
+  /// Returns the positions of the images in the even and in the odd folds; `nil` unless both have masks that are used.
+  package func crossFittingHalves(maskFraction: Double, seed: UInt64) -> [[Int]]? {
+    let isUsed = usedMasks(fraction: maskFraction, seed: seed)
+    let folds = DatasetSplit.allCases.flatMap { original[$0].foldIndices }
+    let halves = [0, 1].map { half in folds.indices.filter { folds[$0] % 2 == half } }
+    return halves.allSatisfy { $0.contains { isUsed[$0] } } ? halves : nil
   }
 
   /// Returns the positions of the images that may be trained on, and whose region is to be predicted. It is empty if
@@ -35,5 +44,19 @@ extension ImageSets {
     let maskedClasses = Set(zip(classes, hasMask).filter(\.1).map(\.0))
     let areMostMasked = 2 * hasMask.count { $0 } > classes.count(where: maskedClasses.contains)
     return positions.filter { !isUsed[$0] && (!areMostMasked || maskedClasses.contains(classes[$0])) }
+  }
+}
+
+extension ImageDataset {
+  /// Returns whether each image has a mask that is among a random fraction of all masks.
+  fileprivate func sampledMasks(fraction: Double, seed: UInt64) -> [Bool] {
+    var isUsed = hasMask
+    guard fraction < 1 else { return isUsed }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
+    let order = random.permutation(of: isUsed.count).filter { hasMask[$0] }
+    for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
+      isUsed[image] = false
+    }
+    return isUsed
   }
 }

@@ -38,6 +38,7 @@ package struct LocalizerFit {
   private let network: FittedNetwork
 
   private let sets: ImageSets
+  private let maskFraction: Double
   private let seed: UInt64
   private let batch: (_ positions: [Int]) throws -> ImageBatch
 
@@ -53,6 +54,7 @@ package struct LocalizerFit {
   ) {
     self.network = network
     self.sets = sets
+    self.maskFraction = maskFraction
     self.seed = seed
     self.batch = batch
     isUsed = sets.usedMasks(fraction: maskFraction, seed: seed)
@@ -67,10 +69,8 @@ package struct LocalizerFit {
 
   /// Returns the localizer that all folds of a cross-validation share, or `localizer()` without folds or masks.
   package func crossFittedLocalizer() throws -> RegionLocalizer {
-    let halves = Dictionary(grouping: isUsed.indices) { sets.image(at: $0).fold(of: 0) % 2 }
-    let positions = [0, 1].map { halves[$0] ?? [] }
-    guard positions.allSatisfy({ $0.contains { isUsed[$0] } }) else { return try localizer() }
-    let members = try positions.map { positions in
+    guard let halves = sets.crossFittingHalves(maskFraction: maskFraction, seed: seed) else { return try localizer() }
+    let members = try halves.map { positions in
       RegionLocalizer.Member(
         network: try maskExamples(at: positions).fitting(network),
         seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted())

@@ -51,6 +51,9 @@ package final class FeatureCache: Sendable {
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
     var digests: [(buffers: [Buffer], digest: String)] = []
 
+    /// The digests of layers without their weights, which take milliseconds to compute.
+    var layerDigests: [Network.Description: String] = [:]
+
     /// The latest results of `shared`: a localizer, the images after a step, a localizer on these, and predicted
     /// regions.
     var shared: [(key: String, value: any Sendable)] = []
@@ -149,6 +152,16 @@ package final class FeatureCache: Sendable {
     return value
   }
 
+  /// Returns a key that is equal for networks with equal weights only if a layer has the same output in them.
+  func key(ofLayer index: Int, in network: Network) -> String {
+    let layers = Network.Description(network, through: index)
+    let known = state.withLock { $0.layerDigests[layers] }
+    // Layers that cannot be encoded are never taken for those of another process.
+    let digest = known ?? (try? JSONEncoder.stable.encode(layers)).map { blake2b($0) } ?? UUID().uuidString
+    state.withLock { $0.layerDigests[layers] = digest }
+    return "\(network.identity) \(digest)"
+  }
+
   /// Some images, and the network whose outputs are needed.
   private struct Request {
     let source: FeatureSource
@@ -196,7 +209,7 @@ package final class FeatureCache: Sendable {
     let layers = network.layers.prefix(index + 1).dropFirst(network.featureLayerIndex + 1)
     let weights = digest(of: request.parameters, layers.flatMap(\.parameterDeclarations).map(\.name))
     let isHeadInput = index != network.localizerInputIndex
-    let name = "\(request.source.name) \(isHeadInput) \(network.layers[index].name) \(weights)"
+    let name = "\(request.source.name) \(isHeadInput) \(key(ofLayer: index, in: network)) \(weights)"
     return try request.entry.set(named: name) {
       let start = isHeadInput ? startOfLocalizer(in: network, imageCount: imageCount) : network.featureLayerIndex
       let inputs =
@@ -229,7 +242,7 @@ package final class FeatureCache: Sendable {
     let names = network.layers.prefix(network.featureLayerIndex + 1).flatMap(\.parameterDeclarations).map(\.name)
 
     let weightDigest = digest(of: parameters, names)
-    let source = "\(network.identity) \(network.featureLayerIndex) \(images.digest) \(weightDigest)"
+    let source = "\(key(ofLayer: network.featureLayerIndex, in: network)) \(images.digest) \(weightDigest)"
     return state.withLock { state in
       let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
       state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 1 : 0) + [entry]

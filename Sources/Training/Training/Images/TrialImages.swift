@@ -82,7 +82,9 @@ extension ImageDataset {
 extension MitigationMasks {
   /// Creates the masks of the training images.
   package init(_ kind: MaskKind, of images: TrialImages, fraction: Double = 1, seed: UInt64) {
-    let predicted = images.predictedRegions[fraction].map { ($0, images.sets.positions(of: .training)) }
-    self.init(kind, of: images.training, fraction: fraction, predicted: predicted, seed: seed, cache: images.maskCache)
+    self.init(
+      kind, ofTrainingImagesIn: images.sets, fraction: fraction, predicted: images.predictedRegions[fraction],
+      seed: seed,
+      cache: images.maskCache)
   }
 }
