@@ -25,7 +25,7 @@ import Testing
 
   @Test(arguments: [
     ("mitigation: cam_variance", "epochs: 20", "epochs: applies to no arm"),
-    ("learning_rate: [0.1, 0.2]", "", "learning_rate: applies to no arm"),
+    ("learning_rate: [0.1, 0.2]", "", "learning_rate[0]: applies to no arm"),
     ("optimizer: sgd, epochs: 2", "epochs: {low: 1, high: 9}", "epochs: applies to no arm"),
     ("mitigation: contrastive", "", "cannot add a term to the loss"),
     ("augmentation: {flip: horizontal}", "", "without `augmentation`"),

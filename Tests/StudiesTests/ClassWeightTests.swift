@@ -6,7 +6,7 @@ import Testing
   @Test func `inner class weights override outer ones`() throws {
     let text = StudySamples.valid(replacing: "epochs: 2", by: "class_weights: balanced\nepochs: 2")
       .replacing("- name: b", with: "- name: b\n        class_weights: none")
-      .replacing("scenario: tag", with: "scenario: marker\n    class_weights: [1, 2, 0.5, 4]")
+      .replacing("scenario: tag", with: "scenario: tag\n    class_weights: [1, 2, 0.5, 4]")
     let study = try StudyFile.parse(text: text, name: "study.yaml")
     #expect(study.experiments[0].arms.map(\.classWeights) == [.balanced, .equal])
     #expect(study.experiments[1].arms.map(\.classWeights) == [.values([1, 2, 0.5, 4])])

@@ -46,7 +46,7 @@ import Training
     // PyTorch's default.
     #expect(plain.weightDecay == 0.01)
     #expect(plain.labelSmoothing == 0 && plain.averageDecay == 0 && plain.maxGradientNorm == 0)
-    #expect(try arms("")[0].weightDecay == 0)
+    #expect(try arms("optimizer: sgd")[0].weightDecay == 0)
   }
 
   @Test func `settings that a study leaves out have defaults`() throws {

@@ -57,7 +57,7 @@ struct LeaderboardTests {
 
   @Test(arguments: [
     ("epochs: 2", 2, false), ("epochs: [1, 2]", 2, true), ("learning_rate: {low: 1e-3, high: 2e-3}", 2, false),
-    ("learning_rate: {low: 1e-3, high: 2e-3}", 1, true), ("learning_rate: {low: 1e-3, high: 1e-2}", 2, true),
+    ("learning_rate: {low: 1e-3, high: 2e-3}", 1, false), ("learning_rate: {low: 1e-3, high: 1e-2}", 2, true),
     ("sampler: bayesian\nlearning_rate: {low: 1e-3, high: 2e-3}", 2, true),
     ("learning_rate: {low: 1e-3, high: 2e-3}\nema_decay: {low: 0.5, high: 0.9}", 2, true),
   ])

@@ -24,7 +24,7 @@ import Testing
 
   private func study(_ settings: String) throws -> Study {
     let file = directory.appending(path: "study.yaml")
-    try Data("\(settings)\n\(StudySamples.valid)".utf8).write(to: file)
+    try Data("\(settings)\nlast_layer_init: uniform\n\(StudySamples.valid)".utf8).write(to: file)
     return try StudyFile.load(path: file.path).study
   }
 
@@ -39,7 +39,7 @@ import Testing
   @Test func `field determines the normalization of the network`() throws {
     let trial = try study("model: resnet18\npreprocessing: imagenet").trials()[0]
     #expect(trial.arm.inputNormalization == .imagenet && trial.baseNetwork.inputNormalization == .imagenet)
-    #expect(try study("preprocessing: inception").experiments[0].arms[0].inputNormalization == .inception)
+    #expect(try study("preprocessing: inception") == study(""))
     #expect(try study("preprocessing: raw").experiments[0].arms[0].inputNormalization == .pixelValues)
     #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].inputNormalization == gray)
     #expect(try study("").experiments[0].arms[0].inputNormalization == nil)
@@ -94,6 +94,10 @@ import Testing
     let warnings = try study("weights: weights.safetensors").settingWarnings
     #expect(warnings.count == 1)
     #expect(warnings.first?.hasPrefix("weights.safetensors does not state the preprocessing of its images") == true)
+    // Following its advice trains nothing again.
+    let advised = try study("weights: weights.safetensors\npreprocessing: inception")
+    #expect(advised.settingWarnings == [])
+    #expect(try advised.trials()[0].identity == study("weights: weights.safetensors").trials()[0].identity)
   }
 
   /// So that they can be the `weights` of another study.

@@ -134,7 +134,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       "batch_size: 8", "class_weights: balanced\nbatch_size: 1",
       """
       5: class_weights: class weights have no effect with `batch_size: 1`, since they weight the images of a batch; \
-      set a larger `batch_size`
+      set a larger `batch_size`, or `class_weights: none`
       """
     ),
   ])
@@ -175,14 +175,14 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "scenario: size", "scenario: huge",
       """
-      10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
+      10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
       `moving_stamp`, found `huge`
       """
     ),
     (
       "scenario: size", "scenario: [size]",
       """
-      10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
+      10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
       `moving_stamp`, found a list
       """
     ),
@@ -250,7 +250,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("epochs: 2", "lr_schedule: {warmup_ratio: 0.1}\nepochs: 2", "4: lr_schedule: missing field `decay`"),
     ("type: energy, ", "", "14: experiments[0].arms[1].mitigation: missing field `type`"),
     (
-      "    scenario: tag\n    arms:\n      - name: a\n", "    scenario: marker\n",
+      "    scenario: tag\n    arms:\n      - name: a\n", "    scenario: tag\n",
       "15: experiments[1]: missing field `arms`; set it for the experiment or the study"
     ),
   ])
@@ -329,15 +329,15 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
     ),
     (
-      "marker\n    arms:\n      - name: a\n", "marker\n    arms: []\n",
+      "tag\n    arms:\n      - name: a\n", "tag\n    arms: []\n",
       "17: experiments[1].arms: expected a list of arms, found an empty list"
     ),
     (
-      "marker\n    arms:\n      - name: a\n", "marker\n    arms: &again [*again]\n",
+      "tag\n    arms:\n      - name: a\n", "tag\n    arms: &again [*again]\n",
       "17: expected YAML, found an error: found undefined alias"
     ),
     (
-      "marker\n    arms:\n      - name: a\n", "marker\n    arms: \(String(repeating: "[", count: 50_000))\n",
+      "tag\n    arms:\n      - name: a\n", "tag\n    arms: \(String(repeating: "[", count: 50_000))\n",
       "17: expected YAML, found an error: too many levels of nesting"
     ),
   ])
@@ -373,7 +373,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     let text = StudySamples.valid.replacing("- name: one", with: "- name: x-y").replacing(
       "- name: two", with: "- name: x"
     )
-    .replacing("marker\n    arms:\n      - name: a\n", with: "marker\n    arms: [{name: y-b}]\n")
+    .replacing("tag\n    arms:\n      - name: a\n", with: "tag\n    arms: [{name: y-b}]\n")
     #expect(
       StudySamples.failure(text)
         == """

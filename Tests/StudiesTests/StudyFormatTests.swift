@@ -82,6 +82,7 @@ import Testing
       trainableLayers: .head, optimizer: .sgd, learningRate: 0.1,
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
     shared.model = .vgg16
+    shared.classWeights = .balanced
     shared.weights = WeightsFile(path: "first.safetensors")
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]

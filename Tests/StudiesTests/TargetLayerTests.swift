@@ -60,6 +60,7 @@ import Training
       model: resnet18
       weights: w.safetensors
       trainable_layers: head
+      optimizer: adamw
       augmentation: {flip: [horizontal]}
       experiments: [{name: one, scenario: size, arms: [{name: guided, mitigation: energy}]}]
       """
@@ -68,7 +69,7 @@ import Training
   }
 
   @Test func `warning about many arms of a sweep is given once`() throws {
-    let sweep = try experiment("model: resnet18", mitigation: "{type: energy, weight: [1, 2, 3, 4, 5]}")
+    let sweep = try experiment("model: resnet18", mitigation: "{type: paper, weight: [1, 2, 3, 4, 5]}")
     let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).settingWarnings
     #expect(warnings.map { $0.hasPrefix("arms guided") && $0.contains(" and 2 more: the receptive field") } == [true])
   }
@@ -81,19 +82,19 @@ import Training
       ])
   }
 
-  @Test func `last layer starts on the scale that suits the loss, with the same random numbers`() throws {
+  @Test func `last layer starts on the scale that the study sets, with the same random numbers`() throws {
     func kernels(_ fields: String) throws -> [[Float]] {
       let experiment = try experiment("trials_per_arm: 1\n\(fields)", mitigation: "{type: contrastive}")
       let differences = experiment.arms[1].differingSettings(from: experiment.arms[0])
-      #expect(differences == (fields.isEmpty ? ["mitigation", "last_layer_init"] : ["mitigation"]))
+      #expect(differences == ["mitigation"])
       return Study(name: "layers", seed: 1, experiments: [experiment]).trials().map {
         TrainingState(of: $0).parameters["dense2/kernel"].array
       }
     }
 
     let defaults = try kernels("")
-    #expect(relativeError(defaults[0].map { $0 * 1000 }, defaults[1].map(Double.init)) < 1e-5)
-    #expect(try kernels("last_layer_init: near_zero") == [defaults[0], defaults[0]])
-    #expect(try kernels("last_layer_init: uniform") == [defaults[1], defaults[1]])
+    let uniform = try kernels("last_layer_init: uniform")
+    #expect(defaults[0] == defaults[1] && uniform[0] == uniform[1])
+    #expect(relativeError(defaults[0].map { $0 * 1000 }, uniform[0].map(Double.init)) < 1e-5)
   }
 }

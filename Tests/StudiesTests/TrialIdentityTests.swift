@@ -42,7 +42,8 @@ import Testing
     "evaluation: {methods: [hirescam, gradcam]}", "evaluation: {robustness: true}",
     "evaluation: {slow_method_images: 0}",
     "classification_loss: cross_entropy", "class_weights: none", "label_smoothing: 0", "mitigation: none",
-    "trainable_layers: all", "batch_norm: batch", "optimizer: adam", "lr_schedule: constant",
+    "trainable_layers: all", "batch_norm: batch", "optimizer: adamw", "weight_decay: 0.01",
+    "lr_schedule: {warmup_ratio: 0.1, decay: linear}", "last_layer_init: near_zero", "target_layers: conv5",
     "max_grad_norm: 0", "ema_decay: 0", "patience: none", "keep: last", "instruction_set: native", "device: auto",
     "sampler: random", "pruner: none",
   ])
@@ -66,7 +67,7 @@ import Testing
     ("epochs: 2", "epochs: 4", ["epochs (2, now 4)"]), ("batch_size: 8", "batch_size: 4", ["batch_size (8, now 4)"]),
     ("seed: 7", "seed: 8", ["seed"]), ("epochs: 2", "epochs: 2\nkeep: best", ["keep (last, now best)"]),
     ("epochs: 2", "epochs: 2\npatience: 1", ["patience"]),
-    ("epochs: 2", "epochs: 2\nlr_schedule: {decay: linear}", ["lr_schedule.decay (none, now linear)"]),
+    ("epochs: 2", "epochs: 2\nlr_schedule: {decay: linear}", ["lr_schedule.warmup_ratio (0.1, now 0)"]),
     ("training: 16", "training: 32", ["images.training (16, now 32)"]),
     ("scenario: size", "scenario: corner", ["scenario"]),
     ("epochs: 2", "epochs: 2\ninstruction_set: avx2", ["instruction_set"]),

@@ -94,7 +94,8 @@ import TrialResults
   }
 
   @Test func `paths are relative to the study file`() throws {
-    let expected = WeightsFile(path: file.path, digest: try digest())
+    var expected = WeightsFile(path: file.path, digest: try digest())
+    expected.assumptions = [.preprocessing]
     let roundabout = "../\(directory.lastPathComponent)/trained.safetensors"
     for path in ["trained.safetensors", "./trained.safetensors", roundabout, file.path] {
       #expect(try load(path).experiments.map(\.arms[0].weights) == [expected, expected])
@@ -129,11 +130,12 @@ import TrialResults
   }
 
   @Test func `arms can have other weights than the experiment`() throws {
-    let file = WeightsFile(path: self.file.path, digest: try digest())
+    var file = WeightsFile(path: self.file.path, digest: try digest())
+    file.assumptions = [.preprocessing]
     let arms = "    arms: [{name: a, weights: none}, {name: b}, {name: c, weights: \(directory.path)}]\n"
     // The last experiment gets these arms.
     let study = text("trained.safetensors").replacing(
-      "scenario: tag\n    arms:\n      - name: a\n", with: "scenario: marker\n" + arms)
+      "scenario: tag\n    arms:\n      - name: a\n", with: "scenario: tag\n" + arms)
     try FileManager.default.copyItem(at: self.file, to: directory.appending(path: "model.safetensors"))
     let trials = try StudyFile.parse(text: study, name: "study.yaml", directory: directory).trials()
 

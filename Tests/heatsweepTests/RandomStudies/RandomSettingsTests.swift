@@ -9,7 +9,7 @@ import Testing
 ///
 /// Nothing is trained: `Trial.identity` covers all that determines a model, and `RandomStudyTests` compares weights.
 @Suite struct RandomSettingsTests {
-  /// The first seeds of each kind of study. Most defaults concern linear probes and folds, which few studies have.
+  /// The first seed of each kind of study. Most defaults concern linear probes and folds, which few studies have.
   private static var seeds: [UInt64] {
     let all = [UInt64](0..<500)
     if isThorough { return all }
@@ -17,7 +17,7 @@ import Testing
     let kinds = Dictionary(grouping: files) { _, file in
       ["folds: ", "start.", "global average"].map(file.text.contains)
     }
-    return kinds.values.flatMap { $0.prefix(2).map(\.seed) }.sorted()
+    return kinds.values.map { $0[0].seed }.sorted()
   }
 
   @Test(.serialized, arguments: seeds) func `study file means what it says`(seed: UInt64) throws {
@@ -54,7 +54,10 @@ private struct StudyVariants {
     file.study["published"] = nil
     try file.write(to: sandbox.root)
     // The less an arm says, the more defaults it has.
-    let plain: [YAMLFields] = [["name": "plain"], ["name": "head", "trainable_layers": "head"]]
+    let plain: [YAMLFields] = [
+      ["name": "plain"], ["name": "head", "trainable_layers": "head"],
+      ["name": "replicates", "learning_rate": "{low: 1e-3, high: 2e-3}"],
+    ]
     for fields in plain + (0..<4).map({ file.drawArm(named: "arm\($0)", isAlone: false) }) {
       if let alone = try? study(with: [fields]) { arms.append((fields, alone)) }
     }
