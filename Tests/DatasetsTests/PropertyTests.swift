@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -134,6 +135,17 @@ import Testing
     let separation = try #require(summary.warnings.compactMap(\.property).first).separation
     #expect(separation.auroc > 0.99 && separation.members.count == 20 && separation.others.count == 60)
     #expect(try revealed(self.summary(classCount: 6, isFirstOnBlack: false)) == [])
+  }
+
+  @Test(arguments: [
+    ("glaucoma", "normal"), ("cataract", "Healthy eyes"), ("ALS", "controls"), ("DR", "No_DR"), ("glioma", "notumor"),
+    ("demented", "nondemented"), ("Parasitized", "Uninfected"), ("adenoma", "benign"), ("benign", "normal"),
+    ("benign", "no_tumor"), ("not_ok", "ok"), ("unhealthy", "healthy"), ("nodule", "normal"), ("bent", "good"),
+    ("Effusion", "No Finding"), ("pos", "neg"),
+  ])
+  func `unknown finding is positive beside its absence, in either order`(finding: String, absence: String) {
+    #expect(ClassName.positiveClass(among: [finding, absence]) == 0)
+    #expect(ClassName.positiveClass(among: [absence, finding]) == 1)
   }
 
   @Test func `the positive class does not change the order`() throws {

@@ -47,53 +47,10 @@ package enum ClassName {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 
-  /// Returns the index of the positive class in a binary task: that of `positive` if it is set, else of the name that
-  /// more clearly denotes a positive result, else 1.
-  package static func positiveClass(among names: [String], named positive: String? = nil) -> Int {
+  /// Guesses the index of the positive class in a binary task: that of the name that more clearly denotes a finding, or
+  /// else 1.
+  package static func positiveClass(among names: [String]) -> Int {
     guard names.count == 2 else { return 1 }
-    if let positive { return names[0] == positive ? 0 : 1 }
-    return positivity(of: names[0]) > positivity(of: names[1]) ? 0 : 1
+    return Positivity(of: names[0], beside: names[1]) > Positivity(of: names[1], beside: names[0]) ? 0 : 1
   }
-
-  /// How clearly a name denotes a positive result, such as a disease.
-  private enum Positivity: Comparable {
-    /// `normal`, `no_tumor` or `tumor_free`.
-    case negative
-
-    /// `non_small_cell_carcinoma` or `non_brain_tumor`, in which `non` may negate only the next word.
-    case ambiguous
-
-    case positive
-  }
-
-  private static func positivity(of name: String) -> Positivity {
-    // Capitals separate the words of `CancerFree`, but not those of `AbNormal`.
-    let splitAtCapitals = name.replacing(/\p{L}(?=\p{Lu}\p{Ll})/) { "\($0.output) " }
-    let split = positivity(ofWordsIn: splitAtCapitals)
-    // A stem that only a capital sets apart is weaker evidence, as in `UnInfected` and `NormalCases`.
-    guard let whole = positivity(ofWordsIn: name) else { return min(split ?? .negative, .ambiguous) }
-    return split ?? whole
-  }
-
-  /// - Returns: `nil` if no word begins with one of `positiveStems`.
-  private static func positivity(ofWordsIn name: String) -> Positivity? {
-    // Numbers are skipped, as in `covid_19_negative`.
-    let words = name.lowercased().split { !$0.isLetter && !$0.isNumber }.filter { !$0.allSatisfy(\.isNumber) }
-    guard let index = words.lastIndex(where: { positiveStems.contains(where: $0.hasPrefix) }) else { return nil }
-    // A trailing negation must be the very next word: `cancer_triple_negative` is a cancer.
-    let nextWord = words.dropFirst(index + 1).first ?? ""
-    let isNegated = words[..<index].last == "non" || trailingNegations.contains(nextWord)
-    if isNegated || !negations.isDisjoint(with: words) { return .negative }
-    return words.contains("non") ? .ambiguous : .positive
-  }
-
-  private static let negations: Set<Substring> = ["no", "not", "without"]
-  private static let trailingNegations: Set<Substring> = ["absent", "free", "neg", "negative"]
-
-  /// The beginnings of English words for a positive result. `fractur` matches `fracture` and `fractured`.
-  private static let positiveStems = [
-    "abnormal", "affected", "bad", "broken", "cancer", "carcinoma", "case", "covid", "crack", "damage", "defect",
-    "disease", "fail", "fake", "fault", "fractur", "ill", "infect", "lesion", "malignan", "melanoma", "patholog",
-    "pneumonia", "positive", "sick", "tumor", "tumour", "yes",
-  ]
 }

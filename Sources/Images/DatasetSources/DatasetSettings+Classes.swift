@@ -26,7 +26,7 @@ extension DatasetSettings {
       let examples = classes.quotedList(maxCount: 5)
       throw classError("expected \(ClassName.countRequirement), found \(classes.count): \(examples)\(cause)")
     }
-    try validatePositiveClass(among: classes)
+    _ = try positiveClass(among: classes)
     return classes
   }
 
@@ -79,10 +79,12 @@ extension DatasetSettings {
       """)
   }
 
-  private func validatePositiveClass(among names: [String]) throws {
-    guard let positive else { return }
+  /// Returns the index of the class that `positive` names or, without that field, a guess.
+  package func positiveClass(among names: [String]) throws -> Int {
+    guard let positive else { return ClassName.positiveClass(among: names) }
     guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedList())") }
     guard names.count == 2 else { throw classError("`positive` applies only to two classes, found \(names.count)") }
+    return names[0] == positive ? 0 : 1
   }
 
   private func classError(_ problem: String) -> DatasetError {

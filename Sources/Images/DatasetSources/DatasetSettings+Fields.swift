@@ -13,8 +13,9 @@ extension DatasetSettings {
     FieldDefinition(
       "positive",
       """
-      The positive class of a binary task, for sensitivity and the decision threshold. By default the one with a name \
-      such as `abnormal`, `ill` or `defective`, or else the second. It does not change the order of the classes.
+      The positive class of a binary task, for sensitivity and the decision threshold. By default the one beside a \
+      name such as `normal` or `no_tumor`, or with a name such as `ill` or `defective`, or else the second. It \
+      changes neither the order of the classes nor the training.
       """),
     FieldDefinition(
       "masks",

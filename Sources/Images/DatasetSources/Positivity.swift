@@ -1,0 +1,62 @@
+/// How clearly the name of a class denotes a finding, such as a disease or a defect.
+///
+/// No list has all diseases, but there are few words for their absence. An unknown name therefore ranks above these.
+enum Positivity: Comparable {
+  /// `normal`, `no_tumor` or `tumor_free`.
+  case absent
+
+  /// `benign`, which is a finding only beside its absence.
+  case harmless
+
+  /// `non_small_cell_carcinoma`, `triple_negative` or `not_healthy`, whose negation may leave a finding.
+  case negated
+
+  /// `glaucoma` or `cat`.
+  case unknown
+
+  case finding
+
+  /// - Parameter other: the name of the other class, which this one may negate, as `nondemented` does.
+  init(of name: String, beside other: String) {
+    let words = Self.words(of: name)
+    let stems = Self.findingStems + [Self.words(of: other).joined()]
+    let prefixes = ["no", "non", "not", "un"].filter { prefix in
+      stems.contains { words.joined().hasPrefix(prefix + $0) }
+    }
+
+    func has(_ list: Set<String>) -> Bool {
+      !list.isDisjoint(with: words + prefixes)
+    }
+
+    if has(Self.partialNegations) || (has(Self.negations) && has(Self.normalWords)) {
+      self = .negated
+    } else if has(Self.negations) || has(Self.normalWords) {
+      self = .absent
+    } else if has(["benign"]) {
+      self = .harmless
+    } else {
+      self = words.contains { Self.findingStems.contains(where: $0.hasPrefix) } ? .finding : .unknown
+    }
+  }
+
+  private static func words(of name: String) -> [String] {
+    // Capitals separate the words of `CancerFree`, but not those of `AbNormal`.
+    let spaced = name.replacing(/\p{L}(?=\p{Lu}\p{Ll})/) { "\($0.output) " }.lowercased()
+    return spaced.replacing(/\bab.normal/, with: "abnormal").split { !$0.isLetter }.map(String.init)
+  }
+
+  private static let negations: Set = ["absent", "free", "no", "not", "without"]
+  private static let partialNegations: Set = ["neg", "negative", "non", "un"]
+
+  private static let normalWords: Set = [
+    "background", "clean", "control", "controls", "good", "health", "healthy", "intact", "none", "nor", "normal",
+    "normals", "ok", "other", "others",
+  ]
+
+  /// The beginnings of English words for a finding. `fractur` matches `fracture` and `fractured`.
+  private static let findingStems = [
+    "abnormal", "affected", "bad", "broken", "cancer", "carcinoma", "case", "covid", "crack", "damage", "defect",
+    "disease", "fail", "fake", "fault", "fractur", "ill", "infect", "lesion", "malignan", "melanoma", "patholog",
+    "pneumonia", "positive", "sick", "tumor", "tumour", "yes",
+  ]
+}
