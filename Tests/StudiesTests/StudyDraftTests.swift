@@ -61,8 +61,10 @@ import Testing
   }
 
   @Test(
-    arguments: [("best", [200, 90, 30], true), ("best", [90, 90, 91], false), ("small", [200, 90, 30], false)]
-      as [(String, [UInt8], Bool)])
+    arguments: [
+      ("best", [40, 160, 60], true), ("best", [90, 90, 91], false), ("best", [200, 150, 140], false),
+      ("small", [40, 160, 60], false),
+    ] as [(String, [UInt8], Bool)])
   func `photographs get the heatmap loss without masks, if the network has attention`(
     model: String, color: [UInt8], hasLoss: Bool
   ) throws {

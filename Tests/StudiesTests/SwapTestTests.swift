@@ -66,11 +66,11 @@ import TrialResults
 
   @Test(
     arguments: [
-      ([90, 90, 92], true), ([200, 150, 140], true), ([40, 160, 60], false), ([90, 140, 220], false),
-      ([170, 140, 100], false),
-    ] as [([UInt8], Bool)])
-  func `gray and skin are a body, and grass, sky and sand are not`(color: [UInt8], isBody: Bool) {
-    #expect(Self.images(color: color).looksLikeMedicalImages == isBody)
+      ([90, 90, 92], .scans), ([200, 150, 140], .tissue), ([40, 160, 60], .photographs),
+      ([90, 140, 220], .photographs), ([170, 140, 100], .photographs),
+    ] as [([UInt8], ImageSubject)])
+  func `gray and skin are a body, and grass, sky and sand are not`(color: [UInt8], subject: ImageSubject) {
+    #expect(ImageSubject(of: Self.images(color: color)) == subject)
   }
 
   @Test func `disc is an object, and scattered cells or a frame are none`() {

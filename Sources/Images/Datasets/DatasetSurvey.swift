@@ -25,9 +25,7 @@ package struct DatasetSurvey: Sendable {
   /// The median longer side for the class with the smallest images, and for that with the largest ones.
   package let sides: (smallest: Int, largest: Int)
 
-  /// Whether most images have colors. Gray images do not, even if their files have three channels.
-  package let isInColor: Bool
-
+  package let subject: ImageSubject
   package let hasMasks: Bool
   package let hasSites: Bool
 
@@ -72,7 +70,7 @@ package struct DatasetSurvey: Sendable {
       return Result {
         // Photographs are decoded as small as possible, since only their size and their colors matter.
         let stack = try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))
-        return (entry.label, stack.fullSize, stack.isInColor)
+        return (entry.label, stack.fullSize, stack.colors, stack.isVolume)
       }
     }
     // All damaged files are reported together when the study reads the images.
@@ -87,7 +85,7 @@ package struct DatasetSurvey: Sendable {
     let medians = Dictionary(grouping: sizes, by: \.0).values.filter { $0.count >= Self.minClassSample }
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }
     sides = (medians.min() ?? 0, medians.max() ?? 0)
-    isInColor = 2 * sizes.count(where: \.2) > sizes.count
+    subject = ImageSubject(sample: sizes.map(\.2), hasVolumes: sizes.contains(where: \.3))
     hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))

@@ -1,4 +1,5 @@
 import Documents
+import Images
 import PixelProcessing
 import Studies
 import TrialResults
@@ -54,8 +55,9 @@ extension Evidence {
   /// nothing.
   private func skippedSwapTest(_ mainResult: MainResult) -> Caveat? {
     let source = experiment.source
-    guard case .noImprovement = mainResult, source.customDataset != nil, source.format.channels == 3,
-      swapObstacle == nil, !verdict.isExternal, !experiment.settings.isSearch
+    let hasBackground = source.subject == .photographs || experiment.settings.resolvedEvaluation.swapTest != .never
+    guard case .noImprovement = mainResult, source.customDataset != nil, hasBackground, swapObstacle == nil,
+      !verdict.isExternal, !experiment.settings.isSearch
     else { return nil }
     return .untestedBackground(obstacle: .notRun)
   }

@@ -107,7 +107,10 @@ package struct Evidence: Sendable {
 
   /// The reason why the reference has no swap test; `nil` if it has one, or if none was tried.
   package var swapObstacle: SwapResult.Obstacle? {
-    swapTests.isEmpty ? experiment.mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first : nil
+    guard swapTests.isEmpty else { return nil }
+    // Reddish photographs pass for tissue, so that the report has to name this guess.
+    if experiment.source.subject == .tissue, experiment.settings.resolvedEvaluation.swapTest == .never { return .body }
+    return experiment.mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first
   }
 
   /// Whether the most important shortcut is in the background.

@@ -181,7 +181,7 @@ package struct TrialTrainer {
     }
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
-      if trial.experiment.evaluation.swapTest == .auto, images.original.training.looksLikeMedicalImages {
+      if trial.experiment.skipsSwapTestAsInVersion1(training: images.original.training) {
         result.swap = .skipped(because: .body)
       } else {
         tester.willEvaluate("test images with swapped backgrounds")

@@ -105,16 +105,10 @@ extension PixelStack {
     return Double(count) / Double(slices.count * size.rows * size.columns)
   }
 
-  /// The difference between two channels from which a pixel has a color, as a fraction of the brightest value.
-  private static let minChroma: Float = 0.04
-
-  /// Whether a fifth of the pixels of the first slice have a color. Colored text on a scan covers far fewer.
-  package var isInColor: Bool {
-    guard channels == 3, let values = slices.first, let brightest = values.max() else { return false }
-    let coloredCount = stride(from: 0, to: values.count, by: 3).count { first in
-      let highest = max(values[first], values[first + 1], values[first + 2])
-      return highest - min(values[first], values[first + 1], values[first + 2]) > Self.minChroma * brightest
-    }
-    return 5 * coloredCount > values.count / 3
+  /// The colors of the first slice.
+  package var colors: ImageColors {
+    let values = channels == 3 ? slices.first ?? [] : []
+    let white = bitDepth == .uint8 ? 255 : max(values.max() ?? 0, .leastNormalMagnitude)
+    return ImageColors(values.map { UInt8((255 * min(max($0 / white, 0), 1)).rounded()) }, channels: channels)
   }
 }

@@ -62,7 +62,8 @@ package struct ModelAudit {
   package func run(
     swapPolicy: EvaluationPlan.SwapPolicy, command: String
   ) throws -> (report: AuditReport, summary: [String]) {
-    let (audit, oodLevels) = try measure(swapPolicy: swapPolicy)
+    let subject = ImageSubject(of: images)
+    let (audit, oodLevels) = try measure(swapObstacle: swapObstacle(swapPolicy, for: subject))
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
     var notes = warnings + details
@@ -76,7 +77,7 @@ package struct ModelAudit {
     return (report, report.summary(details: details))
   }
 
-  private func measure(swapPolicy: EvaluationPlan.SwapPolicy) throws -> (audit: Audit, oodLevels: [OODLevel]) {
+  private func measure(swapObstacle: SwapResult.Obstacle?) throws -> (audit: Audit, oodLevels: [OODLevel]) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let decisions = try pipeline.decisions(for: images) { _, range, _ in
@@ -94,7 +95,11 @@ package struct ModelAudit {
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
     progress.update("Checking the input size and normalization")
     let inferenceFinding = try checkInferenceSettings()
-    try testBackground(swapPolicy, result: &result, examples: &examples, progress: progress)
+    if let swapObstacle {
+      result.swap = .skipped(because: swapObstacle)
+    } else {
+      try testBackground(result: &result, examples: &examples, progress: progress)
+    }
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
       examples: examples, inference: inferenceFinding)
@@ -139,17 +144,14 @@ package struct ModelAudit {
     }
   }
 
-  /// Measures the accuracy with swapped backgrounds, unless the masks mark irrelevant regions instead of objects. By
-  /// default, it also skips medical scans, whose background is anatomy.
-  private func testBackground(
-    _ policy: EvaluationPlan.SwapPolicy, result: inout TrialResult, examples: inout TrialExamples,
-    progress: ProgressLine
-  ) throws {
-    guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return }
-    guard policy == .always || !images.looksLikeMedicalImages else {
-      result.swap = .skipped(because: .body)
-      return
-    }
+  /// Returns the reason why no backgrounds are swapped; `nil` if they are.
+  private func swapObstacle(_ policy: EvaluationPlan.SwapPolicy, for subject: ImageSubject) -> SwapResult.Obstacle? {
+    guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return .notRun }
+    return policy.resolved(for: subject) == .never ? .body : nil
+  }
+
+  /// Measures the accuracy with swapped backgrounds.
+  private func testBackground(result: inout TrialResult, examples: inout TrialExamples, progress: ProgressLine) throws {
     let test = try SwapTest(on: images, objectCount: SwapTest.maxObjectCount, seed: 1) { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }

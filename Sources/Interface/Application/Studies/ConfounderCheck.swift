@@ -25,8 +25,6 @@ enum ConfounderCheck {
   }
 
   private static func backgroundPredictsClass(in sets: ImageSets) -> Bool {
-    // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
-    guard sets.training.looksLikeMedicalImages else { return false }
     guard let explained = RelatedObjects(sets.all).varianceExplainedByBackground else { return false }
     let percent = Int(100 * max(explained, 0))
     Logger.console.info("the area outside the masks explains \(percent) % of the variance of the class")

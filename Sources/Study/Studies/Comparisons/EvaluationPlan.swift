@@ -1,15 +1,22 @@
 import Attribution
 import Documents
+import Images
 import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
 package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// The datasets on which the background swap test runs, which pastes objects into the backgrounds of other images.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
-    /// Photographs, unless they seem to show a patient's body.
+    /// Photographs, as `ImageSubject` defines them.
     case auto
 
     case always, never
+
+    /// Returns `always` or `never` in place of `auto`.
+    package func resolved(for subject: ImageSubject) -> SwapPolicy {
+      guard self == .auto else { return self }
+      return subject == .photographs ? .always : .never
+    }
   }
 
   package var methods: [AttributionMethodKind]
@@ -69,6 +76,13 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 }
 
 extension Experiment {
+  /// The evaluation with the stored guess in place of `swap_test: auto`, which remains only if there is no guess.
+  package var resolvedEvaluation: EvaluationPlan {
+    var plan = evaluation
+    if let subject = source.subject { plan.swapTest = plan.swapTest.resolved(for: subject) }
+    return plan
+  }
+
   /// Returns whether the trials of the experiment may compute a metric.
   package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
@@ -79,9 +93,6 @@ extension Experiment {
     }
     if quantity.variant != nil { return !evaluation.skipsVariants }
     if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
-    guard quantity.isSwapTestMetric else { return true }
-    // Color stands in for "photograph" here. The trial decides by the images themselves.
-    let mayBeInColor = source.format.channels == 3 || !source.format.isResolved
-    return evaluation.swapTest == .always || (evaluation.swapTest == .auto && mayBeInColor)
+    return !quantity.isSwapTestMetric || resolvedEvaluation.swapTest != .never
   }
 }

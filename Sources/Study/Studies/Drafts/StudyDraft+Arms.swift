@@ -36,13 +36,13 @@ extension StudyDraft {
     // With artifact masks, or any masks when training from scratch, `recommended` already swaps the irrelevant regions.
     case .otherMasks: return [recommended]
     case .unavailable: return [.disabled(recommended)]
-    case .attention(let isInColor):
+    case .attention:
       let lossNote =
-        isInColor
+        usesAttentionMasks
         ? "Classifies the foreground in the ViT’s attention map, and penalizes the heatmap’s variance elsewhere:"
         : "Left out for grayscale images, since the network’s attention has found nothing useful in X-rays:"
       return [
-        .comment(lossNote), isInColor ? loss : .disabled(loss), swapNote,
+        .comment(lossNote), usesAttentionMasks ? loss : .disabled(loss), swapNote,
         .comment("The next two arms use the same regions, but need a second forward pass, which is slow:"),
         .disabled(recommended), .disabled(swap),
       ]

@@ -76,7 +76,7 @@ extension StudyDraft {
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
     // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
-    guard needsBackgroundCheck, case .done(backgroundPredictsClass: false, _) = check else {
+    guard regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check else {
       return .field("evaluation", ["methods": ["hirescam"]])
     }
     let withoutRobustness: YAMLValue = ["methods": ["hirescam"], "robustness": .boolean(false)]

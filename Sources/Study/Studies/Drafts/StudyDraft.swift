@@ -3,6 +3,7 @@ import Datasets
 import Documents
 import Files
 import Foundation
+import Images
 import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
@@ -46,8 +47,8 @@ package struct StudyDraft: Sendable {
     /// Masks of artifacts, such as rulers, or any masks for a network that is trained from scratch.
     case otherMasks
 
-    /// The attention map of a pretrained vision transformer, which is not reliable in grayscale images.
-    case attention(isInColor: Bool)
+    /// The attention map of a pretrained vision transformer, which is reliable only in photographs.
+    case attention
 
     case unavailable
   }
@@ -117,8 +118,9 @@ package struct StudyDraft: Sendable {
 
   package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
 
-  /// Whether to check if the background predicts the class, since only then does the background-swap arm help.
-  package var needsBackgroundCheck: Bool { regionSource == .objectMasks }
+  /// Whether to check if the background predicts the class, which is worth the slow robustness tests. In photographs,
+  /// the background swap test measures the effect instead.
+  package var needsBackgroundCheck: Bool { regionSource == .objectMasks && scan.subject != .photographs }
 
   /// Whether to check the metadata columns for a confounder. `--counterexamples` defines the subgroups instead.
   package var needsColumnCheck: Bool { scan.hasColumns && options.counterexamples == nil }
@@ -127,7 +129,7 @@ package struct StudyDraft: Sendable {
 
   var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
-  var usesAttentionMasks: Bool { regionSource == .attention(isInColor: true) }
+  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs }
 
   private func findRegionSource() -> RegionSource {
     if hasMasks {
@@ -138,6 +140,6 @@ package struct StudyDraft: Sendable {
     // Attention depends on neither channels nor classes. Parsing the generated study file reports any error.
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
-    return network?.hasAttentionOverFeatureMap == true ? .attention(isInColor: scan.isInColor) : .unavailable
+    return network?.hasAttentionOverFeatureMap == true ? .attention : .unavailable
   }
 }

@@ -42,6 +42,9 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The column that the field `group` names; `nil` if the images have no groups.
   package var group: GroupColumn?
 
+  /// The guess of what the images show; `nil` if they have not been read, or if heatsweep 1.0 has stored the dataset.
+  package var subject: ImageSubject?
+
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
     self.seed = seed
@@ -61,6 +64,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       let check = images.summary.screening.columns.first { $0.name == column.name }
       return GroupColumn(name: column.name, digest: column.digest, determinesClass: check?.determinesClass == true)
     }
+    subject = ImageSubject(of: firstFold.training)
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: firstFold.test.classIndices, by: \.self).values.map(\.count)

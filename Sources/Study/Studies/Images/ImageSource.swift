@@ -37,6 +37,12 @@ package enum ImageSource: Codable, Sendable, Equatable {
     }
   }
 
+  /// The stored guess of what the images show; `nil` if it is not known (see `CustomDataset.subject`).
+  package var subject: ImageSubject? {
+    // Built-in datasets store no guess, and are all gray.
+    customDataset?.subject ?? (format.isResolved && format.channels == 1 ? .scans : nil)
+  }
+
   /// The number of images in each fold of a cross-validation; `nil` without folds.
   package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }
 

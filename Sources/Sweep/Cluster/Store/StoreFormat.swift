@@ -14,7 +14,12 @@ package struct StoreFormat: Sendable {
   package typealias Migration = @Sendable (Database) throws -> Void
 
   /// The format that this program writes. To change a table or a stored type, append a migration.
-  package static let current = StoreFormat(firstVersion: 100, migrations: [])
+  package static let current = StoreFormat(
+    firstVersion: 100,
+    migrations: [
+      // Datasets may have a `subject`, and then have other digests than 1.0 would compute.
+      { _ in }
+    ])
 
   /// The version of heatsweep 1.0, whose tables are `StoreSchema.tables`. Lower ones are those of 0.x.
   package let firstVersion: Int

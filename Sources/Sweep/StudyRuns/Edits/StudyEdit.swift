@@ -140,7 +140,7 @@ struct StudyEdit {
 extension Trial {
   /// Returns whether a model would get the same metrics in both trials, including the metrics per group.
   func hasSameEvaluation(as other: Trial) -> Bool {
-    experiment.evaluation == other.experiment.evaluation
+    experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
       && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest
   }
 }

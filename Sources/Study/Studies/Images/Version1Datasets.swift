@@ -1,0 +1,11 @@
+import Images
+
+// Studies that heatsweep 1.0 began are resumed by its rules, so that their remaining trials match the finished ones.
+
+extension Experiment {
+  /// Returns whether the workers of 1.0, which stored no `ImageSubject`, skip the swap test; `false` in later studies.
+  package func skipsSwapTestAsInVersion1(training images: ImageDataset) -> Bool {
+    guard resolvedEvaluation.swapTest == .auto else { return false }
+    return !images.patientNames.allSatisfy(\.isEmpty) || ImageSubject(of: images) != .photographs
+  }
+}
