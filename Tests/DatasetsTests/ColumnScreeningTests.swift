@@ -218,7 +218,7 @@ import Testing
       #expect(changed.training.format.groups == ["No", "Yes"] && !changed.hasWarning("The site is associated"))
       #expect(changed.summary.screening.columns.filter(\.isNamed).map(\.name) == ["Marks"])
       #expect(changed.summary.text.contains("Dismissed: `site`"))
-      #expect(try changed.selectingMetadataColumns(of: settings(Self.table, in: folder.url)).summary == plain.summary)
+      #expect(try changed.applying(settings(Self.table, in: folder.url)).summary == plain.summary)
     }
   }
 

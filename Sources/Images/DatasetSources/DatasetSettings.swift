@@ -20,6 +20,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The positive class of a binary task, for sensitivity and AUROC; `nil` to choose it by the names of the classes.
   package var positive: String?
 
+  /// The index of the positive class in the digest of a dataset of heatsweep 1.0; `nil` for the same in all datasets.
+  package var hashedPositiveClass: Int?
+
   package var maskValues = MaskValues()
 
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
@@ -92,9 +95,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
   package var needsMasks: Bool { crop?.center == .mask }
 
-  /// A copy without the settings that only select metadata columns, and thus do not affect the prepared images.
-  package var withoutColumnSettings: DatasetSettings {
+  /// A copy without the settings that select metadata columns or the positive class, which affect no prepared image.
+  package var forPreparation: DatasetSettings {
     var settings = self
+    settings.positive = nil
     settings.group = nil
     settings.dismissedColumns = []
     return settings

@@ -16,7 +16,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   package var classes: [String]
 
   /// The index of the class that sensitivity and thresholds refer to if there are two classes.
-  package var positiveClass = 1
+  package var positiveClass = defaultPositiveClass
 
   /// Pixels with other mask values belong to no region.
   package var segments: [Segment]
@@ -36,6 +36,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   package var hasVolumes = false
 
   package var patients = PatientFormat()
+
+  package static let defaultPositiveClass = 1
 
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128
@@ -192,6 +194,10 @@ package struct ImageDataset: Sendable {
     precondition(indices.count == (names == nil ? 0 : count), "expected one group per image, or none")
     format.groups = names
     metadata.groupIndices = indices
+  }
+
+  mutating func setPositiveClass(_ index: Int) {
+    format.positiveClass = index
   }
 
   /// Sets the patients of the images.

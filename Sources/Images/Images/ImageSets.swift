@@ -73,6 +73,16 @@ package struct ImageSets: Sendable {
     return sets
   }
 
+  /// Returns the same images with another positive class. They keep the digest that their file has.
+  /// - Precondition: these sets were not selected from others.
+  package func withPositiveClass(_ index: Int) -> ImageSets {
+    var sets = self
+    sets.training.setPositiveClass(index)
+    sets.validation.setPositiveClass(index)
+    sets.test.setPositiveClass(index)
+    return sets
+  }
+
   /// Returns the sets for a fold of a cross-validation. The fold's images are the test set. The validation set is the
   /// next fold or, if the folds are sites, some images of all other folds. A dataset with a single split has only fold
   /// 0. Each set has only the images that are used for its split.

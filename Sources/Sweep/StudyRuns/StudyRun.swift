@@ -144,7 +144,7 @@ package struct StudyRun: Sendable {
           """)
       }
       guard trial.experiment.source != stored.experiment.source else { continue }
-      let found = try datasets.dataset(dataset.settings, seed: dataset.seed, progress: datasets.report)
+      let found = try datasets.dataset(dataset.resolvedSettings, seed: dataset.seed, progress: datasets.report)
       guard found.digest == dataset.digest else {
         throw HeatsweepError(
           "\(dataset.settings.name): these are not the images of the study; give their new location with --data")

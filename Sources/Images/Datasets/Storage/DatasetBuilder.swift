@@ -29,7 +29,7 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
-    format.positiveClass = try settings.positiveClass(among: classes)
+    format.positiveClass = settings.hashedPositiveClass ?? ImageFormat.defaultPositiveClass
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.ctWindow = settings.ctWindow

@@ -47,16 +47,17 @@ package struct PreparedDataset: Sendable {
   /// The column whose values are the groups of the images; `nil` if they have none.
   package var group: ImageColumn? { columns.first { $0.name == summary.screening.group } }
 
-  /// Returns the dataset with the group and without the dismissed columns of some settings. Neither is a part of the
-  /// file, so that changing them reads no image again.
-  /// - Throws: `DatasetError` if the settings name columns that the dataset does not have.
-  package func selectingMetadataColumns(of settings: DatasetSettings) throws -> PreparedDataset {
+  /// Returns the dataset with the positive class and the group of some settings, and without their dismissed columns.
+  /// None of these is a part of the file, so that changing them reads no image again.
+  /// - Throws: `DatasetError` if the settings name a class or columns that the dataset does not have.
+  package func applying(_ settings: DatasetSettings) throws -> PreparedDataset {
     var dataset = self
     dataset.summary = storedSummary
     dataset.summary.screening = try storedSummary.screening.applying(settings)
     let dismissed = dataset.summary.screening.columns.filter(\.isDismissed).map(\.name)
     dataset.summary.warnings.removeAll { $0.column.map(dismissed.contains) == true }
     dataset.sets = sets.withGroups(dataset.group?.values, indices: dataset.group?.indices ?? [])
+      .withPositiveClass(try settings.positiveClass(among: sets.training.format.classes))
     return dataset
   }
 

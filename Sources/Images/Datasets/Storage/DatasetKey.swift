@@ -7,7 +7,7 @@ import Foundation
 func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: UInt64, build: String) -> String {
   var hash = DatasetKeyHash()
   // Settings can always be encoded: they are sent to workers as JSON.
-  let json = (try? JSONEncoder.stable.encode(settings.withoutColumnSettings)) ?? Data()
+  let json = (try? JSONEncoder.stable.encode(settings.forPreparation)) ?? Data()
   hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
   var manifestWithoutEntries = manifest
   manifestWithoutEntries.entries = []

@@ -46,9 +46,9 @@ package final class DatasetStore: Sendable {
   package func dataset(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    let request = Request(settings: settings.withoutColumnSettings, seed: seed)
+    let request = Request(settings: settings.forPreparation, seed: seed)
     if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) {
-      return try known.selectingMetadataColumns(of: settings)
+      return try known.applying(settings)
     }
     defer { report(nil) }
     try progress("Looking for images")
@@ -83,13 +83,13 @@ package final class DatasetStore: Sendable {
       let key = datasetKey(settings, manifest, seed: seed, build: cache.build())
       return try cache.dataset(key: key, progress: progress, write: write)
     }
-    if let cached { return try cached.selectingMetadataColumns(of: settings) }
+    if let cached { return try cached.applying(settings) }
     let draft = DatasetDraft(file: nil, checkSpace: Self.memoryCheck(location: settings.source.path))
     try write(to: draft)
     guard let dataset = PreparedDataset(file: try draft.data()) else {
       preconditionFailure("a dataset that was just written is valid")
     }
-    return try dataset.selectingMetadataColumns(of: settings)
+    return try dataset.applying(settings)
   }
 
   /// The dataset with this `fileDigest`, from the cache or else from `remote`; `nil` if that is no dataset.

@@ -1,5 +1,6 @@
 import Datasets
 import Foundation
+import Images
 import Models
 import Studies
 
@@ -63,6 +64,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
     package var fingerprints: [UInt64]
 
+    /// The class to which `metrics` refer; `nil` if heatsweep 1.0 has computed them.
+    fileprivate var positiveClass: Int?
+
     package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
       self.trueClasses = trueClasses
@@ -102,8 +106,17 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format) }
     }
     predictions[experiment.name] = stored
+    predictions[experiment.name]?.positiveClass = format.positiveClass
     let countsByClass = Dictionary(grouping: evidence) { format.classes[stored.trueClasses[$0]] }.mapValues(\.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
+  }
+
+  /// Computes the metrics again from the stored logits if the positive class of an experiment has been corrected.
+  package mutating func updateMetrics(of experiment: Experiment, records: [TrialRecord]) {
+    guard let stored = predictions[experiment.name],
+      stored.positiveClass ?? ImageFormat.defaultPositiveClass != experiment.source.format.positiveClass
+    else { return }
+    add(stored, of: experiment, records: records)
   }
 
   /// Returns whether the model of a trial was tested.

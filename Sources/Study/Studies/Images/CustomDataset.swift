@@ -73,6 +73,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
   }
 
+  /// The settings that give the stored dataset again, without a new guess of its positive class.
+  package var resolvedSettings: DatasetSettings {
+    var resolved = settings
+    if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }
+    resolved.hashedPositiveClass = hashedPositiveClass
+    return resolved
+  }
+
   /// Returns the decoded and resized images: from the cache, from the coordinator, or else from the original files.
   /// - Parameters:
   ///   - remoteData: returns the dataset that the coordinator sends; `nil` if this machine has the study's files.
@@ -83,19 +91,19 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
     if let dataset = store.dataset(digest: fileDigest) {
-      return try dataset.selectingMetadataColumns(of: settings)
+      return try dataset.applying(resolvedSettings)
     }
     if let file = try remoteData() {
       guard let dataset = try store.dataset(digest: fileDigest, progress: progress, remote: file),
         dataset.fileDigest == fileDigest
       else { throw ImagesUnavailableError("images of \(settings.name): received data in another format") }
-      return try dataset.selectingMetadataColumns(of: settings)
+      return try dataset.applying(resolvedSettings)
     }
     if let path = FileRelocation.missingPath(in: settings) {
       throw ImagesUnavailableError(
         "\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
-    let dataset = try store.dataset(settings, seed: seed, progress: progress)
+    let dataset = try store.dataset(resolvedSettings, seed: seed, progress: progress)
     guard dataset.digest == digest else {
       throw ImagesUnavailableError(
         """

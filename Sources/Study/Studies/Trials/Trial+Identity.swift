@@ -68,6 +68,7 @@ extension Trial {
     case .custom(let dataset):
       var format = dataset.format
       format.groups = nil  // `groupDigest` covers them if they matter.
+      format.positiveClass = dataset.hashedPositiveClass ?? ImageFormat.defaultPositiveClass
       let contents = DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold)
       return TrainingInput(field: "data", value: contents)
     }

@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Images
 import Networks
 import Studies
 import Training
@@ -18,7 +19,7 @@ struct StudyEdit {
     let stored: StoredTrial
   }
 
-  /// A finished model that is evaluated again, since the field `evaluation` or `data.group` has changed.
+  /// A finished model that is evaluated again, since `evaluation`, `data.positive` or `data.group` has changed.
   private typealias Reevaluation = (match: Match, result: TrialResult)
 
   private let stored: StoredStudy
@@ -101,7 +102,7 @@ struct StudyEdit {
         let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
         checkpoints[match.stored.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
       } catch let error as WeightsError {
-        throw HeatsweepError("\(error); restore the weights file, or revert the edit of `evaluation` or `data.group`")
+        throw HeatsweepError("\(error); restore the weights file, or revert the edit of `evaluation` or `data`")
       }
     }
     return checkpoints
@@ -141,6 +142,7 @@ extension Trial {
   /// Returns whether a model would get the same metrics in both trials, including the metrics per group.
   func hasSameEvaluation(as other: Trial) -> Bool {
     experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
+      && experiment.source.format.positiveClass == other.experiment.source.format.positiveClass
       && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest
   }
 }
