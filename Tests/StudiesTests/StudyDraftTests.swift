@@ -44,7 +44,9 @@ import Testing
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos --model compact` for 12 images of 2 classes."))
-      #expect(draft.text.contains("\n      folder: photos\n      size: [96, 128] "), "\(draft.text)")
+      #expect(draft.text.contains("\n      folder: photos\n      positive: dog "), "\(draft.text)")
+      #expect(draft.text.contains("size: [96, 128] ") && draft.text.contains("swap_test: never "))
+      #expect(draft.text.contains("only a baseline is trained: there are no masks, and compact has no"))
       #expect(draft.notes.isEmpty)
       let study = try study(draft, directory)
       #expect(study.name == "photos" && study.experiments[0].source.format.classes == ["cat", "dog"])
@@ -52,7 +54,7 @@ import Testing
       #expect(study.experiments[0].trialsPerArm == 3)
 
       // As the comments say, a box is enough to exchange backgrounds in the other arm.
-      let uncommented = draft.text.replacing("# - {name: recommended", with: "- {name: recommended")
+      let uncommented = draft.text.replacing("# - {name: background_exchange", with: "- {name: background_exchange")
       let withBox = uncommented.replacing("# irrelevant_boxes: [", with: "irrelevant_boxes: [")
       let mitigated = try StudyFile.parse(text: withBox, name: "photos.yaml", directory: directory).experiments[0]
       #expect(mitigated.arms.map { $0.mitigation != nil } == [false, true])
@@ -76,9 +78,11 @@ import Testing
       }
       let text = try StudyDraft(folder: folder, directory: directory, options: StudyDraft.Options(model: model)).text
       let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
-      #expect(arms.map(\.name) == (hasLoss ? ["baseline", "heatmap_loss"] : ["baseline"]))
-      #expect(text.contains("# - {name: heatmap_loss") == (model == "best" && !hasLoss))
-      #expect(text.contains("# - {name: recommended") && text.contains("# - {name: exchange") == (model == "best"))
+      #expect(arms.map(\.name) == (hasLoss ? ["baseline", "cam_variance"] : ["baseline"]))
+      #expect(text.contains("# - {name: cam_variance") == (model == "best" && !hasLoss))
+      #expect(text.contains("# - {name: region_ensemble") && text.contains("# - {name: background_exchange"))
+      #expect(text.contains("only a baseline") == !hasLoss)
+      #expect(text.contains("swap_test: always ") == (color == [40, 160, 60]))
     }
   }
 
@@ -124,7 +128,7 @@ import Testing
       #expect(try !masks.isUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
       draft = try StudyDraft(folder: photos, directory: directory, options: Self.options, pseudoMasks: masks)
       #expect(try masks.isUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
-      #expect(try study(draft, directory).experiments[0].arms.map(\.name) == ["baseline", "recommended"])
+      #expect(try study(draft, directory).experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
     }
   }
 
@@ -190,7 +194,7 @@ import Testing
         marks, classes: patients.map { $0 % 2 }, classCount: 2, patients: patients, isAssociated: true)
       let adjusted = try study(draft, directory, group: group)
       let arm = try #require(adjusted.experiments[0].arms.last)
-      #expect(arm.name == "adjusted" && !arm.isAlwaysRecommended)
+      #expect(arm.name == (hasMasks ? "background_exchange_adjusted" : "group_adjustment") && !arm.isAlwaysRecommended)
       #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
       #expect(adjusted.experiments[0].source.format.groups == ["No", "Yes"])
       #expect(adjusted.plannedComparisons == plain.plannedComparisons)
@@ -247,15 +251,16 @@ import Testing
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.contains(#"masks: "masks/{label}/{id}.png""#), "\(draft.text)")
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
+      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
+      #expect(study.experiments[0].arms[1].isAlwaysRecommended)
       let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
       let harmless = StudyDraft.ConfounderCheckResult.nothingFound
       for check in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
         let text = frozen.fileText(after: check)
         let isRevealed = check != harmless
         let experiment = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
-        let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
-        #expect(experiment.arms.map(\.name) == names && text.contains("background_exchange"))
+        #expect(experiment.arms.map(\.name) == ["baseline", "region_ensemble", "cam_variance"])
+        #expect(experiment.arms.map(\.isAlwaysRecommended) == [false, true, false] && !text.contains("exchange"))
         #expect((!experiment.evaluation.skipsRobustness) == isRevealed)
       }
     }

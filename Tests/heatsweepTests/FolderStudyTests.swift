@@ -90,7 +90,8 @@ extension EndToEndTests {
       #expect(
         check.output.contains("Plan: 2 arms") && check.output.contains("`not_shortcuts: [sex]`"), "\(check.output)")
       let study = try text("scans.yaml")
-      #expect(study.contains("group: ruler ") && study.contains("{name: adjusted, mitigation: group_adjustment}"))
+      #expect(study.contains("group: ruler "))
+      #expect(study.contains("{name: group_adjustment, mitigation: group_adjustment}"))
 
       try sandbox.write(
         study.replacing("group: ruler", with: "not_shortcuts: [ruler]\n      group: ruler"), to: "scans.yaml")

@@ -129,7 +129,7 @@ def run_heatsweep(program, train, truth):
             rows = list(csv.DictReader(file))
     return [
         np.mean([float(row["external_balanced_accuracy"]) for row in rows if row["arm"] == arm])
-        for arm in ("baseline", "retrained")
+        for arm in ("baseline", "last_layer_retraining")
     ]
 
 

@@ -9,7 +9,7 @@ import Training
 /// Checks whether the background of a folder's images, or a column of their table, predicts the class.
 enum ConfounderCheck {
   /// The R² of the class, predicted from the background, above which the background is considered a shortcut.
-  /// In public medical datasets, anatomy alone explains up to 22 %, and training on swapped backgrounds did not help.
+  /// In public medical datasets, anatomy alone explains up to 22 %.
   private static let shortcutThreshold = 0.5
 
   /// Preprocesses and caches the images, checks them, and logs the findings.
@@ -21,7 +21,7 @@ enum ConfounderCheck {
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
     return .done(
       backgroundPredictsClass: draft.needsBackgroundCheck && backgroundPredictsClass(in: images.sets),
-      group: draft.needsColumnCheck ? confounder(in: images) : nil)
+      group: draft.needsColumnCheck ? confounder(in: images, for: draft) : nil)
   }
 
   private static func backgroundPredictsClass(in sets: ImageSets) -> Bool {
@@ -32,11 +32,12 @@ enum ConfounderCheck {
   }
 
   /// Returns the column of the image table that is associated with the class; `nil` if there is none.
-  private static func confounder(in images: PreparedDataset) -> ScreenedColumn? {
+  private static func confounder(in images: PreparedDataset, for draft: StudyDraft) -> ScreenedColumn? {
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =
       column.canBeAdjustedFor
-      ? "the arm `adjusted` adjusts for it" : "there are too few bias-conflicting training images to adjust for it"
+      ? "the arm `\(draft.adjustedArmName)` adjusts for it"
+      : "there are too few bias-conflicting training images to adjust for it"
     Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
     return column
   }

@@ -113,7 +113,7 @@ extension StudyReport {
     let emptyMaps =
       kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
     let recommended = arms.compactMap(\.recommendation?.title).uniqued()
-    let recommendation = recommended.isEmpty ? "" : " The setting “recommended” stood for \(recommended.list("and"))."
+    let recommendation = recommended.isEmpty ? "" : " The recommended mitigation was \(recommended.list("and"))."
     let usesAttention = study.experiments.contains { $0.alternatives.contains(where: $0.learnsRegionsFromAttention) }
     let regions =
       usesAttention

@@ -27,7 +27,7 @@ extension Arm {
   /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
   package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
 
-  /// Whether every configuration has the recommended mitigation, as `recommended` or `region_ensemble`. Group logit
+  /// Whether every configuration has the recommended mitigation or a `region_ensemble`. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isAlwaysRecommended: Bool {
     alternatives.allSatisfy { arm in

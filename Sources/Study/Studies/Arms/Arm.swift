@@ -25,7 +25,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The storage of `alternatives`, except the first, which is this arm. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
-  /// The mitigation that `recommended` resolves to; `nil` if the study file does not ask for it.
+  /// The mitigation that `recommended` resolves to; `nil` unless the arm has it, by either name.
   package var recommendation: MitigationKind?
 
   // MARK: Model

@@ -1,61 +1,79 @@
 import Documents
+import Images
+import Mitigations
 
 /// The arms of a generated study file. Those that are slow or unlikely to help are commented out.
 extension StudyDraft {
   func armEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
-    var arms: [YAMLEntry] = [.item(["name": "baseline"])]
-    if options.counterexamples != nil {
-      arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
+    let note = baselineNote(after: check).map { YAMLEntry.comment("Note: \($0).") }
+    return [note, .item(["name": "baseline"])].compactMap(\.self) + mitigatedArms(after: check)
+  }
+
+  /// Returns the reason why the study has only a baseline; `nil` if it has other arms.
+  package func baselineNote(after check: ConfounderCheckResult) -> String? {
+    guard !mitigatedArms(after: check).contains(where: { if case .item = $0 { true } else { false } }) else {
+      return nil
     }
-    arms += regionArms(after: check)
-    guard case .done(_, group: let group?) = check, group.canBeAdjustedFor else { return arms }
-    let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
-    return arms + [
-      .comment("Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),
-      .item(["name": "adjusted", "mitigation": mitigation]),
-    ]
+    let reason =
+      regionSource == .attention
+      ? "\(scan.subject.text), in which attention finds no objects"
+      : "\(architecture.name) has no pretrained attention to find objects"
+    return "only a baseline is trained: there are no masks, and \(reason)"
+  }
+
+  /// The name of the arm with group logit adjustment.
+  package var adjustedArmName: String {
+    hasMasks ? "\(recommended.name)_adjusted" : MitigationKind.groupAdjustment.name
   }
 
   /// The comparison of last-layer retraining on counterexamples (bias-conflicting samples) with the baseline.
   var comparisonEntries: [YAMLEntry] {
     guard options.counterexamples != nil else { return [] }
     let comparison: YAMLValue = [
-      "reference": "baseline", "arms": ["retrained"], "metrics": ["worst_group_accuracy", "test_accuracy"],
+      "reference": "baseline", "arms": [.text(MitigationKind.lastLayerRetraining.name)],
+      "metrics": ["worst_group_accuracy", "test_accuracy"],
     ]
     return [.field("comparisons", .block([.item(comparison)]))]
   }
 
-  /// Returns the arms whose mitigations need to know the relevant region of each image.
-  private func regionArms(after check: ConfounderCheckResult) -> [YAMLEntry] {
-    let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
-    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
-    let swap = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
-    let swapNote = YAMLEntry.comment("`background_exchange` trains on objects pasted into other images’ backgrounds.")
+  /// The meaning of `mitigation: recommended` for the masks of the folder.
+  private var recommended: MitigationKind {
+    .recommended(masksMarkObjects: regionSource == .objectMasks, isBackboneFrozen: isPretrained)
+  }
+
+  private func mitigatedArms(after check: ConfounderCheckResult) -> [YAMLEntry] {
+    let arms = (options.counterexamples == nil ? [] : [arm(.lastLayerRetraining)]) + regionArms
+    guard case .done(_, group: let group?) = check, group.canBeAdjustedFor else { return arms }
+    let adjustment = YAMLValue.text(MitigationKind.groupAdjustment.name)
+    let mitigation: YAMLValue = hasMasks ? [.text(recommended.name), adjustment] : adjustment
+    return arms + [
+      .comment("Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),
+      .item(["name": .text(adjustedArmName), "mitigation": mitigation]),
+    ]
+  }
+
+  /// The arms whose mitigations need to know the relevant region of each image.
+  private var regionArms: [YAMLEntry] {
+    let loss = arm(.camVariance)
+    let exchange: [YAMLEntry] = [
+      .comment("Recommended for masks of artifacts. Trains with the irrelevant regions of other images, slowly:"),
+      .disabled(arm(.backgroundExchange)),
+    ]
+    let ensemble: [YAMLEntry] = [
+      .comment("Recommended for masks of objects. Needs a second forward pass, which is slow:"),
+      .disabled(arm(.regionEnsemble)),
+    ]
     switch regionSource {
-    case .objectMasks: return [recommended, loss, swapNote] + entries(forBackgroundSwap: swap, after: check)
-    // With artifact masks, or any masks when training from scratch, `recommended` already swaps the irrelevant regions.
-    case .otherMasks: return [recommended]
-    case .unavailable: return [.disabled(recommended)]
+    case .objectMasks: return [arm(recommended), loss] + (scan.subject == .photographs ? exchange : [])
+    case .otherMasks: return [arm(recommended)]
+    case .unavailable: return isPretrained ? ensemble + exchange : [.disabled(arm(recommended))]
     case .attention:
-      let lossNote =
-        usesAttentionMasks
-        ? "Classifies the foreground in the ViT’s attention map, and penalizes the heatmap’s variance elsewhere:"
-        : "Left out for grayscale images, since the network’s attention has found nothing useful in X-rays:"
-      return [
-        .comment(lossNote), usesAttentionMasks ? loss : .disabled(loss), swapNote,
-        .comment("The next two arms use the same regions, but need a second forward pass, which is slow:"),
-        .disabled(recommended), .disabled(swap),
-      ]
+      let note = "For photographs: classifies the foreground in the ViT’s attention map, with a flat heatmap elsewhere:"
+      return [.comment(note), usesAttentionMasks ? loss : .disabled(loss)] + ensemble + exchange
     }
   }
 
-  /// Returns the arm, enabled or commented out, after a comment that says why.
-  private func entries(forBackgroundSwap arm: YAMLEntry, after check: ConfounderCheckResult) -> [YAMLEntry] {
-    switch check {
-    case .done(backgroundPredictsClass: true, _): [.comment("The area outside the masks predicts the class:"), arm]
-    case .done:
-      [.comment("Left out, since it is slow, and helps only if the background predicts the class:"), .disabled(arm)]
-    case .failed: [.comment("Needed if the area outside the masks predicts the class, which is not known:"), arm]
-    }
+  private func arm(_ mitigation: MitigationKind) -> YAMLEntry {
+    .item(["name": .text(mitigation.name), "mitigation": .text(mitigation.name)])
   }
 }

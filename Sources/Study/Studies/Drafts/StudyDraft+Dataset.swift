@@ -23,6 +23,7 @@ extension StudyDraft {
   /// The settings in the field `data` of the study file, except `group`, the confounder column, which is found later.
   package var dataset: DatasetSettings {
     var settings = pseudoMasks?.replacingMasks(of: scan.settings) ?? scan.settings
+    if scan.classes.count == 2 { settings.positive = scan.classes[ClassName.positiveClass(among: scan.classes)] }
     settings.size = size
     settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)

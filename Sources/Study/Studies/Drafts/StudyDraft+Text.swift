@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Files
+import Images
 
 /// The text of a generated study file, with comments that explain how to continue.
 extension StudyDraft {
@@ -21,7 +22,7 @@ extension StudyDraft {
       .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
       .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
     ]
-    entries += modelEntries(after: check)
+    entries += modelEntries + [evaluationEntry(after: check)]
     if let epochs = options.epochs { entries.append(.field("epochs", .number(epochs))) }
     entries.append(
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
@@ -33,6 +34,9 @@ extension StudyDraft {
   private func dataEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let dataset = dataset  // Computed once.
     var fields = sourceEntries(of: dataset)
+    if let positive = dataset.positive {
+      fields.append(.field("positive", .text(positive), comment: "a guess: the class that sensitivity refers to"))
+    }
     if let folder = dataset.counterexampleFolder {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -63,24 +67,25 @@ extension StudyDraft {
     return fields + maskEntries(of: dataset)
   }
 
-  private func modelEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
+  private var modelEntries: [YAMLEntry] {
     // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
     guard let weights = architecture.pretrainedWeights else { return [] }
     return [
       .field("model", .text(architecture.name)),
       .field("weights", .text(weights), comment: "pretrained"),
       .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
-      evaluationEntry(after: check),
     ]
   }
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
+    var fields: [YAMLEntry] = isPretrained ? [.field("methods", ["hirescam"])] : []
+    let policy = EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject)
+    fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
     // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
-    guard regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check else {
-      return .field("evaluation", ["methods": ["hirescam"]])
+    if regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check {
+      fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }
-    let withoutRobustness: YAMLValue = ["methods": ["hirescam"], "robustness": .boolean(false)]
-    return .field("evaluation", withoutRobustness, comment: "set `robustness: true` to report `robust_accuracy`")
+    return .field("evaluation", .block(fields))
   }
 
   private func path(_ path: String) -> YAMLValue {
@@ -117,8 +122,11 @@ extension StudyDraft {
     if let search = dataset.maskSearch {
       fields.append(.field("masks", .text(search.rawValue), comment: "recognized by their pixels and names"))
     }
-    let hint = "If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values:"
-    return fields + annotations + [.comment("\(hint) irrelevant: [255]")]
+    let hint = """
+      If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values: irrelevant: [255]
+      For such masks, `mitigation: recommended` chooses the method.
+      """
+    return fields + annotations + [.comment(hint)]
   }
 
   private var maskExamples: [YAMLEntry] {
@@ -130,7 +138,7 @@ extension StudyDraft {
     let withAttention = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
     let withoutAttention = """
       Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
-      it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
+      it, and to train against it, remove the `#` before an arm below and before one of these lines:
       """
     return [.comment(usesAttentionMasks ? withAttention : withoutAttention)] + examples.map(YAMLEntry.disabled)
   }

@@ -27,12 +27,12 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// The result of checking the images of `dataset` for confounders, on which the arms depend.
+  /// The result of checking the images of `dataset` for confounders, on which the arms and tests depend.
   package enum ConfounderCheckResult: Sendable, Equatable {
     /// Whether the pixels outside the masks predict the class, and the metadata column that does, such as the scanner.
     case done(backgroundPredictsClass: Bool, group: ScreenedColumn?)
 
-    /// The images could not be read. The study gets all arms that it may need.
+    /// The images could not be read. The study gets all tests that it may need.
     case failed
 
     /// The result for a draft without `needsConfounderCheck`.

@@ -57,7 +57,7 @@ struct ArmReader {
     let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
     let recommended = recommendedMitigation(for: arm)
     arm.mitigations = requested.map { $0.settings ?? MitigationSettings(recommended) }
-    if requested.contains(.recommended) { arm.recommendation = recommended }
+    if arm.mitigations.contains(MitigationSettings(recommended)) { arm.recommendation = recommended }
     // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
     for index in arm.mitigations.indices where arm.mitigations[index].targetLayers == model.network?.attributionLayers {
       arm.mitigations[index].targetLayers = []
