@@ -2,6 +2,7 @@ import Foundation
 import Images
 import Randomness
 import Studies
+import StudyRuns
 import Testing
 
 extension EndToEndTests {
@@ -23,6 +24,7 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
       #expect(!run.errors.contains("warning:"), "\(run.errors)")
+      #expect(run.errors.contains("only a baseline") && run.errors.contains("positive: night; swap_test: never"))
       #expect(
         try text("photos.yaml").hasPrefix(
           "# Written by `heatsweep run photos --model compact` for 24 images of 2 classes."))
@@ -44,7 +46,38 @@ extension EndToEndTests {
       #expect(try check.waitForExit() == 0, "\(check.errors)")
       #expect(check.errors.contains("study file: photos.yaml\n"), "\(check.errors)")
       #expect(check.output.contains("24 images of 32 x 32 pixels"), "\(check.output)")
+      #expect(check.output.contains("\npositive: night\n"), "\(check.output)")
       #expect(try text("photos.yaml").contains("seed: 2 "))
+    }
+
+    @Test func `corrected positive class keeps the weights, and swaps sensitivity and specificity`() throws {
+      try sandbox.writePhotos()
+      // Both classes are dark here, so that sensitivity and specificity differ.
+      var random = RandomGenerator(seed: 1)
+      for image in 0..<6 {
+        let folder = sandbox.root.appending(path: "more/\(image < 3 ? "day" : "night")")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        let pixels = (0..<32 * 32).map { _ in UInt8(20 + random.uniform(below: 23)) }
+        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: folder.appending(path: "\(image).png"))
+      }
+
+      func run(positive: String) throws -> String {
+        let experiment = "{name: e, data: {folder: photos, positive: \(positive)}, arms: [{name: a}]}"
+        try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
+        return try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1").errors
+      }
+
+      _ = try run(positive: "night")
+      let errors = try sandbox.succeed("test", "output", "more").errors
+      #expect(errors.contains("more is read with folder: more; patients: not named; positive: night"), "\(errors)")
+      let before = try StudyDirectory(sandbox.output)
+      let old = try #require(before.externalTests.first?.metrics.values.first).overall
+      #expect(try run(positive: "day").contains("1 evaluated again"))
+      let after = try StudyDirectory(sandbox.output)
+      let new = try #require(after.externalTests.first?.metrics.values.first).overall
+      #expect(after.records[0].result?.modelDigest == before.records[0].result?.modelDigest)
+      #expect(new[.sensitivity] == old[.specificity] && new[.sensitivity] != old[.sensitivity])
+      #expect(try after.pipeline(of: after.records).threshold?.className == "day")
     }
 
     @Test(arguments: [false, true])

@@ -26,6 +26,9 @@ package struct DatasetManifest {
   /// The images that the table lists, but that do not exist.
   package var missingFiles: [UnusableFile] = []
 
+  /// The layout in which an external test set was found; `nil` for other datasets, whose settings have it.
+  package var foundLayout: DatasetLayout?
+
   /// A summary of the path patterns, the values they match and the annotation formats; `nil` if none apply.
   package var layoutDescription: String?
 

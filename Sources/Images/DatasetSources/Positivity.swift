@@ -19,7 +19,7 @@ enum Positivity: Comparable {
   /// - Parameter other: the name of the other class, which this one may negate, as `nondemented` does.
   init(of name: String, beside other: String) {
     let words = Self.words(of: name)
-    let stems = Self.findingStems + [Self.words(of: other).joined()]
+    let stems = Self.findingStems + [Self.words(of: other).joined()].filter { !$0.isEmpty }
     let prefixes = ["no", "non", "not", "un"].filter { prefix in
       stems.contains { words.joined().hasPrefix(prefix + $0) }
     }

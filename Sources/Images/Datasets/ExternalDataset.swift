@@ -111,7 +111,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
     let listed = try settings.labeledImages(
       patientPatterns: model.patientPatterns, patientRule: patients)
-    let manifest = try settings.addingMaskClasses(to: listed)
+    var manifest = try settings.addingMaskClasses(to: listed)
+    manifest.foundLayout = stated
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
       throw missingClassesError(model)

@@ -109,7 +109,7 @@ extension DatasetLayout {
   }
 
   /// The YAML lines of the layout for messages, shortened by omitting `root` and the folders of tables.
-  var summaryLines: [String] {
+  package var summaryLines: [String] {
     let entries = yamlEntries { NSString(string: $0).lastPathComponent }
     let withoutRoot = entries.filter { if case .field("root", _, _) = $0 { false } else { true } }
     return withoutRoot.yaml.split(separator: "\n").map(String.init)

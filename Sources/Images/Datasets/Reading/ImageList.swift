@@ -14,6 +14,9 @@ package struct ImageList {
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
   package private(set) var unusableFiles: [UnusableFile] = []
 
+  /// The layout in which the images of an external test set were found; `nil` for other lists.
+  package private(set) var layout: DatasetLayout?
+
   enum Purpose {
     /// The entries have their true classes, and may be a part of what a table lists.
     case test
@@ -45,7 +48,9 @@ package struct ImageList {
   package init(_ dataset: ExternalDataset, for preprocessing: Preprocessing, warn: (String) -> Void = { _ in }) throws {
     let classes = preprocessing.format.classes
     purpose = .test
-    add(try dataset.manifest(for: preprocessing))
+    let manifest = try dataset.manifest(for: preprocessing)
+    layout = manifest.foundLayout
+    add(manifest)
     let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
       entries[$0].label
     }

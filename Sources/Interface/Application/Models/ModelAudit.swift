@@ -22,6 +22,7 @@ package struct ModelAudit {
   private let path: String
   private let dataset: ExternalDataset
   private let images: ImageDataset
+  private let choices: DataChoices
 
   /// The warnings about the model, and about excluded images.
   private let warnings: [String]
@@ -45,6 +46,7 @@ package struct ModelAudit {
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }
+    choices = external.choices
     images = external.images.subset(external.includedImages)
   }
 
@@ -63,10 +65,14 @@ package struct ModelAudit {
     swapPolicy: EvaluationPlan.SwapPolicy, command: String
   ) throws -> (report: AuditReport, summary: [String]) {
     let subject = ImageSubject(of: images)
+    var choices = choices
+    choices.add(swapPolicy, for: subject)
+    let reading = choices.text(about: dataset.path)
+    Logger.console.info("\(reading)")
     let (audit, oodLevels) = try measure(swapObstacle: swapObstacle(swapPolicy, for: subject))
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
-    var notes = warnings + details
+    var notes = [reading] + warnings + details
     if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(assumptions, at: 0) }
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"

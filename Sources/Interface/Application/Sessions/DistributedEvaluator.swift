@@ -57,9 +57,9 @@ extension StudyDirectory {
     defer { datasets.report(nil) }
     var startedWorkload: ExternalTestWorkload?
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
-      guard let evaluator else { return try jobs.map { try $0.predictions(progress: datasets.report) } }
-      // The coordinator's display replaces the progress line.
       datasets.report(nil)
+      Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
+      guard let evaluator else { return try jobs.map { try $0.predictions(progress: datasets.report) } }
       let workload = try ExternalTestWorkload(jobs, of: self)
       startedWorkload = workload
       return try evaluator.classify(workload)

@@ -23,10 +23,13 @@ extension StudySession {
     Logger.console.log(level: .info, lines: lines)
   }
 
-  /// Logs the settings in which the arms differ, and the warnings about settings.
+  /// Logs how the datasets are read, the settings in which the arms differ, and the warnings about settings.
   func logSettings() {
-    let differences = studyRun.study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
-    Logger.console.log(level: .info, lines: differences + studyRun.study.settingWarnings.map { "warning: \($0)" })
+    let study = studyRun.study
+    var lines = study.experiments.compactMap { DataChoices(of: $0)?.text(about: "the dataset of `\($0.name)`") }
+    lines += study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
+    lines += study.settingWarnings.map { "warning: \($0)" }
+    Logger.console.log(level: .info, lines: lines)
   }
 
   /// Logs the size of a run with `--trials` or `--images`, and the estimated cost of the study without these limits.

@@ -26,6 +26,7 @@ package enum StudyCheck {
     }
     for (experiment, item) in loaded {
       print("Experiment \(item.name): \(item.source.description.explanation)\n")
+      if let choices = DataChoices(of: experiment) { print(choices.lines.joined(separator: "\n") + "\n") }
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")
       for line in experiment.targetLayerDescriptions {
         print("\(line)\n")

@@ -8,6 +8,7 @@ import Studies
 /// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
 package struct ExternalImages {
   package let images: ImageDataset
+  package let choices: DataChoices
 
   /// A warning for each reason for which images were left out or are no evidence.
   package private(set) var omissions: [DatasetWarning]
@@ -47,6 +48,9 @@ package struct ExternalImages {
       warn(line)
     }
     self.images = images
+    choices = DataChoices(
+      layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,
+      format: preprocessing.format)
     unusableFiles = new.unusableFiles
     // The report has to say that the results include such files.
     let mismatches = new.remarks.filter(\.isMismatch).lines.map { "Tested despite a mismatch: \($0)." }

@@ -9,6 +9,7 @@ import Studies
 package struct ExternalTest: Codable, Sendable, Equatable {
   private enum CodingKeys: String, CodingKey {
     case name, dataset, imageCounts, metrics, predictions, regionOverlaps, regionExamples, modelDigests, unusableFiles
+    case choices
     case warnings = "omissions"
   }
 
@@ -16,6 +17,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// The location of the images, on which later models are tested too.
   package var dataset: ExternalDataset
+
+  /// The way in which the images were read for the first experiment; `nil` if heatsweep 1.0 has read them.
+  package var choices: DataChoices?
 
   /// The number of images that count as evidence, by class.
   package var imageCounts: [String: Int] = [:]

@@ -19,7 +19,7 @@ package struct ExternalTestJob: Sendable {
   private static let targetChunkCount = 40
 
   let experiment: Experiment
-  let testSet: ExternalImages
+  package let testSet: ExternalImages
 
   let models: [TrainedModel]
 

@@ -22,6 +22,7 @@ extension StudyDirectory {
     guard !jobs.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the analysis") }
     // `store` shortens the name as far as the names of the other tests allow.
     var test = ExternalTest(name: dataset.path, dataset: dataset.withAbsolutePath)
+    test.choices = jobs[0].testSet.choices
     for (job, chunks) in zip(jobs, try executor(jobs)) {
       try test.add(chunks, of: job)
     }
