@@ -23,7 +23,7 @@ private let python = Python.withModules("numpy", "onnx", "safetensors")
   static let excluded: [(reason: String, names: [String])] = [
     (
       "images have two dimensions",
-      ["test_averagepool_1d*", "test_averagepool_3d*", "test_maxpool_1d*", "test_maxpool_3d*"]
+      ["test_averagepool_3d*", "test_maxpool_3d*"]
     ),
     (
       "the networks are evaluated, not trained",

@@ -164,14 +164,14 @@ extension ONNXImporter {
     let value = try resolved(inputs.layer())
     let rank = value.sizes.count
     var list = op.integers("axes") ?? inputs.constant(1)?.integers ?? []
-    if op.opType == "GlobalMaxPool" { list = Array(2..<max(2, rank)) }
+    if op.opType.hasPrefix("Global") { list = Array(2..<max(2, rank)) }
     if list.isEmpty, op.attributes["noop_with_empty_axes"] == .integer(1) { return value }
     let axes = list.isEmpty ? Array(0..<rank) : try list.map { try op.axis($0, rank: rank) }
     guard Set(axes).count == axes.count else { throw NetworkError("expected different axes, found \(list)") }
     let (layer, order) = try stored(value, for: op)
     // The axis of the batch may be missing in the layer. It has size 1.
     let positions = axes.compactMap(order.firstIndex(of:)).sorted()
-    let function = Reduction.Function(rawValue: op.opType) ?? .maximum
+    let function = Reduction.Function(rawValue: op.opType) ?? (op.opType == "GlobalMaxPool" ? .maximum : .mean)
     let isGlobalMean = function == .mean && order.count == 3 && positions == [0, 1]
     let operation: any LayerOperation = isGlobalMean ? AveragePool.global : Reduction(function, axes: positions)
     let index = try add(name(of: op), operation, [layer])

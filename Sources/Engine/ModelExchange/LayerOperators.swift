@@ -225,7 +225,14 @@ extension ONNXImporter {
   }
 
   private mutating func pool(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
-    let value = try inputs.layer()
+    var value = try inputs.layer()
+    if op.opType == "GlobalAveragePool", value.sizes.count != 4 { return try reduce(op, inputs) }
+    // Pooling along one axis is that of images with a single row.
+    let isRow = value.sizes.count == 3
+    if isRow {
+      value = try resolved(value)
+      value = value.with(view: value.view.inserting(axis: 2))
+    }
     let layer = try image(value, op)
     let operation: any LayerOperation
     if op.opType == "GlobalAveragePool" {
@@ -236,7 +243,8 @@ extension ONNXImporter {
       // Images of another size than the file's need adaptive pooling.
       operation = Interpolation(rows: sizes[2], columns: sizes[3], .area)
     } else {
-      let window = try window(of: op, over: shape(of: layer))
+      let sizes = (isRow ? [1] : []) + (op.integers("kernel_shape") ?? [])
+      let window = try window(of: op, over: shape(of: layer), sizes: sizes)
       if op.opType == "MaxPool" {
         operation = MaxPool(window)
       } else {
@@ -244,16 +252,17 @@ extension ONNXImporter {
       }
     }
     let index = try add(name(of: op), operation, [layer])
-    return output(of: index)
+    let result = output(of: index)
+    return isRow ? result.with(view: result.view.removing(axis: 2)) : result
   }
 
-  /// - Parameter sizes: the kernel's rows and columns; `nil` to read them from `kernel_shape`.
-  private func window(of op: ONNXFile.Operator, over image: Shape, sizes: [Int]? = nil) throws -> Window {
+  /// - Parameter sizes: the kernel's rows and columns.
+  private func window(of op: ONNXFile.Operator, over image: Shape, sizes: [Int]) throws -> Window {
     try op.requireAttributes(among: [
       "auto_pad", "ceil_mode", "count_include_pad", "dilations", "group", "kernel_shape", "pads", "storage_order",
       "strides",
     ])
-    guard image.rank == 3, let sizes = sizes ?? op.integers("kernel_shape"), sizes.count == 2 else {
+    guard image.rank == 3, sizes.count == 2 else {
       throw NetworkError("\(op.opType) is only supported for two-dimensional images and windows")
     }
     let strides = op.rowsAndColumns("strides")
