@@ -159,6 +159,16 @@ import Testing
     }
   }
 
+  @Test func `annotations of images that their file does not list are counted`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      let boxes = (1...3).map { #"{"image_id": \#($0), "bbox": [4, 4, 20, 20]}"# }.joined(separator: ", ")
+      try folder.write(#"{"images": [{"id": 1, "file_name": "image1.jpg"}], "annotations": [\#(boxes)]}"#, to: "a.json")
+      let warning = "Ignored 2 annotations of images that the file does not list, such as `annotations[1].image_id`"
+      #expect(try folder.prepare("annotations: a.json").hasWarning(warning))
+    }
+  }
+
   @Test func `unknown images and categories are reported`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)

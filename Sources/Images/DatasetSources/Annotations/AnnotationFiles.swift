@@ -19,6 +19,9 @@ package struct AnnotationFiles {
   /// JSON, XML and text files without annotations.
   private(set) var unrecognizedFiles: [String] = []
 
+  /// The annotations for which their file names no image.
+  private(set) var annotationsWithoutImage: [(file: String, location: String)] = []
+
   /// The unreadable files, with paths relative to the folder.
   private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
 
@@ -83,6 +86,7 @@ package struct AnnotationFiles {
     formatNotes.insert(
       "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
     images += try annotations.images(in: file).filter { !$0.objects.isEmpty }
+    annotationsWithoutImage += annotations.annotationsWithoutImage.map { (file.path, $0) }
     // Only COCO files list their categories, including those without objects.
     categories += (annotations as? COCOFile)?.categories?.map(\.name) ?? []
   }

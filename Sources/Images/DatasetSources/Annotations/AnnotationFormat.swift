@@ -13,6 +13,13 @@ protocol AnnotationFormat: Sendable {
   init?(_ contents: AnnotationContents) throws
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage]
+
+  /// The locations in the file of the annotations for which it names no image, such as `annotations[3]`.
+  var annotationsWithoutImage: [String] { get }
+}
+
+extension AnnotationFormat {
+  var annotationsWithoutImage: [String] { [] }
 }
 
 /// The file from which annotations were parsed.

@@ -123,6 +123,13 @@ struct COCOFile: AnnotationFormat, Decodable {
     }
   }
 
+  var annotationsWithoutImage: [String] {
+    let listed = Set(images.map(\.id))
+    return annotations.indices.filter { !listed.contains(annotations[$0].imageID) }.map {
+      "annotations[\($0)].image_id"
+    }
+  }
+
   /// Rejects an ID that stands for two files. An image that is merely listed twice is harmless.
   private func rejectDuplicateIDs(location: String) throws {
     var indices: [Identifier: Int] = [:]

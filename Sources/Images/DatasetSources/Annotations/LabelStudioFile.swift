@@ -75,6 +75,10 @@ struct LabelStudioFile: AnnotationFormat {
     tasks = try [LabelingTask](from: decoder)
   }
 
+  var annotationsWithoutImage: [String] {
+    tasks.indices.filter { tasks[$0].paths.isEmpty && !tasks[$0].annotations.isEmpty }.map { "[\($0)].data" }
+  }
+
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     try tasks.enumerated().filter { !$1.paths.isEmpty }.map { index, task in
       let regions = task.annotations.flatMap(\.result)

@@ -57,6 +57,11 @@ struct MatchedAnnotations {
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
     manifest.notes.add(.remark, "Annotated images that are not in the dataset", files: unmatched)
+    if let (file, place) = files.annotationsWithoutImage.first {
+      let ignored = files.annotationsWithoutImage.count.counted("annotation")
+      manifest.notes.append(
+        "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(quoted(file)).")
+    }
     manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.unrecognizedFiles)
   }
 }

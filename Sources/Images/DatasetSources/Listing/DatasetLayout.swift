@@ -60,6 +60,9 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   var patterns: [WildcardPattern] { images + [masks].compactMap(\.self) }
 
+  /// The folders with which the patterns of the images begin.
+  package var imageFolders: [String] { images.map { "\(root)/\($0.leadingFolders)" }.uniqued() }
+
   var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
   var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }

@@ -76,18 +76,35 @@ package struct StudySource {
     try WeightsDownload.fetchMissing(for: file)
     let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
     try validateExternalTestSets(of: study, datasets: datasets)
-    warnAboutUnusedMasks(of: study, file: file)
+    warnAboutUnusedFiles(of: study, file: file)
     let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     return try StudyRun(study, file: file, directory: directory, shard: shard, datasets: datasets)
   }
 
-  /// Warns if a dataset has no masks, although there are mask files beside its images.
-  private func warnAboutUnusedMasks(of study: Study, file: StudyFile) {
-    let datasetsWithoutMasks = study.experiments.compactMap(\.source.customDataset).filter(\.format.segments.isEmpty)
+  /// Warns of masks beside the images of a dataset that has none, and of unused files that may hold labels.
+  private func warnAboutUnusedFiles(of study: Study, file: StudyFile) {
     let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
-    for note in datasetsWithoutMasks.compactMap({ LayoutProposal.note(onMasksUnusedBy: $0.settings) }).uniqued() {
-      Logger.console.warning("\(file.name): \(note)\(alternative)")
+    var notes: [String?] = []
+    for dataset in study.experiments.compactMap(\.source.customDataset) {
+      let maskNote = dataset.format.segments.isEmpty ? LayoutProposal.note(onMasksUnusedBy: dataset.settings) : nil
+      notes.append(maskNote.map { $0 + alternative })
+      // Annotations are not named twice, nor after the study file has declined them.
+      let includesAnnotations = maskNote == nil && dataset.settings.maskSearch != .disabled
+      notes += folders(of: dataset).map {
+        UnusedLabelFiles(in: $0, study: study, includesAnnotations: includesAnnotations).note
+      }
     }
+    for note in notes.compactMap(\.self).uniqued() {
+      Logger.console.warning("\(file.name): \(note)")
+    }
+  }
+
+  /// Returns the folders whose files belong to a dataset.
+  private func folders(of dataset: CustomDataset) -> [URL] {
+    guard !isFolderOfImages else { return [url] }
+    guard let layout = dataset.settings.source.layout else { return [] }
+    // The folder of a study file may contain a whole project.
+    return (url.isWithin(layout.root) ? layout.imageFolders : [layout.root]).map { URL(filePath: $0) }
   }
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.
