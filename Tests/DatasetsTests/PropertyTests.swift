@@ -65,6 +65,27 @@ import Testing
     #expect(large.warnings.contains { $0.text.hasPrefix("Image size alone predicts the class in 100 %") })
   }
 
+  @Test(arguments: [[32, 48], [48, 32], [32, 32], [40, 40]])
+  func `shortcut of the training images is found, and said to be absent from test images that lack it`(
+    testSides: [Int]
+  ) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      var random = RandomGenerator(seed: 1)
+      for (split, sides) in [("train", [32, 48]), ("test", testSides)] {
+        for number in 0..<60 {
+          let side = sides[number % 2]
+          let pixels = (0..<side * side).map { _ in UInt8(random.uniform(below: 256)) }
+          let file = try PNGWriter.encode(pixels, width: side, height: side, as: .gray)
+          try folder.write(file, to: "\(split)/\(["a", "b"][number % 2])/\(number).png")
+        }
+      }
+      let scope = testSides == [32, 48] ? "" : " in the training images, but not in the test images"
+      let summary = try folder.prepare("folder: .\nsize: [32, 32]").summary
+      #expect(revealed(summary) == ["image size alone reveals the class\(scope)"])
+    }
+  }
+
   /// Networks see a slight loss of detail, such as that of another scanner, also if images are enlarged for them.
   @Test func `slight differences in sharpness are found in enlarged images`() throws {
     let blurred = try summary(preparedSide: 128) { classIndex, pixels, side in

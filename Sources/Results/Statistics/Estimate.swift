@@ -13,7 +13,7 @@ package struct ConfidenceInterval: Codable, Sendable, Hashable {
 }
 
 /// An estimate with its confidence interval.
-package struct Estimate: Codable, Sendable, Equatable {
+package struct Estimate: Codable, Sendable, Hashable {
   package var value: Double
 
   /// The confidence interval; `nil` if the sample is too small or too uniform for an interval.

@@ -136,7 +136,7 @@ struct DatasetBuilder {
 
   private func summary(_ splits: [Split], _ format: ImageFormat, _ screening: ColumnScreening) -> DatasetSummary {
     let duplicates = duplicates
-    let properties = PropertyTest(samples: images.samples)
+    let properties = PropertyTest(samples: images.samples, randomSplits: manifest.randomSplits)
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
       sourceSizes: sourceSizes, insideFractions: insideFractions, minIntensity: Double(images.minIntensity),

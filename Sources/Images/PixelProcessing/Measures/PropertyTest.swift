@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import Images
 import Parallelism
 import Processes
 import Statistics
@@ -19,41 +20,72 @@ package struct PropertyTest {
 
   private let samples: [Sample]
 
-  /// The indices of the images of each class that takes part.
+  /// The indices of the training images of each class that takes part.
   private let imagesByClass: [[Int]]
 
-  package init(samples: [Sample]) {
+  /// The indices of the test images of these classes, unless they count as training images.
+  private let testImagesByClass: [[Int]]
+
+  /// An image with its properties.
+  private struct MeasuredImage {
+    /// The index of its class among those that take part.
+    let classIndex: Int
+
+    let patient: Int
+    let properties: ImageProperties
+  }
+
+  /// - Parameter randomSplits: the splits that were sampled from the same images. If the training images are among
+  ///   them, the others differ from these only by chance, and count as training images.
+  package init(samples: [Sample], randomSplits: [DatasetSplit]) {
     self.samples = samples
-    let all = Dictionary(grouping: samples.indices) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
+    let splits: [DatasetSplit?] = randomSplits.contains(.training) ? randomSplits : [.training]
+    let training = samples.indices.filter { splits.contains(samples[$0].split) }
+    let all = Dictionary(grouping: training) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
     let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
     imagesByClass = large.count > 1 ? large.evenlySpacedSample(of: Self.maxClasses) : []
+    let test = splits.contains(.test) ? [] : samples.indices.filter { samples[$0].split == .test }
+    let testByClass = Dictionary(grouping: test) { samples[$0].classIndex }
+    testImagesByClass = imagesByClass.map { testByClass[samples[$0[0]].classIndex] ?? [] }
   }
 
   /// The number of classes that take part; 0 if fewer than two have enough patients.
   package var classCount: Int { imagesByClass.count }
 
-  /// The accuracies of all properties that differ between images, best first.
+  /// The accuracies of all properties that differ between training images, best first.
   package func results(in pixels: StoredPixels, maskValues: MaskValues) -> [PropertyAccuracy] {
-    let chosenByClass = imagesByClass.map(chosenImages)
-    let chosen = chosenByClass.flatMap(\.self)
-    let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }
     // If only some images have a mask, different parts of the images would be compared.
     let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
     let isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
-    let all = concurrentMap(chosen.count, threads: AvailableCores.count) {
-      ImageProperties(samples[chosen[$0]], pixels, isRelevant: isRelevant)
+    let patients = samples.map(\.patient).firstIndices
+
+    func measured(_ imagesByClass: [[Int]]) -> [MeasuredImage] {
+      let chosen = imagesByClass.enumerated().flatMap { index, images in chosenImages(among: images).map { (index, $0) }
+      }
+      return concurrentMap(chosen.count, threads: AvailableCores.count) { position in
+        let (classIndex, image) = chosen[position]
+        let properties = ImageProperties(samples[image], pixels, isRelevant: isRelevant)
+        return MeasuredImage(classIndex: classIndex, patient: patients[image], properties: properties)
+      }
     }
+
+    let training = measured(imagesByClass)
+    // Only one image of each patient in each class is predicted, so that the predictions are independent.
+    let cases = training.uniqued { [$0.classIndex, $0.patient] }
+    let testCases = measured(testImagesByClass).uniqued { [$0.classIndex, $0.patient] }
+    let classIndices = imagesByClass.map { samples[$0[0]].classIndex }
     return ImageProperty.allCases.compactMap { property -> PropertyAccuracy? in
-      let values = all.map { $0.values[property] ?? [] }
+      let values = training.map { $0.properties.values[property] ?? [] }
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
-        let (tested, predictions) = predictions(chosen, classes, values),
-        let accuracy = predictions.confusion.balancedAccuracy
+        let own = predictions(for: cases, from: training, by: property), let accuracy = own.confusion.balancedAccuracy
       else { return nil }
       let separation = ClassSeparation(
-        bestIn: predictions, classIndices: imagesByClass.map { samples[$0[0]].classIndex },
-        borderColors: tested.map { all[$0].borderColor })
+        bestIn: own, classIndices: classIndices, borderColors: cases.map(\.properties.borderColor))
+      let test = predictions(for: testCases, from: training, by: property)
       return PropertyAccuracy(
-        property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval, separation: separation)
+        property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval, separation: separation,
+        testAccuracy: test?.confusion.balancedAccuracy,
+        testAUROC: classIndices.firstIndex(of: separation.classIndex).flatMap { test?.auroc.byClass[$0] })
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
@@ -65,24 +97,28 @@ package struct PropertyTest {
     return images.uniqued { samples[$0].patient }.evenlySpacedSample(of: count)
   }
 
-  /// Returns the predictions for one image of each patient in each class, and the indices of these among the chosen.
+  /// Predicts the classes of images from the chosen training images of other patients; `nil` if there are no images.
   private func predictions(
-    _ chosen: [Int], _ classes: [Int], _ values: [[Double]]
-  ) -> (tested: [Int], predictions: ClassifierPredictions)? {
-    let patientNumbers = chosen.map { samples[$0].patient }.firstIndices
-    let tested = chosen.indices.uniqued { [classes[$0], patientNumbers[$0]] }
-    let dimensions = values[0].count
-    let values = values.flatMap(\.self)
+    for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty
+  ) -> ClassifierPredictions? {
+    guard !tested.isEmpty else { return nil }
+    let classes = chosen.map(\.classIndex)
+    let patients = chosen.map(\.patient)
+    // Arrays and volumes lack the properties of image files.
+    let missing = (chosen[0].properties.values[property] ?? []).map { _ in 0.0 }
+    let values = chosen.flatMap { $0.properties.values[property] ?? missing }
+    let dimensions = missing.count
     let votes = concurrentMap(tested.count, threads: AvailableCores.count) { position -> (Int, [Float]) in
-      let index = tested[position]
+      let patient = tested[position].patient
+      let own = tested[position].properties.values[property] ?? missing
       var classSizes = [Double](repeating: 0, count: classCount)
       var distances = [Double](repeating: .infinity, count: chosen.count)
       // The distances to the nearest neighbors, in ascending order.
       var nearest = [Double](repeating: .infinity, count: Self.neighborCount)
-      for other in chosen.indices where patientNumbers[other] != patientNumbers[index] {
+      for other in chosen.indices where patients[other] != patient {
         var distance = 0.0
         for dimension in 0..<dimensions {
-          distance += abs(values[index * dimensions + dimension] - values[other * dimensions + dimension])
+          distance += abs(own[dimension] - values[other * dimensions + dimension])
         }
         distances[other] = distance
         classSizes[classes[other]] += 1
@@ -102,9 +138,8 @@ package struct PropertyTest {
       return (best[position % best.count], fractions.map { Float(log($0 + 1e-3)) })
     }
     return ClassifierPredictions(
-      classCount: classCount, trueClasses: tested.map { classes[$0] }, predictedClasses: votes.map(\.0),
-      logits: votes.flatMap(\.1)
-    ).map { (tested, $0) }
+      classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: votes.map(\.0),
+      logits: votes.flatMap(\.1))
   }
 }
 
@@ -121,4 +156,10 @@ package struct PropertyAccuracy: Codable, Sendable, Hashable {
 
   /// The class that the property tells best from all others. With many classes, the accuracy hides it.
   package var separation: ClassSeparation
+
+  /// The accuracy on the dataset's own test images, which are predicted from the training images; `nil` if it has none.
+  package var testAccuracy: Estimate?
+
+  /// The AUROC of the class of `separation` on these test images.
+  package var testAUROC: Estimate?
 }
