@@ -215,7 +215,7 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `copies are said to be in one split only if they are`(namesPatients: Bool) throws {
+  func `copies are in one split, even if they have different patients`(namesPatients: Bool) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
       var table = namesPatients ? "image,label,patient\n" : "image,label\n"
@@ -224,9 +224,40 @@ import Testing
         table += "\(number).png,\(["a", "b"][number % 2])\(namesPatients ? ",\(number)" : "")\n"
       }
       try folder.write(table, to: "images.csv")
-      let summary = try folder.prepare("table: images.csv").summary
-      #expect((summary.duplicateCount > 0) == namesPatients)
-      #expect((summary.grouping == nil) == namesPatients)
+      let prepared = try folder.prepare("table: images.csv")
+      #expect(prepared.summary.duplicateCount == 0 && prepared.summary.grouping != nil)
+      #expect(Set(prepared.sets.all.patientNames).count == (namesPatients ? 60 : 0))
+      let folds = try folder.prepare("table: images.csv\nsplit: {folds: 5}").sets
+      let originals = (0..<5).map { Set(folds.fold($0, of: 5).test.names.map { (Int($0.dropLast(4)) ?? 0) % 40 }) }
+      #expect(originals.joined().count == 40)
+    }
+  }
+
+  @Test(arguments: [12, 20]) func `patients decide with a warning if most of them share a blank image`(count: Int)
+    throws
+  {
+    try inTemporaryDirectory { url in
+      let patients = (0..<20).map { "\(["a", "b"][$0 % 2])/\($0)" }
+      let folder = try ImageFolder(url, patients.map { "\($0)/scan.png" })
+      for patient in patients.prefix(count) {
+        try folder.write([UInt8](repeating: 0, count: 32 * 32), to: "\(patient)/blank.png")
+      }
+      let prepared = try folder.prepare("images: '{label}/{patient}/*.png'")
+      #expect(prepared.hasWarning("the patients alone decide the splits") && prepared.summary.grouping == nil)
+      #expect(dividedCount(prepared) { String($0.split(separator: "/")[1]) } == 0)
+    }
+  }
+
+  @Test func `pattern that fits the copies but not their originals is not proposed`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<20 {
+        for suffix in ["", "_transformed_0_", "_transformed_1_"] {
+          try write(texture(number), to: "\(["a", "b"][number % 2])/IMG_\(100 + number)\(suffix).png", in: folder)
+        }
+      }
+      let prepared = try folder.survey()
+      #expect(prepared.sets.all.patientNames == [] && dividedCount(prepared) { String($0.prefix(9)) } == 0)
     }
   }
 

@@ -75,6 +75,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
 
+  /// Whether random splits may divide patients who share a duplicate; `nil` for no. It is not a field of study files,
+  /// and is only set to restore the splits of a study that heatsweep 1.0 has begun.
+  package var splitsByPatientsAlone: Bool?
+
   package var balance = ClassBalance.none
 
   /// The name of the column whose values are the subgroup labels; `nil` to use a column named `group`, if any.

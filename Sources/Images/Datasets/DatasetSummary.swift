@@ -77,8 +77,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
 
   package var duplicates: [Duplicate]
 
-  /// A description of how related images were recognized and kept in one split; `nil` if there are none, or if patients
-  /// are named.
+  /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   package var grouping: String?
 
   /// The number of folds of a cross-validation, of which `splits` describes the first.

@@ -58,9 +58,9 @@ struct DatasetWriter {
   private func assignSplits(to images: inout StoredImages, pixels: StoredPixels) throws -> RelatedImages {
     var related = RelatedImages(images.samples, usesHeaders: settings.patients == .unstated, pixels: pixels)
     related.group(&images.samples, splitCount: manifest.randomSplits.count, classes: classes)
+    let unsplit = images.samples
     do {
-      try SplitAssigner(settings: settings, classes: classes)
-        .assign(&images.samples, randomSplits: manifest.randomSplits, seed: seed)
+      try assign(&images.samples)
     } catch let error as DatasetError {
       // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
       let causes =
@@ -68,8 +68,19 @@ struct DatasetWriter {
         + manifest.notes(ofKinds: .mergedPatients)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
+    if settings.splitsByPatientsAlone != true,
+      let linked = LinkedPatients(
+        unsplit, splitByPatients: images.samples, groups: related.groups, areFoldsSites: settings.folds == .sites)
+    {
+      related.keepTogether(linked, in: &images.samples, assign: assign)
+    }
     related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)
     return related
+  }
+
+  private func assign(_ samples: inout [Sample]) throws {
+    let assigner = SplitAssigner(settings: settings, classes: classes)
+    try assigner.assign(&samples, randomSplits: manifest.randomSplits, seed: seed)
   }
 
   /// Rejects a range of intensities in which all images would be black or white.

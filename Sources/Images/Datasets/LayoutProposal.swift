@@ -57,15 +57,16 @@ package struct LayoutProposal {
     notes.append("the class is taken from \(candidate.description). Nothing else could be it")
   }
 
-  /// Adds patterns for the patients if the layout names none, a field of the paths clearly is the patient, and a study
+  /// Adds patterns for the patients if the layout names none, a field of all paths clearly is the patient, and a study
   /// can keep each patient in one split. Otherwise, preparing the dataset warns of such a field.
   mutating func addPatients() {
     let entries = manifest.entries
     guard !entries.contains(where: \.patient.isNamed), let finder = PatientFinder(entries),
-      finder.evidence > .similarKinds, finder.dividedCount(entries.map { $0.split?.index ?? -1 }) == 0
+      finder.unmatchedCount == 0, finder.evidence > .similarKinds,
+      finder.dividedCount(entries.map { $0.split?.index ?? -1 }) == 0
     else { return }
     let unassigned = zip(entries, finder.patients).filter { entry, _ in entry.split == nil }
-    let counts = Dictionary(grouping: unassigned, by: \.0.label).values.map { Set($0.map { $1 ?? $0.name }).count }
+    let counts = Dictionary(grouping: unassigned, by: \.0.label).values.map { Set($0.map(\.1)).count }
     guard counts.allSatisfy({ $0 >= SplitFractions.minFolds }) else { return }
     settings.patients = .patterns(finder.patterns)
     patients = finder

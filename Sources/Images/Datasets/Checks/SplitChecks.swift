@@ -28,13 +28,14 @@ extension DatasetChecks {
     guard case .random(let requested)? = settings.folds, let count = summary.foldCount, count < requested else {
       return
     }
-    let counts = patientCounts(samples)
+    let groupsByClass = Dictionary(grouping: zip(samples, related.groups), by: \.0.classIndex)
+    let groupCounts = summary.classes.indices.map { Set(groupsByClass[$0, default: []].map(\.1)).count }
     // Otherwise, the counterexamples of a class are the limit.
-    guard let minCount = counts.min(), minCount <= count else { return }
+    guard let counts = [patientCounts(samples), groupCounts].first(where: { $0.min() == count }) else { return }
     warn(
       """
-      There are \(count) folds instead of \(requested), since the class \(className(minCount, in: counts)) \
-      has only \(minCount) patients or distinct images. To leave it out, list the others in `classes`.
+      There are \(count) folds instead of \(requested), since the class \(className(count, in: counts)) \
+      has only \(count) patients or distinct images. To leave it out, list the others in `classes`.
       """)
   }
 
@@ -106,6 +107,7 @@ extension DatasetChecks {
     let count = finder.dividedCount(parts)
     guard count > 0 else { return }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
+    let gap = "That misses \(finder.unmatchedCount.counted("file")), for which `patients` needs a further pattern."
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,
@@ -113,7 +115,8 @@ extension DatasetChecks {
       A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several \
       splits, so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
       \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, set `patients: none`.
-      """, testSetBias: "test images seem to show patients that models were trained on")
+      """, details: finder.unmatchedCount > 0 ? gap : nil,
+      testSetBias: "test images seem to show patients that models were trained on")
   }
 
   /// Returns the number of patients of each class.

@@ -68,6 +68,9 @@ package struct PatientFinder: Sendable {
     return "\(names.count) values such as \(quoted(names.min() ?? "")), \(reason)"
   }
 
+  /// The number of images that no pattern matches.
+  var unmatchedCount: Int { patients.count { $0 == nil } }
+
   /// Returns the number of patients whose images are in several splits.
   /// - Parameter splits: a number for the split or fold of each image; `nil` to ignore the image.
   func dividedCount(_ splits: [Int?]) -> Int {

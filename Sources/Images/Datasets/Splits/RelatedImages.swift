@@ -13,10 +13,9 @@ struct RelatedImages {
   private let identifiers: [String?]
 
   /// The index of the first sample to which each sample is related, directly or through others.
-  private let groups: [Int]
+  let groups: [Int]
 
-  /// A description of how related images were recognized and kept in one split; `nil` if there are none, or if patients
-  /// are named.
+  /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   private(set) var grouping: String?
 
   /// A warning if groups are in several splits.
@@ -91,6 +90,20 @@ struct RelatedImages {
     }
   }
 
+  /// Splits the samples again, so that linked patients stay together, or else warns that they cannot.
+  mutating func keepTogether(
+    _ linked: LinkedPatients, in samples: inout [Sample], assign: (inout [Sample]) throws -> Void
+  ) {
+    guard let together = linked.split(by: assign) else {
+      let problem = "Too many patients share duplicates to keep them together: the patients alone decide the splits."
+      let advice = "Unless the duplicates are blank images or slices, remove them, or correct their patients."
+      warnings.append(DatasetWarning(problem, details: advice))
+      return
+    }
+    samples = together
+    grouping = "Patients who share a duplicate or near-duplicate are in the same random split."
+  }
+
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
     guard !identifiers.isEmpty, samples.contains(where: \.patient.isNamed) else {
@@ -98,9 +111,9 @@ struct RelatedImages {
         original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
       }
       guard isRandom, Double(copyCount) > Self.minCopies * Double(samples.count) else { return }
-      // Patients that the dataset names decide the splits, even if they divide copies. Another check reports those.
+      // Another check reports copies in several splits.
       let areGrouped = zip(samples, originals).allSatisfy { sample, original in
-        original.map { samples[$0].patient == sample.patient } ?? true
+        original.map { samples[$0].sharesSplits(with: sample) } ?? true
       }
       guard areGrouped else { return }
       grouping =

@@ -78,6 +78,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     var resolved = settings
     if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }
     resolved.hashedPositiveClass = hashedPositiveClass
+    if isFromVersion1 { resolved.splitsByPatientsAlone = true }
     return resolved
   }
 

@@ -1,0 +1,62 @@
+import DatasetSources
+import Images
+import PixelProcessing
+
+/// Named patients who share a duplicate, directly or through others. A random split treats them as one patient, whereas
+/// they keep their names, and are classified separately.
+struct LinkedPatients {
+  /// The samples before the split, each with the first of the patients that its own is linked to.
+  private let merged: [Sample]
+
+  /// The samples as the patients alone split them.
+  private let separate: [Sample]
+
+  /// The indices of the samples that the dataset assigns to no split.
+  private let open: [Int]
+
+  /// Fails if the split by patients divides no linked ones.
+  /// - Parameters:
+  ///   - samples: the samples before the split.
+  ///   - groups: a number for each sample, which is equal for related ones.
+  init?(_ samples: [Sample], splitByPatients separate: [Sample], groups: [Int], areFoldsSites: Bool) {
+    guard samples.contains(where: { if case .named = $0.patient { true } else { false } }) else { return nil }
+    let open = samples.indices.filter { samples[$0].split == nil }
+    // No patient can follow a duplicate to another site.
+    let linked = Dictionary(grouping: open) { [groups[$0], areFoldsSites ? separate[$0].fold : nil] }.values
+    let pairs = linked.flatMap { members in members.map { (member: $0, first: members[0]) } }
+    guard pairs.contains(where: { !separate[$0.member].sharesSplits(with: separate[$0.first]) }) else { return nil }
+    var merged = samples
+    for (member, first) in pairs {
+      merged[member].patient = samples[first].patient
+    }
+    self.merged = merged
+    self.separate = separate
+    self.open = open
+  }
+
+  /// Returns the samples with linked patients in one split; `nil` if too few groups remain for that.
+  func split(by assign: (inout [Sample]) throws -> Void) -> [Sample]? {
+    var samples = merged
+    guard !linksMostOfAClass, (try? assign(&samples)) != nil else { return nil }
+    for index in samples.indices {
+      samples[index].patient = separate[index].patient
+    }
+    return samples
+  }
+
+  /// Whether one group has most patients of a class, so that the splits could not have their sizes.
+  private var linksMostOfAClass: Bool {
+    Dictionary(grouping: open) { merged[$0].classIndex }.values.contains { members in
+      let groups = Dictionary(grouping: members) { merged[$0].patient }.values
+      let sizes = groups.map { Set($0.map { separate[$0].patient }).count }
+      return 2 * (sizes.max() ?? 0) > sizes.reduce(0, +)
+    }
+  }
+}
+
+extension Sample {
+  /// Whether two images are in the same split for every model.
+  func sharesSplits(with other: Sample) -> Bool {
+    split == other.split && fold == other.fold && isForValidation == other.isForValidation
+  }
+}
