@@ -31,7 +31,7 @@ import Testing
     let file = try read(example.name, classCount: example.probabilities.shape[1])
     // Those of Keras normalize pixels from 0 to 255 themselves.
     let normalization = example.name.hasPrefix("keras") ? InputNormalization.pixelValues : nil
-    #expect(file.inputNormalization == normalization)
+    #expect(file.guessedNormalization == normalization)
     var network = file.network
     network.inputNormalization = normalization
     let parameters = network.initialParameters(seed: 1, pretrained: PretrainedWeights(file.weights))

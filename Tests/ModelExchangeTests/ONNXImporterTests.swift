@@ -73,6 +73,59 @@ import Testing
     return try model.serializedData()
   }
 
+  private func outputs(of network: Network, _ weights: [String: Tensor], for images: Tensor) -> Tensor {
+    network.lastOutput(images, network.initialParameters(seed: 0, pretrained: PretrainedWeights(weights)))
+  }
+
+  @Test(arguments: [("GlobalAveragePool", [3, 4]), ("AveragePool", [3, 4]), ("MaxPool", [6, 7])])
+  func `tokens are pooled along one axis`(opType: String, expected: [Int]) throws {
+    let sizes = Onnx_TensorProto(name: "sizes", sizes: [3], type: .int8, bytes: Data([1, 2, 4]))
+    let reshape = Onnx_NodeProto("Reshape", name: "", inputs: ["images", "sizes"], output: "tokens")
+    let window = opType.hasPrefix("Global") ? [] : [Onnx_AttributeProto(name: "kernel_shape", value: .integers([4]))]
+    let pool = Onnx_NodeProto(opType, name: "", inputs: ["tokens"], output: "pooled", attributes: window)
+    let data = try file(operators: [reshape, pool], constant: sizes)
+    let read = try ImportedNetwork(onnx: data, name: "file", inputShape: [2, 2, 2])
+    let images = Tensor([1, 2, 2, 2], (0..<8).map { Float($0) })
+    #expect(outputs(of: read.network, read.weights, for: images).array == expected.map { Float($0) })
+  }
+
+  @Test(arguments: [Arithmetic.Function.divide, .multiply, .add, .maximum], [false, true])
+  func `single output keeps its probability, whatever follows the classifier`(
+    function: Arithmetic.Function, isProbability: Bool
+  ) throws {
+    var network = Network(name: "one", inputShape: [8, 8, 3])
+    try network.add("filter", Convolution(filters: 4, window: Window(3)))
+    try network.add("relu", Activation.relu)
+    try network.add("mean", AveragePool.global)
+    try network.add("flatten", Reshaping([4]))
+    try network.add("single", Dense(1))
+    if isProbability { try network.add("sigmoid", Activation(.sigmoid)) }
+    try network.add("tail", Arithmetic(function, constant: ConstantParameter(shape: [1])))
+    var parameters = network.initialParameters(seed: 1)
+    parameters["single/kernel"] = Tensor([4, 1], [-0.5, -0.2, -0.3, -0.4])
+    parameters["tail/constant"] = Tensor([1], [function == .divide ? 1.5 : 0.25])
+    let data = try ONNXModel(network, parameters, classNames: ["a"], preprocessing: "").encoded()
+    let read = try ImportedNetwork(onnx: data, name: "file")
+    try #require(read.hasSingleOutput && read.seemsToOutputProbabilities == isProbability)
+    let images = TensorRecipe([3, 8, 8, 3], seed: 7).tensor
+    let single = network.lastOutput(images, parameters)
+    let activation: OutputActivation = isProbability ? .identity : .sigmoid
+    let found = softmax(outputs(of: try activation.logits(of: read), read.weights, for: images)).sliced(1..<2)
+    #expect(relativeError(found.array, (isProbability ? single : sigmoid(single)).array.map(Double.init)) < 1e-5)
+  }
+
+  @Test func `exported file reverses the channels itself`() throws {
+    let layers = ["conv 3x3x4", "global average", "dense 2"]
+    var network = try Network.sequential("caffe", inputShape: [8, 8, 3], layers: layers)
+    network.inputNormalization = .caffe
+    let parameters = network.initialParameters(seed: 1)
+    let data = try ONNXModel(network, parameters, classNames: ["a", "b"], preprocessing: "").encoded()
+    let read = try ImportedNetwork(onnx: data, name: "file")
+    let images = TensorRecipe([3, 8, 8, 3], seed: 7).tensor
+    let expected = network(images, parameters).logits.array.map(Double.init)
+    #expect(relativeError(outputs(of: read.network, read.weights, for: images).array, expected) < 1e-5)
+  }
+
   @Test func `8-bit integers are read as signed`() throws {
     // Reshapes images to the sizes 0 (the batch) and -1 (all elements).
     let sizes = Onnx_TensorProto(name: "sizes", sizes: [2], type: .int8, bytes: Data([0, 0xFF]))

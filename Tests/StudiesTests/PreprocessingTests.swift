@@ -47,7 +47,10 @@ import Testing
 
   @Test(arguments: [
     ("imagenet", "one mean and one standard deviation, or one for each of the 1 channels of compact"),
-    ("image_net", "expected `imagenet`, `inception`, `raw` or `unit`, found `image_net`; did you mean `imagenet`?"),
+    (
+      "image_net",
+      "expected `imagenet`, `inception`, `raw`, `unit` or `caffe`, found `image_net`; did you mean `imagenet`?"
+    ),
     ("{mean: 0.5}", "missing field `std`"),
     ("{mean: 123.7, std: 58.4}", "expected a number from 0.0 to 1.0, found `123.7`"),
   ])
@@ -66,7 +69,7 @@ import Testing
     #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == nil)
   }
 
-  @Test func `network that normalizes pixels itself gets them unchanged`() throws {
+  @Test func `network that normalizes pixels itself is assumed to take them unchanged`() throws {
     var network = Network(name: "scaled", inputShape: [105, 135, 1])
     try network.add("scale", Arithmetic(.multiply, constant: ConstantParameter(shape: [1, 1, 1])))
     try network.add("conv", Convolution(filters: 4, window: Window(5, stride: 5)))
@@ -79,7 +82,9 @@ import Testing
     var file = try Onnx_ModelProto(serializedBytes: model)
     file.metadataProps = []
     try file.serializedData().write(to: directory.appending(path: "scaled.onnx"))
-    #expect(try study("model: {onnx: scaled.onnx}").experiments[0].arms[0].inputNormalization == .pixelValues)
+    let scaled = try study("model: {onnx: scaled.onnx}")
+    #expect(scaled.experiments[0].arms[0].inputNormalization == .pixelValues)
+    #expect(scaled.settingWarnings.contains { $0.contains("pixels from 0 to 255 (`preprocessing`)") })
   }
 
   @Test func `configuration of timm states the normalization`() throws {

@@ -16,6 +16,9 @@ package struct ImportedNetwork {
   /// Whether the two logits of the network come from one output of the file.
   package let hasSingleOutput: Bool
 
+  /// Whether a softmax or sigmoid follows the last dense layer or convolution, apart from `finalActivation`.
+  private let squashesLogits: Bool
+
   /// The rows and columns of the images that the file was exported for; `nil` if it has dynamic axes.
   package let fileSize: (rows: Int, columns: Int)?
 
@@ -29,17 +32,22 @@ package struct ImportedNetwork {
   ) throws {
     self = try Self.namingErrors(name) {
       let file = try ONNXFile(data, classCount: classCount)
+
+      func imported(shape: Shape?) throws -> Self {
+        try Self(file, name: name, inputShape: shape, classCount: classCount)
+      }
+
       let sizes = file.imageSizes
-      guard sizes.count == 3 else { return try Self(file, name: name, inputShape: nil) }
+      guard sizes.count == 3 else { return try imported(shape: nil) }
       let fileSize = file.imageSize
-      guard let chosen = size ?? fileSize ?? defaultSize else { return try Self(file, name: name, inputShape: nil) }
+      guard let chosen = size ?? fileSize ?? defaultSize else { return try imported(shape: nil) }
       // Nearly all networks without a stated number of channels take color images.
       let channels = sizes[0] > 0 ? sizes[0] : 3
       do {
-        return try Self(file, name: name, inputShape: [chosen.rows, chosen.columns, channels])
+        return try imported(shape: [chosen.rows, chosen.columns, channels])
       } catch let error as NetworkError {
         guard let fileSize, fileSize != chosen,
-          (try? Self(file, name: name, inputShape: [fileSize.rows, fileSize.columns, channels])) != nil
+          (try? imported(shape: [fileSize.rows, fileSize.columns, channels])) != nil
         else { throw error }
         throw NetworkError(
           """
@@ -53,30 +61,38 @@ package struct ImportedNetwork {
   /// - Parameter inputShape: the shape of the images, rows x columns x channels; `nil` for the shape in the file.
   package init(onnx data: Data, name: String, inputShape: Shape? = nil, classCount: Int? = nil) throws {
     self = try Self.namingErrors(name) {
-      try Self(ONNXFile(data, classCount: classCount), name: name, inputShape: inputShape)
+      try Self(ONNXFile(data, classCount: classCount), name: name, inputShape: inputShape, classCount: classCount)
     }
   }
 
-  private init(_ file: ONNXFile, name: String, inputShape: Shape?) throws {
+  private init(_ file: ONNXFile, name: String, inputShape: Shape?, classCount: Int?) throws {
     var importer = try ONNXImporter(file, name: name, inputShape: inputShape)
-    (network, weights) = try importer.importNetwork()
+    let (original, originalWeights) = try importer.importNetwork()
+    let pair = try original.pairingOutput(weights: originalWeights, classCount: classCount)
+    (network, weights) = pair ?? (original, originalWeights)
+    let tail = original.layers[(original.lastProductIndex ?? 0)...].map(\.operation)
+    squashesLogits = tail.contains { $0 is Softmax || ($0 as? Activation)?.function == .sigmoid }
     finalActivation = importer.finalActivation
-    hasSingleOutput = importer.hasSingleOutput
+    hasSingleOutput = pair != nil
     fileSize = file.imageSize
   }
 
-  /// Whether the outputs are probabilities although the file does not end with a softmax, as those of an ensemble are.
-  package var outputsProbabilities: Bool {
+  /// Whether the outputs look like probabilities although the file does not end with a softmax, as in an ensemble.
+  package var seemsToOutputProbabilities: Bool {
     guard finalActivation == nil, (try? network.requireMemory(imageCount: 2)) != nil else { return false }
     let count = network.inputShape.count
     let pixels = (0..<2 * count).map { $0 < count ? 0.5 : Float($0 % 7) / 7 }
     let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(weights))
     let outputs = network.lastOutput(Tensor(Shape([2] + network.inputShape.sizes), pixels), parameters)
+    if hasSingleOutput {
+      // A single logit can be between 0 and 1 by chance.
+      return squashesLogits && (outputs.sliced(1..<2) * 2).array.allSatisfy { (0...1).contains($0) }
+    }
     return outputs.array.allSatisfy { $0 >= 0 } && outputs.sum(axes: [1]).array.allSatisfy { abs($0 - 1) < 1e-4 }
   }
 
-  /// The range of the images if the network normalizes them itself; `nil` if it expects normalized images.
-  package var inputNormalization: InputNormalization? {
+  /// A guess of the range of the images if the first layers seem to normalize them; otherwise `nil`.
+  package var guessedNormalization: InputNormalization? {
     let first = network.layers.first { $0.operation is Convolution || $0.operation is Dense }
     guard let index = first?.inputs.first, index != Network.imagesIndex else { return nil }
     guard (try? network.requireMemory(imageCount: 2)) != nil else { return nil }

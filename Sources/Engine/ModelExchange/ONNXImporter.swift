@@ -44,9 +44,6 @@ struct ONNXImporter {
   /// The softmax or sigmoid with which the file ends, and which the network lacks; `nil` for none.
   private(set) var finalActivation: OutputActivation?
 
-  /// Whether the two logits of the network come from one output of the file.
-  private(set) var hasSingleOutput = false
-
   private var copies: [Copy: Int] = [:]
 
   private struct Copy: Hashable {
@@ -172,16 +169,7 @@ struct ONNXImporter {
     try importLayers()
     if let error = network.parameterNameError { throw NetworkError(error) }
     let finished = try network.flatteningChannelsLast()
-    var weights = try convertedWeights(for: finished)
-    guard finished.classCount == 1, !(finished.layers.last?.operation is Arithmetic),
-      let pair = try? finished.replacingClassifier(classCount: 2)
-    else { return (finished, weights) }
-    // A single logit z belongs to the second class. The softmax of -z / 2 and z / 2 equals its sigmoid.
-    hasSingleOutput = true
-    for parameter in pair.parameterDeclarations where weights[parameter.name]?.shape != parameter.shape {
-      weights[parameter.name] = weights[parameter.name].map { concatenated([$0 * -0.5, $0 * 0.5]) }
-    }
-    return (pair, weights)
+    return (finished, try convertedWeights(for: finished))
   }
 
   /// Evaluates the operator of an importer that was created for it. Its first input is x.

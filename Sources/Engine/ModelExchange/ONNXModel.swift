@@ -257,7 +257,12 @@ private struct ONNXGraph {
     let (scales, offsets) = normalization.coefficients(channels: channels)
     addNumbers("normalization/scales", [channels, 1, 1], scales)
     addNumbers("normalization/offsets", [channels, 1, 1], offsets)
-    addOperator("Mul", ["images", "normalization/scales"], to: "images/scaled")
+    var images = "images"
+    if normalization.channelOrder == .bgr {
+      addIntegers("normalization/channels", [2, 1, 0])
+      images = addOperator("Gather", [images, "normalization/channels"], to: "images/bgr", ["axis": .integer(1)])
+    }
+    addOperator("Mul", [images, "normalization/scales"], to: "images/scaled")
     return addOperator("Add", ["images/scaled", "normalization/offsets"], to: "images/normalized")
   }
 }

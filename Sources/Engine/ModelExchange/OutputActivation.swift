@@ -21,8 +21,12 @@ package enum OutputActivation: String, CaseIterable, Sendable {
   }
 
   /// Returns a network whose outputs are logits, given one whose outputs need this activation.
-  package func logits(of network: Network) throws -> Network {
-    var extended = network
+  package func logits(of imported: ImportedNetwork) throws -> Network {
+    var extended = imported.network
+    if imported.hasSingleOutput {
+      guard self == .identity else { return extended }
+      extended = try extended.complementingPairedOutput()
+    }
     for (index, function) in steps.enumerated() {
       try extended.add("output_activation.\(index)", Activation(function))
     }

@@ -6,16 +6,22 @@ import Kernels
 /// from 0 (black) to 1 (white) minus a mean, divided by a standard deviation. A network normalizes its images itself:
 /// everywhere else, pixels range from -1 to 1.
 package struct InputNormalization: Codable, Sendable, Equatable {
-  /// The mean that is subtracted: one value per channel, or a single value for all channels.
+  /// The mean that is subtracted: one value per channel in `channelOrder`, or a single value for all channels.
   package let mean: [Double]
 
   /// The positive standard deviations: one per channel, or a single one for all.
   package let standardDeviation: [Double]
 
-  package init(mean: [Double], standardDeviation: [Double]) {
+  /// The order of the channels; `nil` for RGB, so that files and trial identities without an order stay valid.
+  private let order: ChannelOrder?
+
+  package init(mean: [Double], standardDeviation: [Double], channelOrder: ChannelOrder = .rgb) {
     self.mean = mean
     self.standardDeviation = standardDeviation
+    order = channelOrder == .rgb ? nil : channelOrder
   }
+
+  package var channelOrder: ChannelOrder { order ?? .rgb }
 
   /// The normalization of torchvision's weights and of most of timm's.
   package static let imagenet = InputNormalization(
@@ -30,14 +36,33 @@ package struct InputNormalization: Codable, Sendable, Equatable {
   /// The normalization for networks that expect pixels from 0 to 1.
   package static let unitRange = InputNormalization(mean: [0], standardDeviation: [1])
 
+  /// The normalization of Keras's VGG16 and ResNet50: blue first, from 0 to 255, minus the means of ImageNet.
+  package static let caffe = InputNormalization(
+    mean: [103.939, 116.779, 123.68].map { $0 / 255 }, standardDeviation: [1 / 255], channelOrder: .bgr)
+
   /// The usual normalizations, by their names in study files and options.
   package static let named: KeyValuePairs<String, InputNormalization> = [
-    "imagenet": .imagenet, "inception": .inception, "raw": .pixelValues, "unit": .unitRange,
+    "imagenet": .imagenet, "inception": .inception, "raw": .pixelValues, "unit": .unitRange, "caffe": .caffe,
   ]
+
+  /// The name in study files and options; `nil` if it has none.
+  package var name: String? { Self.named.first { $0.value == self }?.key }
 
   package func isValid(channels: Int) -> Bool {
     [1, channels].contains(mean.count) && [1, channels].contains(standardDeviation.count)
       && mean.allSatisfy((-10...10).contains) && standardDeviation.allSatisfy((1e-3...1e3).contains)
+      && (channelOrder == .rgb || channels == 3)
+  }
+
+  /// Returns the reason why the normalization does not fit the images of a network; `nil` if it does.
+  package func mismatch(with network: Network) -> String? {
+    let channels = network.imageChannels
+    guard !isValid(channels: channels) else { return nil }
+    if channelOrder == .bgr, channels != 3 {
+      return "the order `bgr` needs 3 channels, and \(network.name) takes \(channels); choose another, such as `raw`"
+    }
+    return
+      "expected one mean and one standard deviation, or one for each of the \(channels) channels of \(network.name)"
   }
 
   /// - Parameter images: batch x height x width x channels, from -1 to 1.
@@ -45,13 +70,14 @@ package struct InputNormalization: Codable, Sendable, Equatable {
     let channels = images.shape[images.shape.rank - 1]
     guard !isIdentity(channels: channels) else { return images }
     let (scales, offsets) = coefficients(channels: channels)
-    return images.channelAffine(scale: Tensor([channels], scales), offset: Tensor([channels], offsets))
+    let ordered = channelOrder == .rgb ? images : concatenated([2, 1, 0].map { images.sliced($0..<$0 + 1) })
+    return ordered.channelAffine(scale: Tensor([channels], scales), offset: Tensor([channels], offsets))
   }
 
-  /// Whether normalized images range from -1 to 1, like those that are not.
+  /// Whether images from -1 to 1 stay as they are.
   package func isIdentity(channels: Int) -> Bool {
     let (scales, offsets) = coefficients(channels: channels)
-    return scales.allSatisfy { $0 == 1 } && offsets.allSatisfy { $0 == 0 }
+    return channelOrder == .rgb && scales.allSatisfy { $0 == 1 } && offsets.allSatisfy { $0 == 0 }
   }
 
   /// Returns the factor and the offset of each channel of images from -1 to 1.
@@ -79,15 +105,21 @@ extension InputNormalization {
 
     guard let mean = numbers("mean"), let standardDeviation = numbers("std"), !mean.isEmpty, !standardDeviation.isEmpty
     else { return nil }
-    self.init(mean: mean, standardDeviation: standardDeviation)
+    let order = metadata["channels"].flatMap(ChannelOrder.init) ?? .rgb
+    self.init(mean: mean, standardDeviation: standardDeviation, channelOrder: order)
   }
 
-  package var metadata: [String: String] { ["mean": "\(mean)", "std": "\(standardDeviation)"] }
+  package var metadata: [String: String] {
+    var metadata = ["mean": "\(mean)", "std": "\(standardDeviation)"]
+    metadata["channels"] = order?.rawValue
+    return metadata
+  }
 
   /// Returns a NumPy expression of normalized pixels from one of pixels from -1 to 1.
   package func expression(of pixels: String, channels: Int, areGray: Bool) -> String {
     guard !isIdentity(channels: channels) else { return pixels }
-    return "((\(pixels))\(areGray ? "[..., None]" : "") / 2 + 0.5 - \(mean)) / \(standardDeviation)"
+    let colors = channelOrder == .rgb ? "" : "[..., ::-1]"
+    return "((\(pixels))\(areGray ? "[..., None]" : colors) / 2 + 0.5 - \(mean)) / \(standardDeviation)"
   }
 }
 

@@ -77,8 +77,9 @@ struct ONNXOptions: ParsableArguments {
     help: .value(
       "name",
       """
-      The input normalization: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), raw (from 0 to \
-      255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
+      The input normalization: imagenet, inception (from -1 to 1), unit (from 0 to 1), raw (from 0 to 255), caffe \
+      (Keras's VGG16 and ResNet50), or '{mean: [0.5, 0.4, 0.3], std: 0.2, channels: bgr}' (default: what the first \
+      layers suggest, or imagenet).
       """))
   var preprocessing: String?
 

@@ -67,6 +67,24 @@ import Testing
     #expect(network(images, parameters).logits.array == plain(images, parameters).logits.array)
   }
 
+  @Test func `caffe puts blue first, and subtracts the means from pixels up to 255`() {
+    var network = plain
+    network.inputNormalization = .caffe
+    let red = network.normalized(Tensor([1, 1, 1, 3], [1, -1, -1]))
+    #expect(relativeError(red.array, [-103.939, -116.779, 255 - 123.68]) < 1e-6)
+    #expect(InputNormalization(metadata: InputNormalization.caffe.metadata) == .caffe)
+    #expect(!InputNormalization.caffe.isValid(channels: 1))
+  }
+
+  @Test func `networks that differ in the order of the channels share no cached features`() {
+    let identities = ChannelOrder.allCases.map { order in
+      var network = plain
+      network.inputNormalization = InputNormalization(mean: [0.5], standardDeviation: [0.5], channelOrder: order)
+      return network.identity
+    }
+    #expect(identities[0] != identities[1])
+  }
+
   @Test func `metadata have the names and format of timm`() {
     #expect(InputNormalization.imagenet.metadata == ["mean": "[0.485, 0.456, 0.406]", "std": "[0.229, 0.224, 0.225]"])
     #expect(InputNormalization(metadata: InputNormalization.imagenet.metadata) == .imagenet)

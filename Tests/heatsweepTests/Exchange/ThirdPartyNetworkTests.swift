@@ -19,18 +19,28 @@ extension EndToEndTests {
     }
 
     /// Writes `mine.onnx`, whose second output wins if the mean of a filter's positive responses exceeds a threshold.
-    /// - Parameter kernel: 2 x 2 x 3 weights.
-    private func writeNetwork(kernel: [Float], threshold: Float, hasDynamicSize: Bool = false) throws {
+    /// - Parameters:
+    ///   - kernel: 2 x 2 x 3 weights.
+    ///   - center: the number that a first layer subtracts from the images; `nil` for no such layer.
+    private func writeNetwork(kernel: [Float], threshold: Float, center: Float? = nil, hasDynamicSize: Bool = false)
+      throws
+    {
       var network = Network(name: "mine", inputShape: [Self.side, Self.side, 3])
+      var weights: [(name: String, tensor: Tensor)] = []
+      if let center {
+        try network.add("center", Arithmetic(.subtract, constant: ConstantParameter(shape: [1, 1, 1])))
+        weights.append(("center/constant", Tensor([1, 1, 1], [center])))
+      }
       try network.add("filter", Convolution(filters: 1, window: Window(2)))
       try network.add("relu", Activation.relu)
       try network.add("mean", AveragePool.global)
       try network.add("flatten", Reshaping([1]))
       try network.add("fc", Dense(2))
-      let parameters = Parameters([
+      weights += [
         ("filter/kernel", Tensor([2, 2, 3, 1], kernel)), ("fc/kernel", Tensor([1, 2], [-10, 10])),
         ("fc/bias", Tensor([2], [10 * threshold, -10 * threshold])),
-      ])
+      ]
+      let parameters = Parameters(weights)
       var file = try Onnx_ModelProto(
         serializedBytes: ONNXModel(network, parameters, classNames: ["0", "1"], preprocessing: "").encoded())
       file.metadataProps = []
@@ -137,6 +147,23 @@ extension EndToEndTests {
       let output = try sandbox.succeed("check", "study.yaml").output
       #expect(output.contains("mine.onnx probably needs `preprocessing: unit`: it then gets 100 %"), "\(output)")
       #expect(output.contains("assuming outputs in the order dark, light (`classes`); ImageNet normalization"))
+    }
+
+    @Test func `normalization that the first layers suggest is named and checked`() throws {
+      try writePhotos(["dark", "light"]) { classIndex, _, _ in Array(repeating: 140 + 80 * classIndex, count: 3) }
+      try writeNetwork(kernel: kernel([1]), threshold: 1, center: 0.2)
+      let (output, errors) = try test()
+      #expect(errors.contains("pixels from 0 to 1 (--preprocessing)"), "\(errors)")
+      #expect(output.hasPrefix("The model probably needs --preprocessing imagenet: it then gets 100 %"), "\(output)")
+    }
+
+    @Test(arguments: [(70, "caffe"), (1, "{mean: [0.485, 0.456, 0.406], std: [0.229, 0.224, 0.225], channels: bgr}")])
+    func `network that takes blue first gets an option that works`(threshold: Int, option: String) throws {
+      try writePhotos(["gray", "navy"]) { classIndex, _, _ in [100, 100, 140 + 80 * classIndex] }
+      try writeNetwork(kernel: kernel([1]), threshold: Float(threshold))
+      let output = try test().output.replacing("'", with: "")
+      #expect(output.hasPrefix("The model probably needs --preprocessing \(option): it then gets 100 %"), "\(output)")
+      #expect(try test("--preprocessing", option).output.hasPrefix("On “photos”, balanced accuracy is 100 %"))
     }
 
     @Test func `guessed activation is reported even if the first arm sets its loss`() throws {

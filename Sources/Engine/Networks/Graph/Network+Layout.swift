@@ -31,6 +31,7 @@ extension Network {
   /// A key that is equal for networks with equal layers and weights if and only if their outputs are equal.
   package var identity: String {
     let normalization = inputNormalization.map { "\($0.mean) \($0.standardDeviation)" } ?? ""
-    return "\(name) \(normalization) \(settings.bfloat16LayerCount)"
+    let order = inputNormalization?.channelOrder == .bgr ? " bgr" : ""
+    return "\(name) \(normalization)\(order) \(settings.bfloat16LayerCount)"
   }
 }

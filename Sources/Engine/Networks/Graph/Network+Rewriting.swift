@@ -40,6 +40,22 @@ extension Network {
     }
   }
 
+  /// Whether multiplying the weights of the classifier by a number multiplies the outputs by it.
+  package var isLinearInClassifier: Bool {
+    let (classifiers, following) = classifiersAndFollowing
+    guard !classifiers.isEmpty else { return false }
+    return following.allSatisfy { index in
+      let operation = layers[index].operation
+      guard let arithmetic = operation as? Arithmetic else { return !(operation is Activation) }
+      return switch arithmetic.function {
+      case .add, .subtract: arithmetic.constant == nil
+      case .multiply: arithmetic.constant != nil
+      case .divide: arithmetic.constant != nil && !arithmetic.isConstantFirst
+      case .maximum, .minimum: false
+      }
+    }
+  }
+
   package func replacingClassifier(classCount count: Int) throws -> Network {
     guard count != classCount else { return self }
     let (classifiers, following) = classifiersAndFollowing

@@ -42,13 +42,15 @@ extension ArmSetting {
       "preprocessing", \.inputNormalization,
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
-      (from -1 to 1), `unit` (from 0 to 1), `raw` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
-      for images from 0 to 1. By default, it comes from the checkpoint's metadata, or from normalization layers in the \
-      model. Without either, third-party ONNX models for color images get `imagenet`, and all others `inception`.
+      (from -1 to 1), `unit` (from 0 to 1), `raw` (from 0 to 255), `caffe` (Keras's VGG16 and ResNet50), or \
+      `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` for images from 0 to 1. With `channels: bgr` beside these, blue \
+      comes first, also in `mean` and `std`. By default, it comes from the checkpoint's metadata. Without any, it is \
+      guessed and checked for third-party ONNX models, and `inception` for all others.
       """,
       columns: [
         .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
         .list("preprocessing.std") { ($0.inputNormalization ?? .inception).standardDeviation.map { "\($0)" } },
+        .text("preprocessing.channels") { ($0.inputNormalization ?? .inception).channelOrder.rawValue },
       ], checkedBy: { _ = try InputNormalization($0) }),
     ArmSetting(
       "augmentation", \.augmentation,

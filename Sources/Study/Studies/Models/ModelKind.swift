@@ -81,7 +81,8 @@ extension Arm {
     guard let normalization = inputNormalization, normalization != .inception else { return nil }
     let means = normalization.mean.map(\.description).joined(separator: ", ")
     let deviations = normalization.standardDeviation.map(\.description).joined(separator: ", ")
-    return "images normalized by the means \(means) and the standard deviations \(deviations)"
+    let images = normalization.channelOrder == .rgb ? "images" : "BGR images"
+    return "\(images) normalized by the means \(means) and the standard deviations \(deviations)"
   }
 }
 

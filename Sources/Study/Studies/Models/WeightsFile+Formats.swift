@@ -20,17 +20,13 @@ extension WeightsFile {
     return try Safetensors(data: data, name: path, isIncluded: { _ in false }).metadata
   }
 
-  /// Returns the normalization that the file or a configuration next to it declares, or that the first layers of an
-  /// ONNX model apply; `nil` if the file has not been read, or has none for the channels of the network.
+  /// Returns the normalization that the file or a configuration next to it declares; `nil` if the file has not been
+  /// read, or has none for the channels of the network.
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
     guard isResolved else { return nil }
     let data = try contents()
     var normalization = InputNormalization(metadata: try metadata(in: data))
     normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
-    if normalization == nil, isONNX {
-      // Errors in the model are reported by `weights(for:in:)`.
-      normalization = try? ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape).inputNormalization
-    }
     return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
   }
 

@@ -47,9 +47,9 @@ struct ArmModel {
     }
     let normalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
 
-    // If the weights are those of the model's ONNX file, and heatsweep has not exported it, its settings are guessed.
-    let ownWeights = network != nil && weights == embeddedWeights ? weights : nil
-    let thirdParty = try ownWeights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
+    // If the weights are in an ONNX file that heatsweep has not exported, what it does not state is guessed.
+    let thirdParty =
+      try network == nil ? nil : weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
     if let thirdParty {
       if let reason = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(reason) }
       weights?.assumptions = thirdParty.assumptions(
@@ -105,9 +105,8 @@ extension Network {
     if let field = fields["target_layers"], let error = emptyMapError(ofLayers: attributionLayers) {
       throw field.error(error)
     }
-    if let field = fields["preprocessing"], normalization?.isValid(channels: imageChannels) == false {
-      let channels = "\(imageChannels) channels of \(name)"
-      throw field.error("expected one mean and one standard deviation, or one for each of the \(channels)")
+    if let field = fields["preprocessing"], let problem = normalization?.mismatch(with: self) {
+      throw field.error(problem)
     }
   }
 }
