@@ -228,6 +228,19 @@ import Testing
     }
   }
 
+  @Test(arguments: [nil, 20], [nil, "reversed"])
+  func `arms differ only in their mitigations, whatever the options`(epochs: Int?, counterexamples: String?) throws {
+    try withPhotos { directory in
+      let options = StudyDraft.Options(epochs: epochs, counterexamples: counterexamples)
+      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
+      let text = draft.text.replacing("# - {name: ", with: "- {name: ")
+      let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
+      #expect(arms.count > 3 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
+      #expect(arms[0].isLinearProbe == (epochs == nil))
+      #expect(text.contains("\nrefit: false") == (epochs == nil && counterexamples != nil))
+    }
+  }
+
   @Test(arguments: ["masks", "photos_masks"])
   func `masks outside the folder are named, but not used`(name: String) throws {
     try withPhotos { directory in

@@ -43,7 +43,7 @@ struct FolderOptions: ParsableArguments {
       """))
   var model: String?
 
-  @Option(help: .value("n", "The number of epochs.")) var epochs: Int?
+  @Option(help: .value("n", "Train all arms by gradient descent for this number of epochs.")) var epochs: Int?
 
   @Option(
     help: .value("folder", "Images whose spurious feature does not match the label, to retrain the last layer."),

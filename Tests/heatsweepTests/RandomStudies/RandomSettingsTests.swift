@@ -1,6 +1,7 @@
 import Datasets
 import Documents
 import Foundation
+import Images
 import Studies
 import TestKit
 import Testing
@@ -23,6 +24,7 @@ import Testing
   @Test(.serialized, arguments: seeds) func `study file means what it says`(seed: UInt64) throws {
     let variants = try StudyVariants(seed: seed)
     try variants.expectWrittenDefaultsChangeNothing()
+    try variants.expectWrittenGuessesChangeNothing()
     try variants.expectArmsAreIndependent()
     try variants.expectFieldsChangeOnlyThemselves()
   }
@@ -85,6 +87,25 @@ private struct StudyVariants {
       for arm in written {
         #expect(identities(of: arm, in: trials) == expected, "\(arm)")
       }
+    }
+  }
+
+  /// Writes the defaults of `data`, most of which follow from the images.
+  func expectWrittenGuessesChangeNothing() throws {
+    guard let data = file.dataset?.data, let (fields, alone) = arms.first else { return }
+    let format = alone.experiments[0].source.format
+    let classes = format.classes.map { "\"\($0)\"" }
+    var defaults: YAMLFields = [
+      "size": yamlList([format.height, format.width]), "color": format.channels == 3 ? "rgb" : "gray",
+      "classes": yamlList(classes), "balance": "none", "split": "{training: 0.7, validation: 0.15, test: 0.15}",
+    ]
+    if classes.count == 2 { defaults["positive"] = classes[format.positiveClass] }
+    for name in defaults.names where data[name] == nil {
+      var written = self
+      written.file.experiment["data"] = "\(data.setting(name, to: defaults[name]))"
+      let study = try written.study(with: [fields])
+      #expect(study.trials().map(\.identity) == alone.trials().map(\.identity), "\(name) in \(data)")
+      #expect(study.experiments[0].resolvedEvaluation == alone.experiments[0].resolvedEvaluation, "\(name)")
     }
   }
 

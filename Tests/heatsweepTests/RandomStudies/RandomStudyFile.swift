@@ -26,7 +26,7 @@ struct RandomStudyFile {
 
   private(set) var images = Images.hearts
   var study: YAMLFields = ["name": "random"]
-  private(set) var experiment: YAMLFields = ["name": "discs"]
+  var experiment: YAMLFields = ["name": "discs"]
   var arms: [YAMLFields] = []
   private(set) var mitigations: [YAMLFields] = []
   private(set) var augmentations: [YAMLFields] = []

@@ -54,7 +54,8 @@ extension StudyDraft {
 
   /// The arms whose mitigations need to know the relevant region of each image.
   private var regionArms: [YAMLEntry] {
-    let loss = arm(.camVariance)
+    // The loss of `cam_variance` needs a linear probe. Its pooling alone gives most of its gain.
+    let pooled = arm(hasLinearProbes ? .camVariance : .regionPooling)
     let exchange: [YAMLEntry] = [
       .comment("Recommended for masks of artifacts. Trains with the irrelevant regions of other images, slowly:"),
       .disabled(arm(.backgroundExchange)),
@@ -64,12 +65,12 @@ extension StudyDraft {
       .disabled(arm(.regionEnsemble)),
     ]
     switch regionSource {
-    case .objectMasks: return [arm(recommended), loss] + (scan.subject == .photographs ? exchange : [])
+    case .objectMasks: return [arm(recommended), pooled] + (scan.subject == .photographs ? exchange : [])
     case .otherMasks: return [arm(recommended)]
     case .unavailable: return isPretrained ? ensemble + exchange : [.disabled(arm(recommended))]
     case .attention:
-      let note = "For photographs: classifies the foreground in the ViT’s attention map, with a flat heatmap elsewhere:"
-      return [.comment(note), usesAttentionMasks ? loss : .disabled(loss)] + ensemble + exchange
+      let note = "For photographs: classifies the foreground in the ViT’s attention map:"
+      return [.comment(note), usesAttentionMasks ? pooled : .disabled(pooled)] + ensemble + exchange
     }
   }
 

@@ -22,8 +22,7 @@ extension StudyDraft {
       .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
       .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
     ]
-    entries += modelEntries + [evaluationEntry(after: check)]
-    if let epochs = options.epochs { entries.append(.field("epochs", .number(epochs))) }
+    entries += modelEntries + trainingEntries + [evaluationEntry(after: check)]
     entries.append(
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
@@ -75,6 +74,15 @@ extension StudyDraft {
       .field("weights", .text(weights), comment: "pretrained"),
       .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
     ]
+  }
+
+  /// The settings that the options of the command need. They apply to all arms.
+  private var trainingEntries: [YAMLEntry] {
+    if let epochs = options.epochs {
+      return [.field("optimizer", "adamw", comment: "gradient descent"), .field("epochs", .number(epochs))]
+    }
+    guard hasLinearProbes, options.counterexamples != nil else { return [] }
+    return [.field("refit", .boolean(false), comment: "a refit would undo `last_layer_retraining`")]
   }
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {

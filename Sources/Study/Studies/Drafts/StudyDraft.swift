@@ -77,8 +77,13 @@ package struct StudyDraft: Sendable {
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
   let pseudoMasks: PseudoMaskManifest?
 
-  /// The source of the regions of interest. It is stored, since finding it builds a network.
+  // These two are stored, since finding them builds a network.
+
+  /// The source of the regions of interest.
   private(set) var regionSource = RegionSource.unavailable
+
+  /// Whether the arms are linear probes, and not trained by gradient descent.
+  private(set) var hasLinearProbes = false
 
   /// Scans a folder.
   /// - Parameters:
@@ -99,7 +104,11 @@ package struct StudyDraft: Sendable {
     self.options = options
     self.architecture = architecture
     self.pseudoMasks = pseudoMasks
-    regionSource = findRegionSource()
+    // Attention and head depend on neither channels nor classes. Parsing the generated study file reports any error.
+    let network = try? architecture.network(
+      imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
+    regionSource = findRegionSource(for: network)
+    hasLinearProbes = isPretrained && options.epochs == nil && network?.hasLinearHead == true
   }
 
   package static func name(of folder: URL) -> String {
@@ -131,15 +140,12 @@ package struct StudyDraft: Sendable {
 
   var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs }
 
-  private func findRegionSource() -> RegionSource {
+  private func findRegionSource(for network: Network?) -> RegionSource {
     if hasMasks {
       let masksMarkArtifacts = pseudoMasks?.irrelevantValues.isEmpty == false
       return isPretrained && !masksMarkArtifacts ? .objectMasks : .otherMasks
     }
     guard isPretrained else { return .unavailable }
-    // Attention depends on neither channels nor classes. Parsing the generated study file reports any error.
-    let network = try? architecture.network(
-      imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
     return network?.hasAttentionOverFeatureMap == true ? .attention : .unavailable
   }
 }
