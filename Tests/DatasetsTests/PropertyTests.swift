@@ -162,7 +162,9 @@ import Testing
     ("glaucoma", "normal"), ("cataract", "Healthy eyes"), ("ALS", "controls"), ("DR", "No_DR"), ("glioma", "notumor"),
     ("demented", "nondemented"), ("Parasitized", "Uninfected"), ("adenoma", "benign"), ("benign", "normal"),
     ("benign", "no_tumor"), ("not_ok", "ok"), ("unhealthy", "healthy"), ("nodule", "normal"), ("bent", "good"),
-    ("Effusion", "No Finding"), ("pos", "neg"),
+    ("Effusion", "No Finding"), ("pos", "neg"), ("benign", "negative"), ("benign", "non_tumor"),
+    ("carcinoma_no_special_type", "benign"), ("abnormal_other", "normal"), ("free_fluid", "normal"),
+    ("background_retinopathy", "no_dr"), ("glaucoma", "other"), ("other", "normal"),
   ])
   func `unknown finding is positive beside its absence, in either order`(finding: String, absence: String) {
     #expect(ClassName.positiveClass(among: [finding, absence]) == 0)

@@ -99,7 +99,8 @@ import Testing
     try network.add("mean", AveragePool.global)
     try network.add("flatten", Reshaping([4]))
     try network.add("single", Dense(1))
-    if isProbability { try network.add("sigmoid", Activation(.sigmoid)) }
+    let squashing = Activation(function == .multiply ? .hardSigmoid(alpha: 0.2, beta: 0.5) : .sigmoid)
+    if isProbability { try network.add("sigmoid", squashing) }
     try network.add("tail", Arithmetic(function, constant: ConstantParameter(shape: [1])))
     var parameters = network.initialParameters(seed: 1)
     parameters["single/kernel"] = Tensor([4, 1], [-0.5, -0.2, -0.3, -0.4])

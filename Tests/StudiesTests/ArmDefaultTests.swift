@@ -36,6 +36,15 @@ import Testing
     #expect(error.contains(cause) && error.contains("set `optimizer: adamw` for all arms"), "\(error)")
   }
 
+  @Test func `pruner for linear probes is refused`() {
+    let search = text("", settings: "\(Self.frozen)\npruner: asha\nclass_weights: {choice: [none, balanced]}")
+    #expect(StudySamples.failure(search)?.contains("pruner: applies to no arm") == true)
+  }
+
+  @Test func `earlier name of a scenario is refused with the new one`() {
+    #expect(StudySamples.failure(text("").replacing("corner", with: "marker"))?.contains("`scenario: tag`") == true)
+  }
+
   @Test(arguments: ["", "optimizer: lbfgs"])
   func `linear probe ignores a grid that is meant for other arms`(optimizer: String) throws {
     let study = try study("{name: sgd, optimizer: sgd}", settings: "\(Self.frozen)\n\(optimizer)\nepochs: [1, 2]")

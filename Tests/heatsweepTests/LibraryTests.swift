@@ -72,8 +72,8 @@ extension EndToEndTests {
       try FileManager.default.moveItem(at: sandbox.root.appending(path: "heatsweep-output"), to: sandbox.output)
       #expect(sandbox.exists("logs/worker-1.log") && sandbox.exists("logs/worker-2.log"))
       let results = try sandbox.results()
-      #expect(results["marker-squared-00"]?["mitigation"] == "squared")
-      #expect(results["marker-squared-00"]?["hirescam_inside"] != results["marker-baseline-00"]?["hirescam_inside"])
+      #expect(results["tag-squared-00"]?["mitigation"] == "squared")
+      #expect(results["tag-squared-00"]?["hirescam_inside"] != results["tag-baseline-00"]?["hirescam_inside"])
       #expect(try text(of: sandbox.file("report.html")).contains("squared contrastive loss: the fraction of the"))
       // heatsweep itself does not know the loss.
       try expectSingleLineError(

@@ -17,7 +17,7 @@ Downloads the datasets from GitHub, and writes these folders; --prepare does not
     waterbirds-48-boxes  the same part, with the boxes of 48 training images
     waterbirds-boxes     the same part with all boxes, for cluster/studies/waterbirds.yaml; only on request
 
-Each study gets the further arm `weight_0`, which shows what the loss adds to the pooling. The seconds are the median time of an
+Each study gets the further arm `cam_variance-weight_0`, which shows what the loss adds to the pooling. The seconds are the median time of an
 arm's trials in the log, which includes features that are not yet cached: for the time of a model alone, delete the results and run again.
 
 The results are in cluster/evidence.md. The datasets serve for measurements, under the terms of their authors.
@@ -157,8 +157,8 @@ def measure(program, name, directory):
     """Runs the study that heatsweep writes for a folder, adds the arm without the loss, and tests the models."""
     subprocess.run([program, "run", name], cwd=directory, check=True)
     study = directory / f"{name}.yaml"
-    if "weight_0" not in study.read_text():
-        study.write_text(study.read_text() + "      - {name: weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
+    if "cam_variance-weight_0" not in study.read_text():
+        study.write_text(study.read_text() + "      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
         subprocess.run([program, "run", name], cwd=directory, check=True)
     if f"{name}-test" in WRITERS:
         subprocess.run([program, "test", name, f"{name}-test"], cwd=directory, check=True)

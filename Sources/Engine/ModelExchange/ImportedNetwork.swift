@@ -71,7 +71,12 @@ package struct ImportedNetwork {
     let pair = try original.pairingOutput(weights: originalWeights, classCount: classCount)
     (network, weights) = pair ?? (original, originalWeights)
     let tail = original.layers[(original.lastProductIndex ?? 0)...].map(\.operation)
-    squashesLogits = tail.contains { $0 is Softmax || ($0 as? Activation)?.function == .sigmoid }
+    squashesLogits = tail.contains { operation in
+      switch (operation as? Activation)?.function {
+      case .sigmoid?, .hardSigmoid?: true
+      default: operation is Softmax
+      }
+    }
     finalActivation = importer.finalActivation
     hasSingleOutput = pair != nil
     fileSize = file.imageSize

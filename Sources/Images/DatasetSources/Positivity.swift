@@ -5,10 +5,13 @@ enum Positivity: Comparable {
   /// `normal`, `no_tumor` or `tumor_free`.
   case absent
 
+  /// `negative`, `non_tumor` or `other`, which exclude one finding, and perhaps not all.
+  case excluded
+
   /// `benign`, which is a finding only beside its absence.
   case harmless
 
-  /// `non_small_cell_carcinoma`, `triple_negative` or `not_healthy`, whose negation may leave a finding.
+  /// `non_small_cell_carcinoma`, `carcinoma_no_special_type` or `not_healthy`, whose negation may leave a finding.
   case negated
 
   /// `glaucoma` or `cat`.
@@ -28,15 +31,25 @@ enum Positivity: Comparable {
       !list.isDisjoint(with: words + prefixes)
     }
 
-    if has(Self.partialNegations) || (has(Self.negations) && has(Self.normalWords)) {
+    // A negation after a finding may only describe it, and a leading `free` is that of `free_fluid`.
+    let isInside = words.drop { !Self.isFinding($0) }.dropLast().contains(where: Self.negations.contains)
+    let isAmbiguous = has(Self.negations) && (has(Self.normalWords) || isInside || words.first == "free")
+    let negatesFinding = words.count == 2 && words[0] == "non" && Self.isFinding(words[1])
+    if Self.namesOfTheRest.contains(words.joined()) || negatesFinding {
+      self = .excluded
+    } else if has(Self.partialNegations) || isAmbiguous {
       self = .negated
     } else if has(Self.negations) || has(Self.normalWords) {
       self = .absent
     } else if has(["benign"]) {
       self = .harmless
     } else {
-      self = words.contains { Self.findingStems.contains(where: $0.hasPrefix) } ? .finding : .unknown
+      self = words.contains(where: Self.isFinding) ? .finding : .unknown
     }
+  }
+
+  private static func isFinding(_ word: String) -> Bool {
+    findingStems.contains(where: word.hasPrefix)
   }
 
   private static func words(of name: String) -> [String] {
@@ -48,9 +61,11 @@ enum Positivity: Comparable {
   private static let negations: Set = ["absent", "free", "no", "not", "without"]
   private static let partialNegations: Set = ["neg", "negative", "non", "un"]
 
+  /// Whole names of all that is not the other class. As words, they say nothing, as in `abnormal_other`.
+  private static let namesOfTheRest: Set = ["background", "neg", "negative", "other", "others"]
+
   private static let normalWords: Set = [
-    "background", "clean", "control", "controls", "good", "health", "healthy", "intact", "none", "nor", "normal",
-    "normals", "ok", "other", "others",
+    "clean", "control", "controls", "good", "health", "healthy", "intact", "none", "nor", "normal", "normals", "ok",
   ]
 
   /// The beginnings of English words for a finding. `fractur` matches `fracture` and `fractured`.

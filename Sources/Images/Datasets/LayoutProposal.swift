@@ -333,7 +333,7 @@ extension LayoutProposal {
 
   /// Names what may be the masks outside the folder. They are not read, since they may belong to another dataset.
   private static func notes(onMasksBeside folder: String) -> [String] {
-    let parent = NSString(string: folder).deletingLastPathComponent
+    let parent = URL(filePath: folder).deletingLastPathComponent().path
     let paths = maskNames.map { "\(parent)/\($0)" } + ["_masks", "-masks", ".json"].map { folder + $0 }
     return paths.filter { FileManager.default.fileExists(atPath: $0) }.map { path in
       let field = path.contains(/(?i)(masks|class)$/) ? "masks" : "annotations"

@@ -2,6 +2,7 @@ import Cluster
 import Documents
 import Files
 import Foundation
+import Images
 import Launchers
 import Models
 import SQLite
@@ -164,6 +165,18 @@ extension EndToEndTests {
     @Test(arguments: [["output"], ["study.yaml", "--output", "output"]])
     func `interrupted search is resumed, and keeps its results`(arguments: [String]) throws {
       try expectResumption(in: Fixture.search.sandbox(), by: arguments)
+    }
+
+    @Test func `guess that 1.0 did not store is no reason to evaluate a model again`() throws {
+      let sandbox = try Fixture.masks.sandbox()
+      var old = try StudyDirectory(sandbox.output).records[0].trial
+      var dataset = try #require(old.experiment.source.customDataset)
+      dataset.format.channels = 3
+      old.experiment.source = .custom(dataset)
+      var new = old
+      dataset.subject = .photographs
+      new.experiment.source = .custom(dataset)
+      #expect(new.hasSameEvaluation(as: old))
     }
 
     /// Makes up a version before 1.0, whose stored types had another key.

@@ -107,7 +107,9 @@ extension DatasetLayout {
   /// Returns the layout of a table that lists the files in its column `image`.
   /// - Parameter root: the base directory of the paths; `nil` for the folder of the table, which they must not leave.
   package static func table(_ path: String, columns: [String: String] = [:], root: String? = nil) -> DatasetLayout {
-    var layout = DatasetLayout(root: root ?? NSString(string: path).deletingLastPathComponent, images: [])
+    // Foundation traps on a path of one character.
+    let folder = path.contains("/") ? NSString(string: path).deletingLastPathComponent : ""
+    var layout = DatasetLayout(root: root ?? folder, images: [])
     layout.followsLinks = root != nil
     layout.table = TableSource(.csv(path), columns: columns)
     return layout

@@ -107,7 +107,7 @@ extension DatasetChecks {
     let count = finder.dividedCount(parts)
     guard count > 0 else { return }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
-    let gap = "That misses \(finder.unmatchedCount.counted("file")), for which `patients` needs a further pattern."
+    let gap = "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,

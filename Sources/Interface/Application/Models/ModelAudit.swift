@@ -41,7 +41,8 @@ package struct ModelAudit {
     external.exclude(pipeline.trainingImages)
     let omissions =
       external.omissions.map { "\(dataset.path): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
-    warnings = pipeline.warnings + omissions
+    let unusedFiles = UnusedLabelFiles(of: dataset, images: external).noteForTest
+    warnings = pipeline.warnings + omissions + [unusedFiles].compactMap(\.self)
     Logger.console.log(level: .warning, lines: warnings)
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")

@@ -59,8 +59,8 @@ package struct StudySource {
     if isOutputDirectory {
       return "this is the output directory of a study; to resume it, run: heatsweep run \(path.shellWord)"
     }
-    let parent = NSString(string: path).deletingLastPathComponent
-    let useFolder = "pass its folder: heatsweep run \(parent.isEmpty ? "." : parent.shellWord)"
+    let parent = url.deletingLastPathComponent().relativePath
+    let useFolder = "pass its folder: heatsweep run \(parent.shellWord)"
     return switch url.pathExtension.lowercased() {
     case "csv", "tab", "tsv": "this is a table; name it in a study file (`data: {table: \(path)}`), or \(useFolder)"
     case "ods", "xls", "xlsx": "this is a workbook; save the table as CSV, and \(useFolder)"

@@ -10,6 +10,9 @@ package struct ExternalImages {
   package let images: ImageDataset
   package let choices: DataChoices
 
+  /// The layout in which the images were found.
+  package let layout: DatasetLayout?
+
   /// A warning for each reason for which images were left out or are no evidence.
   package private(set) var omissions: [DatasetWarning]
 
@@ -48,6 +51,7 @@ package struct ExternalImages {
       warn(line)
     }
     self.images = images
+    layout = list.layout
     choices = DataChoices(
       layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,
       format: preprocessing.format)

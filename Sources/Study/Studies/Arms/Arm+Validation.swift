@@ -36,8 +36,8 @@ extension Arm {
         return "`\(name)` needs a linear probe; set `weights` and `trainable_layers: head` for all arms"
       }
       return """
-        `\(name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs` for all arms, \
-        or use `mitigation: region_pooling`
+        `\(name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs` for all arms. \
+        If others need gradient descent, set it for this arm and a second baseline, or use `mitigation: region_pooling`
         """
     }
     if weightDecay != 0, optimizer == .adam {

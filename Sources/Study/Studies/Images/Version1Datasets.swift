@@ -3,7 +3,7 @@ import Images
 // Studies that heatsweep 1.0 began are resumed by its rules, so that their remaining trials match the finished ones.
 
 extension CustomDataset {
-  var isFromVersion1: Bool { subject == nil }
+  package var isFromVersion1: Bool { subject == nil }
 
   /// The positive class if 1.0 has hashed it into `digest` and the identities of the trials; `nil` in later studies.
   var hashedPositiveClass: Int? { isFromVersion1 ? format.positiveClass : nil }

@@ -6,7 +6,7 @@ import Networks
 extension Study {
   private static let refitWarning = """
     the models learn from fewer images than the linear probes, which are refitted with the validation images; set \
-    `refit: false` for all arms
+    `refit: false` for all arms, with another --output if they have results
     """
 
   /// Warnings about settings that probably do not do what the user intends, one line each.

@@ -34,7 +34,7 @@ extension Experiment {
         pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
         """
     }
-    // Linear probes are never pruned.
+    // Linear probes are never pruned, which `FieldUsage` reports.
     guard !arm.samplesTunedHyperparameters, !arm.alternatives.allSatisfy(\.isLinearProbe) else { return nil }
     return """
       the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \

@@ -140,8 +140,12 @@ struct StudyEdit {
 
 extension Trial {
   /// Returns whether a model would get the same metrics in both trials, including the metrics per group.
-  func hasSameEvaluation(as other: Trial) -> Bool {
-    experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
+  package func hasSameEvaluation(as other: Trial) -> Bool {
+    // A study of 1.0 has stored no guess with which its plan could be resolved.
+    let hasSamePlan =
+      experiment.evaluation == other.experiment.evaluation
+      || experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
+    return hasSamePlan
       && experiment.source.format.positiveClass == other.experiment.source.format.positiveClass
       && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest
   }

@@ -27,7 +27,9 @@ extension Experiment {
       let reader = ArmReader(fields: fields, model: try models.load(fields, in: self), experiment: self)
       let arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
       let names = reader.usedSettings(of: arm).map(\.name)
-      usedNames.formUnion(names)
+      // A pruner compares epochs. It is read in any case, since all alternatives of an arm have the same one.
+      let isPrunerIdle = arm.pruner != .none && !names.contains("epochs")
+      usedNames.formUnion(names.filter { $0 != "pruner" || !isPrunerIdle })
       let alternative = Alternative(arm: arm, sampledValues: values.filter { names.contains($0.settingName) })
       if seen.insert(alternative.choices).inserted { alternatives.append(alternative) }
     }
