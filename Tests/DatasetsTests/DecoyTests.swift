@@ -159,8 +159,10 @@ import Testing
       let images = prepared.training
       #expect(images.format.groups == ["land", "water"])
       #expect(Set(images.groupNames) == ["land", "water"])
-      let again = try #require(
-        ImageDataset(encoded: images.encoded, images.format, hasVariants: false, count: images.count))
+      // The digest of a dataset's file leaves out its positive class.
+      var format = images.format
+      format.positiveClass = ImageFormat.defaultPositiveClass
+      let again = try #require(ImageDataset(encoded: images.encoded, format, hasVariants: false, count: images.count))
       #expect(again.groupIndices == images.groupIndices && again.digest == images.digest)
     }
   }

@@ -46,7 +46,7 @@ struct SearchVerdictTests {
     report.caveats.contains { $0.hasPrefix("The search of “a” may have missed the best settings") }
   }
 
-  private static let range = "learning_rate: {low: 1e-5, high: 1e-1}"
+  private static let range = "lr_schedule: constant\nlearning_rate: {low: 1e-5, high: 1e-1}"
 
   @Test func `search with one arm gives the test result of its winner, not the mean or the maximum`() throws {
     let report = try report(Self.range, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])

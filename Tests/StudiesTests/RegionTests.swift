@@ -238,7 +238,8 @@ import TrialResults
       study.experiments[0].arms[1].mitigations[0].type
     }
 
-    let frozen = try study("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\n")
+    let frozen = try study(
+      "model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\noptimizer: adamw\n")
     #expect(type(in: frozen) == .regionEnsemble)
     #expect(try type(in: study("")) == .backgroundExchange)
     #expect(frozen.experiments[0].arms.map(\.recommendation) == [nil, .regionEnsemble])

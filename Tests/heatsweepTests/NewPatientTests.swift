@@ -257,7 +257,7 @@ extension EndToEndTests {
     {
       try runStudy(
         GeneratedScans(contrast: 0), count: 90, data: "stamp: malignant\(split)",
-        arms: "\(Self.learner), {name: guided, mitigation: cam_variance}")
+        arms: "\(Self.learner), {name: guided, mitigation: cam_variance, optimizer: lbfgs}")
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)

@@ -61,7 +61,7 @@ extension EndToEndTests {
       #expect(messages.contains("heatsweep-output-tutorial/report.html"))
       try FileManager.default.moveItem(
         at: sandbox.root.appending(path: "heatsweep-output-tutorial"), to: sandbox.output)
-      #expect(try Set(sandbox.results().values.map { $0["arm"] }) == ["baseline", "contrastive", "squared"])
+      #expect(try Set(sandbox.results().values.map { $0["arm"] }) == ["baseline", "contrastive", "formula"])
       #expect(exists("maps") && exists("model.onnx"))
     }
 
