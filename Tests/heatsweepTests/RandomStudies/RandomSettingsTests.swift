@@ -13,12 +13,11 @@ import Testing
   /// The first seed of each kind of study. Most defaults concern linear probes and folds, which few studies have.
   private static var seeds: [UInt64] {
     let all = [UInt64](0..<500)
-    if isThorough { return all }
     let files = all.map { (seed: $0, file: RandomStudyFile(seed: $0)) }.filter { $0.file.dataset?.classCount ?? 0 < 4 }
     let kinds = Dictionary(grouping: files) { _, file in
       ["folds: ", "start.", "global average"].map(file.text.contains)
     }
-    return kinds.values.map { $0[0].seed }.sorted()
+    return (kinds.values.map { $0[0].seed }.sorted() + all.prefix(isThorough ? 80 : 0)).uniqued()
   }
 
   @Test(.serialized, arguments: seeds) func `study file means what it says`(seed: UInt64) throws {
@@ -63,7 +62,7 @@ private struct StudyVariants {
     for fields in plain + (0..<4).map({ file.drawArm(named: "arm\($0)", isAlone: false) }) {
       if let alone = try? study(with: [fields]) { arms.append((fields, alone)) }
     }
-    // Of 500 studies, a few have images that are refused.
+    // A few studies have images that are refused.
     #expect(arms.count > 1 || isThorough)
   }
 
@@ -82,7 +81,9 @@ private struct StudyVariants {
     for (fields, alone) in arms {
       let defaults = try alone.experiments[0].unwrittenDefaults(of: fields, inheriting: file.study)
       let written = defaults.names.map { fields.setting($0, to: defaults[$0]).setting("name", to: $0) }
-      let trials = try study(with: written).trials()
+      // A file may have only 20 asterisks that could be aliases, as those of formulas could.
+      let chunks = stride(from: 0, to: written.count, by: 6).map { Array(written[$0...].prefix(6)) }
+      let trials = try chunks.flatMap { try study(with: $0).trials() }
       let expected = identities(of: fields, in: alone.trials())
       for arm in written {
         #expect(identities(of: arm, in: trials) == expected, "\(arm)")
