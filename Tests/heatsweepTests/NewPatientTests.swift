@@ -14,7 +14,8 @@ extension EndToEndTests {
   @Suite struct NewPatientTests {
     private static let frozen =
       "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\ntrials_per_arm: 1\nepochs: 1"
-    private static let learner = "{name: plain, trainable_layers: all, epochs: 8, batch_size: 4, learning_rate: 1e-3}"
+    private static let learner =
+      "{name: plain, trainable_layers: all, epochs: 8, batch_size: 4, optimizer: adam, lr_schedule: constant}"
     private let sandbox: StudySandbox
 
     init() throws {
@@ -255,9 +256,11 @@ extension EndToEndTests {
     @Test(arguments: ["", ", split: {folds: 3}"]) func `planted letter misleads a model, which says so`(split: String)
       throws
     {
-      try runStudy(
-        GeneratedScans(contrast: 0), count: 90, data: "stamp: malignant\(split)",
-        arms: "\(Self.learner), {name: guided, mitigation: cam_variance, optimizer: lbfgs}")
+      try GeneratedScans(contrast: 0).write(0..<90, to: url("scans"))
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, stamp: malignant\(split)",
+        arms: "\(Self.learner), {name: guided, mitigation: cam_variance, optimizer: lbfgs, refit: false}",
+        settings: "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1")
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)

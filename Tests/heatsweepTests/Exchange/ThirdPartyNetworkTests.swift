@@ -153,7 +153,7 @@ extension EndToEndTests {
       try writeDarkAndBright(["dark", "light"])
       try FileManager.default.moveItem(
         at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "u"))
-      try sandbox.write("id,grade\n1,2\n", to: "u/grades.csv")
+      try sandbox.write("case,grade\nfirst,mild\n", to: "u/grades.csv")
       let errors = try sandbox.succeed("test", "mine.onnx", "u", "--swap-test", "never").errors
       #expect(errors.contains(/`grades.csv` in .* may hold labels/), "\(errors)")
     }
