@@ -93,27 +93,21 @@ import Testing
       #expect(page.contains(part), "\(part)")
     }
     #expect(report.conclusions[0].choice?.arm == "arm1")
-    #expect(report.conclusions[0].nextSteps == [.testExternally, .keep(arm: "arm0", target: .column(name: "Marks"))])
+    #expect(
+      report.conclusions[0].nextSteps == [.testExternally, .keep(arm: "arm0", despite: .worstGroups(column: "Marks"))])
     #expect(page.contains("Experiment scans, internal test set, by Marks, per patient."))
   }
 
-  @Test func `adjusted arm is not chosen if no model follows its column, unless it is compared`() throws {
+  @Test func `groups that no model follows do not count in the score, and their arm is judged only on request`() throws
+  {
     var shape = Self.shape()
     shape.skills = [2, 4]
     shape.markEffects = [0, 0]
     var study = PatientStudy(shape)
-    shape.skills = [2]
-    shape.hasAdjustedArm = false
-    #expect(study.report().finding == PatientStudy(shape).report().finding)
+    #expect(try #require(study.report().conclusions[0].choice?.wonComparison).hardestTest == nil)
     #expect(try study.report().mainVerdict().arms.isEmpty)
-
-    func advice() -> String? {
-      study.report().conclusions[0].choice?.arm
-    }
-
-    #expect(advice() == "arm0")
     study.study.comparisons = [PlannedComparison(metric: Metric(.auroc), reference: "arm0", arm: "arm1")]
-    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"] && advice() == "arm1")
+    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
   }
 
   @Test func `without an adjusted arm, the next step says how to add one`() {

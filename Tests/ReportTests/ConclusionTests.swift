@@ -26,18 +26,17 @@ import TrialResults
 
   @Test func `arm that does best under the swap is chosen, and its cost is named`() throws {
     let conclusion = photographs([[1, 0.5], [1, 0.8125], [1, 0.9375]]).report().conclusions[0]
-    let mitigation = try #require(conclusion.choice?.mitigation)
-    #expect(conclusion.shortcuts.map(\.target) == [.background] && conclusion.mainResult == .mitigated(by: mitigation))
-    #expect(conclusion.choice?.arm == "arm2" && mitigation.originalChange < -0.03)
-    #expect(abs(mitigation.referenceAccuracy - 0.5) < 1e-9 && abs(mitigation.accuracy - 0.9375) < 1e-9)
+    let won = try #require(conclusion.choice?.wonComparison)
+    #expect(conclusion.shortcuts.map(\.test) == [.swap] && conclusion.mainResult == .higherScore(comparison: won))
+    #expect(conclusion.choice?.arm == "arm2" && won.originalGain < -0.03)
+    #expect(won.defaultArm.misledAccuracy == 0.5 && won.challenger.misledAccuracy == 0.9375)
     #expect(conclusion.caveats.contains(.swapIsNoEstimate))
-    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", target: .background)])
+    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", despite: .swap)])
   }
 
-  @Test(arguments: [[[1, 0.625], [1, 0.6875]], [[1, 0], [0.5, 0.5]]])
-  func `arm that is hardly better, or only at chance, is no mitigation`(swaps: [[Double]]) {
-    let conclusion = photographs(swaps).report().conclusions[0]
-    #expect(conclusion.shortcuts.map(\.target) == [.background] && conclusion.choice?.reason == .reference)
+  @Test func `arm that is hardly better is no mitigation`() {
+    let conclusion = photographs([[1, 0.625], [1, 0.6875]]).report().conclusions[0]
+    #expect(conclusion.shortcuts.map(\.test) == [.swap] && conclusion.choice?.reason == .reference)
     guard case .unmitigated(arm: "arm1", _) = conclusion.mainResult else {
       Issue.record("\(conclusion.mainResult)")
       return
@@ -51,13 +50,13 @@ import TrialResults
     #expect(conclusion.choice?.arm == chosen && conclusion.shortcuts.isEmpty, "\(conclusion.mainResult)")
   }
 
-  @Test func `small gap chooses no mitigation`() {
-    #expect(photographs([[1, 0.9375], [1, 1]], skill: 4).report().conclusions[0].choice?.reason == .reference)
+  @Test func `small gain at a small cost chooses no mitigation`() {
+    #expect(photographs([[1, 0.9375], [1, 1]], skill: 3).report().conclusions[0].choice?.reason == .reference)
   }
 
   @Test func `loss that the control shares is no reliance, but still a failure`() {
     let conclusion = photographs([[0.625, 0.5625], [1, 1]]).report().conclusions[0]
-    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.shortfall?.metric == .swapAccuracy)
+    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.wonComparison?.decidingTest == .swap)
   }
 
   @Test func `photographs without objects get no all-clear`() {
@@ -68,8 +67,9 @@ import TrialResults
     let report = study.report()
     let conclusion = report.conclusions[0]
     #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
-    #expect(conclusion.leadingCaveats == [.untestedBackground(obstacle: .noObjects)])
-    #expect(report.summary()[0].hasPrefix("Whether the models rely on the background is unknown"))
+    #expect(conclusion.qualifications == [.untestedBackground(obstacle: .noObjects)])
+    let lines = report.unwrappedSummary()
+    #expect(lines[0].hasPrefix("Keep “arm0”") && lines[1].hasPrefix("The background was not tested"), "\(lines)")
   }
 
   @Test func `external test that speaks against the choice is the headline, and changes nothing`() {
@@ -94,7 +94,7 @@ import TrialResults
       }
     }
     let choice = study.report().conclusions[0].choice
-    #expect(choice?.mitigation?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
+    #expect(choice?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
   }
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {

@@ -2,6 +2,7 @@ import Conclusions
 import Foundation
 import Report
 import Studies
+import TestKit
 import Testing
 
 /// How often the reports of random designs make each kind of claim, if the truth is known.
@@ -32,12 +33,8 @@ import Testing
     var betterArms: [String] { verdicts[0].arms.filter { $0.outcome == "better" }.map(\.arm) }
     var followedValues: [String] { columns.flatMap(\.effects).filter(\.followed).map(\.value) }
     var bestRate: Double? { conclusions[0].choice?.settings["learning_rate"]?.number }
-    var hasShortfall: Bool {
-      conclusions[0].choice?.shortfall != nil
-        || conclusions[0].caveats.contains { if case .shortfall = $0 { true } else { false } }
-    }
-
-    var reliesOnBackground: Bool { conclusions[0].shortcuts.contains { $0.target == .background } }
+    var replacesDefault: Bool { conclusions[0].choice?.reason == .better }
+    var reliesOnBackground: Bool { conclusions[0].shortcuts.contains { $0.test == .swap } }
   }
 
   private typealias Outcome = (study: RandomStudy, claims: Claims)
@@ -56,16 +53,17 @@ import Testing
   /// Expects that a learning rate wins a third of some studies at most, apart from three standard errors.
   private func expectChance(of learningRate: Double, among outcomes: [Outcome]) {
     let wins = rate(among: outcomes) { $0.claims.bestRate == learningRate }
+    print("the learning rate \(learningRate) wins in \(wins)")
     #expect(wins <= 1.0 / 3 + 3 * (2.0 / 9 / Double(outcomes.count)).squareRoot(), "\(learningRate)")
   }
 
   @Test func `without an effect, each claim is made in at most 7 percent, and no position wins too often`() throws {
-    let all = try outcomes(of: .nothing, count: 2_000)
+    let all = try outcomes(of: .nothing, count: isThorough ? 2_000 : 1_000)
     let compared = all.filter { [.namedArms, .list].contains($0.study.variation) }
-    let better = rate(among: compared) { !$0.claims.betterArms.isEmpty || $0.claims.hasShortfall }
+    let better = rate(among: compared) { !$0.claims.betterArms.isEmpty || $0.claims.replacesDefault }
     let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
+    print("an arm is better or replaces the default: \(better); models rely on the column: \(followed)")
     #expect(better <= 0.07)
-    #expect(rate(among: compared) { $0.claims.hasShortfall } <= 0.01)
     #expect(followed <= 0.07)
     #expect(rate(among: all) { $0.claims.reliesOnBackground } <= 0.07)
     for variation in [RandomStudy.Variation.list, .choice] {
@@ -115,6 +113,7 @@ import Testing
         return claims.followedValues.contains { $0 == RandomStudy.visibleValue || study.valueCount == 2 }
       }
     }
+    print("\(effect): found in \(found)")
     #expect(found >= 0.8)
   }
 }

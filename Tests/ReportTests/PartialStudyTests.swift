@@ -108,9 +108,9 @@ import TrialResults
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
     var study = SyntheticStudy(trials: [count])
-    // With a larger gap, the models of the reference would fail, however few they are.
-    for index in 0..<count {
-      study.records[index].result?.robustness?.misledAccuracy = .measured(0.84 + 0.003 * Double(index))
+    // On more images, the better model would be chosen, however few there are.
+    for index in study.records.indices {
+      study.records[index].result?.test?.imageCount = 8
     }
     let report = study.report()
     #expect(

@@ -54,10 +54,9 @@ import TrialResults
     #expect(page.text.contains(caption))
     let summary = try #require(JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
     let arm = try #require((summary["arms"] as? [[String: Any]])?.first)
-    let included = try #require((arm["trials"] as? [String: Int])?["included"])
     let matrix = try #require(arm["confusion_matrix"] as? [[Int]])
-    #expect(matrix.count == classes && matrix.joined().reduce(0, +) == 40 * included)
-    #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36 * included)
+    #expect(matrix.count == classes && matrix.joined().reduce(0, +) == 40)
+    #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36)
   }
 
   @Test func `most confident errors of all folds are named in order`() throws {

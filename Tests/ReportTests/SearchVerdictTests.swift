@@ -75,10 +75,63 @@ struct SearchVerdictTests {
     #expect(improved.title.hasPrefix("Use “arm1”") && improved.caveats[0].hasPrefix("The arm “arm1” is worse than"))
   }
 
-  @Test func `arm that has lost most of its models is not advised`() {
-    let study = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2]))
-    let choice = study.report().conclusions[0].choice
-    #expect(choice?.arm == "arm1" && choice?.reason == .lostModels(arm: "arm0"))
+  @Test func `default arm that has lost models says so, and one without any is replaced`() {
+    let partial = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2])).report().conclusions[0]
+    #expect(partial.choice?.arm == "arm0" && partial.caveats.contains(.missingFolds(count: 2, total: 5)))
+    let choice = PatientStudy(.init(foldCount: 5, failed: Set(0..<5))).report().conclusions[0].choice
+    #expect(choice?.arm == "arm1" && choice?.reason == .validation)
+  }
+
+  /// Returns searches of three configurations. The first one wins, and has the given skill.
+  private func searches(winners: [Double], others: [Double], foldCount: Int? = nil) -> PatientStudy {
+    let both = [winners, others].map { skills in
+      PatientStudy(
+        .init(
+          skills: skills, externalSkills: [winners], foldCount: foldCount, trials: 3 * (foldCount ?? 1),
+          isLinearProbe: true))
+    }
+    var study = both[0]
+    for (index, trial) in study.study.trials(takingLearningRatesInTurn: [0.1, 0.2, 0.3]).enumerated() {
+      study.records[index] = both[min(trial.round, 1)].records[index]
+      study.records[index].trial = trial
+    }
+    return study
+  }
+
+  @Test func `searches are compared by their winners`() {
+    var study = searches(winners: [4, 2], others: [0, 1.9])
+    study.external = []
+    let conclusion = study.report().conclusions[0]
+    #expect(conclusion.choice?.trials == ["scans-arm0-00"] && conclusion.differences.map(\.outcome) == [.worse])
+  }
+
+  @Test func `reliance of a search is that of its winner`() {
+    var study = searches(winners: [6], others: [5])
+    study.external = []
+    for index in study.records.indices {
+      study.records[index].result?.robustness = Robustness(.measured(index == 0 ? 0.99 : 0))
+    }
+    #expect(study.report().title.hasPrefix("The model shows no clear reliance"))
+  }
+
+  @Test func `winner of a cross-validation is optimistic, and gets a verdict only on external images`() {
+    var study = searches(winners: [4, 1], others: [0, 0], foldCount: 3)
+    let external = study.report()
+    #expect(external.conclusions[0].differences.map(\.outcome) == [.worse] && !external.title.contains("optimistic"))
+    study.external = []
+    let report = study.report()
+    #expect(report.conclusions[0].differences.map(\.outcome) == [.undecided(need: .externalTest)])
+    #expect(report.title.contains("optimistic") && !report.comparisons.contains(where: \.isSignificant))
+  }
+
+  @Test func `replication compares all models of its searches`() throws {
+    let groups = "reference: {arm: a-adamw, models: 9, mean: 0.2}, treatment: {arm: a-sgd, models: 9, mean: 0.8}"
+    let fields = ["", "published: [{experiment: e, metric: test_accuracy, p: 0.01, \(groups)}]"]
+    let accuracies = [0.25, 0.5, 0.5, 0.75].map { (validation: $0, test: $0) }
+    let means = try fields.map {
+      try report("\(Self.range)\noptimizer: [adamw, sgd]\n\($0)", accuracies + accuracies).mainVerdict().referenceValue
+    }
+    #expect(means == [0.75, 0.5])
   }
 
   /// The higher rate has won, although a fold has failed, and only its models follow the marks.

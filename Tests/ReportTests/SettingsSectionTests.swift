@@ -44,8 +44,8 @@ struct SettingsSectionTests {
     let conclusion = try report().conclusions[0]
     #expect(conclusion.choice?.arm == "sgd-batch_size_16")
     let summary = try report().unwrappedSummary().joined(separator: " ")
-    #expect(summary.contains("4 models (optimizer sgd, batch_size 16), with a validation accuracy of 80.0 %."))
-    #expect(summary.contains("On the test images: test accuracy 62.5 %."), "\(summary)")
+    #expect(summary.contains("4 models (optimizer sgd, batch_size 16), with a validation score of 80.0 %."))
+    #expect(summary.contains("Balanced accuracy: 80 % on validation images, 62 % on test images"), "\(summary)")
   }
 
   @Test func `search is shown before the verdict, with the model that is exported`() throws {

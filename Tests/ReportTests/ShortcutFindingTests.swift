@@ -231,10 +231,8 @@ import TrialResults
 
   @Test func `terminal has the further experiments that fit, and counts the others`() throws {
     var study = SyntheticStudy.evidence(trials: 6)
-    // The failure of a model would add a caveat, which takes the room of a further experiment.
-    for index in study.records.indices where study.records[index].trial.experiment.name == "size" {
-      study.records[index].result?.robustness?.misledAccuracy = .measured(0.85)
-    }
+    // The table of more arms would take the room of all further experiments.
+    study.study.experiments[0].arms = Array(study.study.experiments[0].arms.prefix(3))
     let report = study.report()
     let lines = report.unwrappedSummary()
     let shown = ["marker", "weak", "strong", "weights"].count { name in
@@ -251,7 +249,7 @@ import TrialResults
       study.records[index].state = .diverged
       study.records[index].result = nil
     }
-    let rows = study.report().unwrappedSummary()[4...8].map { $0.split(separator: #/ {2,}/#).map(String.init) }
+    let rows = study.report().unwrappedSummary()[6...10].map { $0.split(separator: #/ {2,}/#).map(String.init) }
     #expect(rows[0] == ["Accuracy with a misleading shortcut on the internal test set (10 seeds):"])
     #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
     #expect(rows[2] == ["plain", "2.2 %", "reference"])

@@ -113,7 +113,7 @@ import Testing
     let sentences = report.findings.sentences
     let conclusion = report.conclusions[0]
     guard !conclusion.leadingCaveats.isEmpty else { return sentences[0] }
-    return sentences[sentences.count - (conclusion.externalResults.count > 1 ? 2 : 1)]
+    return sentences[sentences.count - conclusion.qualifications.count - (conclusion.externalResults.count > 1 ? 2 : 1)]
   }
 
   private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {
@@ -142,18 +142,17 @@ import Testing
       default: #expect(row.needs != nil)
       }
     }
-    let better = verdict.arms.filter { $0.outcome == "better" }
     let chosen = conclusion.choice?.arm
     let worse = verdict.arms.filter { $0.outcome == "worse" && $0.arm != chosen }
     if let advised = title.firstMatch(of: /^(?:Use|Keep) “(\w+)”/) { #expect(String(advised.1) == chosen, "\(title)") }
-    if case .shortfall = conclusion.mainResult { return }
+    if case .higherScore = conclusion.mainResult { return }
     if case .contradicted(let difference) = conclusion.mainResult {
       #expect(difference.reference == chosen && title.hasSuffix("`--arm \(difference.arm)`."), "\(title)")
       return
     }
-    // Another arm takes the place of the reference if many of its trials have failed.
-    if shape.externalSkills.isEmpty, 4 * shape.failed.count(where: { $0 < shape.trials }) < shape.trials {
-      #expect(chosen == better.max { $0.difference ?? 0 < $1.difference ?? 0 }?.arm ?? "arm0", "\(title)")
+    if let won = conclusion.choice?.wonComparison, shape.trials == shape.foldCount {
+      let skills = [won.challenger, won.defaultArm].map { shape.skills[Int($0.arm.dropFirst(3)) ?? 0] }
+      #expect(skills[0] > skills[1], "\(title)")
     }
     #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
     if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
@@ -165,7 +164,7 @@ import Testing
     if title.contains("no other arm is better") {
       #expect(verdict.arms.allSatisfy { $0.outcome != "undecided" }, "\(title)")
     }
-    if title.contains("guessing") { #expect(values.allSatisfy { $0 ?? 0 < 0.85 }, "\(title)") }
+    if title.contains("than guessing") { #expect(values.allSatisfy { $0 ?? 0 < 0.85 }, "\(title)") }
   }
 
   private func checkFigures(_ page: String, _ shape: PatientStudy.Shape, _ directory: URL) throws {

@@ -138,6 +138,28 @@ import Testing
     #expect(intervals[0].lower < 0 && intervals[1].lower > 0)
   }
 
+  @Test func `strata of one patient have the variance of the same patients without strata`() throws {
+    let outcomes: [Double?] = [1, 0, 0, 1, 1, 1, 0, 1, 0, 1]
+    let pooled = try #require(LinearizedMetric(meanOf: outcomes))
+    #expect(LinearizedMetric(meanOf: outcomes, strata: Array(outcomes.indices))?.influences == pooled.influences)
+    var folds = ModelScores(byReplicate: [:], foldCount: 10, patientCount: 10)
+    for (fold, outcome) in outcomes.enumerated() {
+      folds.byReplicate[fold] = LinearizedMetric(meanOf: [outcome])?.clustered(by: [fold])
+    }
+    let expected = try #require(ModelScores(byReplicate: [0: pooled], foldCount: 10, patientCount: 10).mean()?.interval)
+    #expect(abs(try #require(folds.mean()?.interval).lower - expected.lower) < 1e-9)
+  }
+
+  /// `scipy.stats.ttest_rel` with `alternative="greater"` gives a p of 0.0088.
+  @Test func `given models are compared by a one-sided paired t test`() throws {
+    let accuracies = try [0..<4, 4..<18].map { errors in
+      let metric = try #require(LinearizedMetric(meanOf: (0..<100).map { errors.contains($0) ? 0 : 1 }))
+      return try #require(MeasuredAccuracy(ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 100)))
+    }
+    #expect(accuracies[0].exceeds(accuracies[1], testCount: 5) && !accuracies[0].exceeds(accuracies[1], testCount: 6))
+    #expect(!accuracies[1].exceeds(accuracies[0]))
+  }
+
   @Test func `repeated folds add nothing`() throws {
     let arm = [0.82, 0.85, 0.79, 0.88, 0.84]
     let reference = [0.8, 0.8, 0.81, 0.81, 0.85]

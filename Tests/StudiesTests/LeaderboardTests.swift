@@ -89,14 +89,31 @@ struct LeaderboardTests {
     #expect(search.leaderboards(of: [])[0].ranking.configurations.first == nil)
   }
 
-  @Test func `robust accuracy ranks only if all models have it`() throws {
+  @Test(arguments: [(true, [0.875, 0.625]), (false, [1, 0.875])])
+  func `study file alone decides by which metric models are ranked`(testsRobustness: Bool, values: [Double]) throws {
+    let search = try study("learning_rate: {low: 1e-4, high: 1e-2}\nevaluation: {robustness: \(testsRobustness)}")
+    let trials = search.trials()
+    var records = [record(trials[0], accuracy: 1, robust: 0.25), record(trials[1], accuracy: 0.875, robust: 0.875)]
+    records[0].result?.robustness = Robustness(.unreliable(.missedShortcut))
+    let ranking = search.leaderboards(of: records)[0].ranking
+    #expect(ranking.metric == (testsRobustness ? .score : .balancedAccuracy))
+    #expect(ranking.configurations.map(\.value) == values)
+  }
+
+  @Test func `model that guesses does not beat one that has learned a shortcut`() throws {
     let search = try study("learning_rate: {low: 1e-4, high: 1e-2}")
     let trials = search.trials()
-    let robust = [record(trials[0], accuracy: 1, robust: 0.25), record(trials[1], accuracy: 0.75, robust: 0.5)]
-    let first = search.leaderboards(of: robust)[0]
-    #expect(first.ranking.metric == .robustAccuracy && first.ranking.configurations.first?.value == 0.5)
-    let second = search.leaderboards(of: robust + [record(trials[2], accuracy: 0.5)])[0]
-    #expect(second.ranking.metric == .accuracy && second.ranking.configurations.first?.value == 1)
+    let records = [record(trials[0], accuracy: 0.5, robust: 0.5), record(trials[1], accuracy: 0.75, robust: 0)]
+    #expect(search.leaderboards(of: records)[0].ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01"])
+  }
+
+  @Test func `pruned trial does not lower the value of its finished twin`() throws {
+    var grid = try study("trials_per_arm: 3")
+    var records = zip(grid.trials(takingLearningRatesInTurn: [0.1, 0.2]), [1, 0.875, 0.5]).map {
+      record($0, accuracy: $1)
+    }
+    records[2].state = .pruned
+    #expect(grid.leaderboards(of: records)[0].ranking.configurations.map(\.value) == [1, 0.875])
   }
 
   @Test func `curves have a row per trial and epoch`() throws {
@@ -108,8 +125,8 @@ struct LeaderboardTests {
       ResultsTable.byEpoch([record(trials[0], accuracy: nil), finished]).csv.split(whereSeparator: \.isNewline) == [
         """
         trial,trial_id,experiment,arm,replicate,epoch,training_loss,training_accuracy,validation_loss,\
-        validation_accuracy,validation_balanced_accuracy
-        """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75",
+        validation_accuracy,validation_balanced_accuracy,validation_score
+        """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75,0.75",
       ])
   }
 }

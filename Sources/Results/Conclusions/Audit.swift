@@ -69,7 +69,7 @@ package struct Audit: Sendable {
     let accuracy = accuracy
     let chance = 1 / Double(testedClassCount)
     let start = [inference.map(Finding.inference)].compactMap(\.self)
-    let missed = MissedClass.all(in: counted.confusion, classes: format.classes)
+    let missed = MissedClass.all(in: MeanConfusion(counted.confusion), classes: format.classes)
     let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
     // The swap test says nothing about a model that cannot classify the original images.
     guard testedClassCount == 1 || accuracy.interval?.lower ?? accuracy.value > chance else {

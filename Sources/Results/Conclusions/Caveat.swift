@@ -29,11 +29,17 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// Initial weights need other conventions, or were trained on test or validation images.
   case initialWeights(warning: DatasetWarning)
 
-  /// No planned comparison has chosen the model, but the failure of another arm.
-  case exploratoryChoice(shortfall: Shortfall)
+  /// Another version has chosen another model, which the user may have relied on.
+  case changedChoice(earlier: EarlierChoice)
 
-  /// The chosen arm fails, but no other arm is a remedy.
-  case shortfall(shortfall: Shortfall)
+  /// The chosen model is far worse on the study's own test images than on its validation images.
+  case fallFromValidation(accuracies: SplitAccuracies)
+
+  /// The chosen model has won a search on the images that test it.
+  case optimistic
+
+  /// The metric is undefined on some folds, such as sites with one class. The accuracy is that on their images.
+  case undefinedFolds(metric: Metric, count: Int, imageCount: Int, accuracy: Double)
 
   /// The test images were cropped around their masks.
   case needsMasks
@@ -98,7 +104,7 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// The two models of some pairs were trained by different builds of the program.
   case mixedBuilds(pairs: MixedPairs)
 
-  /// The sampler or the pruner of these arms has compared some trials by robust accuracy, and others by accuracy.
+  /// The sampler or the pruner of these arms has compared some trials with their robust accuracy, and others without.
   case mixedObjectives(arms: [String])
 
   /// The threshold on validation images, which share the shortcuts of the training, has excluded the better models.

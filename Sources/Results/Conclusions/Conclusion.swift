@@ -23,6 +23,9 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let mainResult: MainResult
 
+  /// The caveats without which the main result would read like an all-clear, and which follow it at once.
+  package let qualifications: [Caveat]
+
   /// The name of the external test set that the main result is about; `nil` for the study's own test images.
   package let testSet: String?
 
@@ -38,6 +41,9 @@ package struct Conclusion: Codable, Sendable, Equatable {
   /// The choice; `nil` if no arm has a model.
   package let choice: ModelChoice?
 
+  /// The accuracies of the chosen model; `nil` without one, and while trials are pending.
+  package let accuracies: SplitAccuracies?
+
   /// The results of the chosen arm on each external test set.
   package let externalResults: [ExternalResult]
 
@@ -46,25 +52,32 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let nextSteps: [NextStep]
 
-  init(_ evidence: Evidence, furtherCaveats: [Caveat]) {
+  init(_ evidence: Evidence, furtherCaveats: [Caveat], earlierChoice: EarlierChoice?) {
     let verdict = evidence.verdict
     experiment = evidence.experiment.name
     mainResult = MainResult(evidence)
-    shortcuts = Shortcut.all(in: evidence)
+    shortcuts = evidence.shortcuts
     testSet = verdict.testSet.name
     metric = verdict.metric
     reference = verdict.reference.name
     differences = verdict.rows.map(Difference.init)
-    possibleHarm = differences.filter { !$0.outcome.isDecided && $0.gain < -verdict.margin }.min { $0.gain < $1.gain }
+    let open = differences.filter { !$0.outcome.isDecided && $0.outcome != .undecided(need: .externalTest) }
+    possibleHarm = open.filter { $0.gain < -verdict.margin }.min { $0.gain < $1.gain }
     choice = evidence.choice
+    accuracies = evidence.accuracies
     externalResults = evidence.verdicts.compactMap { verdict in
-      guard let name = verdict.testSet.name, let value = verdict.mean(ofBest: evidence.chosenArm) else { return nil }
+      guard let name = verdict.testSet.name,
+        let value = verdict.results(of: evidence.chosenArm).mean(of: verdict.metric)
+      else { return nil }
       return ExternalResult(testSet: name, metric: verdict.metric, value: value)
     }
     let all = evidence.caveats(for: mainResult)
     let leading = evidence.leadingCaveats(among: all, before: mainResult)
     leadingCaveats = leading
-    caveats = furtherCaveats + all.filter { !leading.contains($0) }
+    qualifications = evidence.qualifications(among: all, after: mainResult)
+    let shown = leading + qualifications
+    let changes = [earlierChoice].compactMap(\.self).filter { $0.trials != evidence.choice?.trials }
+    caveats = changes.map(Caveat.changedChoice) + furtherCaveats + all.filter { !shown.contains($0) }
     nextSteps = evidence.nextSteps(after: mainResult)
   }
 }
@@ -76,26 +89,24 @@ extension Conclusion {
     return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isIncluded }
   }
 
+  package var allCaveats: [Caveat] { leadingCaveats + qualifications + caveats }
+
+  /// The model that another version has chosen; `nil` unless it differs.
+  package var earlierChoice: EarlierChoice? {
+    if case .changedChoice(let earlier) = caveats.first { earlier } else { nil }
+  }
+
   /// The caveats that matter even if another experiment answers the study's question: harm, and doubtful results.
   package var caveatsForStudy: [Caveat] {
     let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
-    let doubts = (leadingCaveats + caveats).filter { caveat in
+    let doubts = allCaveats.filter { caveat in
       switch caveat {
       case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
-      case .initialWeights, .shortfall: true
+      case .initialWeights, .changedChoice, .fallFromValidation, .undefinedFolds, .optimistic: true
       case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions, .mixedObjectives: true
       default: false
       }
     }
     return (worse.isEmpty ? [] : [.harm(differences: worse)]) + doubts
-  }
-}
-
-extension TestSetVerdict {
-  /// Returns the mean of the models of an arm's best configuration.
-  /// - Parameter other: `nil` for the verdict's metric.
-  package func mean(ofBest arm: ArmAnalysis, by other: Metric? = nil) -> Double? {
-    let arm = results(of: arm)
-    return (experiment.bestConfiguration(of: arm) ?? arm).mean(of: other ?? metric)
   }
 }

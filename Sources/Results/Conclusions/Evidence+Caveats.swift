@@ -13,8 +13,8 @@ extension Evidence {
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
       [mixedTrainingVersions],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
-      [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
-      [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
+      [fallFromValidation, optimism, undefinedFolds],
+      [worseThanGuessing(despite: mainResult), missingFolds], omissions, harms(besides: mainResult),
       [untestedModels, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
       externalLosses(of: chosenArm), missedClasses,
       [verdict.rows.contains { $0.comparison.pooled?.patientCount == 0 } ? .unknownPatients : nil],
@@ -30,25 +30,50 @@ extension Evidence {
     return lists.joined().compactMap(\.self)
   }
 
-  /// Returns those of the caveats that matter more than the main result, and so come before it.
-  ///
-  /// Initial weights that spoil the results and a model that fails come first. Without these, and unless the reliance
-  /// of the models was measured, a shortcut that the data permit and a background that was not tested keep the main
-  /// result from reading like an all-clear.
+  /// Returns those of the caveats that matter more than the main result, and so come before it: initial weights that
+  /// spoil the results, and a model that fails.
   func leadingCaveats(among caveats: [Caveat], before mainResult: MainResult) -> [Caveat] {
     guard isFinished, choice != nil else { return [] }
     let weights = caveats.first { if case .initialWeights = $0 { true } else { false } }
     let loss = caveats.first { if case .externalLoss = $0 { true } else { false } }
     let missed = caveats.first { if case .missedClasses = $0 { true } else { false } }
     // A model that guesses misses classes as a matter of course.
-    guard !mainResult.isGuessing else { return [weights, loss, verdict.isExternal ? missed : nil].compactMap(\.self) }
-    let failures = [weights, loss, missed].compactMap(\.self)
-    guard failures.isEmpty else { return failures }
-    guard swapTests.isEmpty, !experiment.hasValues(.robustAccuracy), Shortcut.all(in: self).isEmpty else { return [] }
-    return [
-      caveats.first(where: \.isAboutProperty),
-      caveats.first { $0 == untestedBackground } ?? skippedSwapTest(mainResult),
-    ].compactMap(\.self)
+    let namesClasses = !mainResult.isGuessing || verdict.isExternal
+    return [weights, loss, fallFromValidation, namesClasses ? missed : nil].compactMap(\.self)
+  }
+
+  /// Returns the caveats that keep the main result from reading like an all-clear. Unless the reliance of the models
+  /// was measured, these include a shortcut that the data permit, and a background that was not tested.
+  func qualifications(among caveats: [Caveat], after mainResult: MainResult) -> [Caveat] {
+    guard isFinished, choice != nil else { return [] }
+    var all = [optimism, undefinedFolds]
+    if swapTests.isEmpty, !experiment.hasValues(.robustAccuracy), shortcuts.isEmpty {
+      all += [
+        caveats.first(where: \.isAboutProperty),
+        caveats.first { $0 == untestedBackground } ?? skippedSwapTest(mainResult),
+      ]
+    }
+    return all.compactMap(\.self)
+  }
+
+  private var fallFromValidation: Caveat? {
+    accuracies.flatMap { $0.hasFallen ? .fallFromValidation(accuracies: $0) : nil }
+  }
+
+  private var optimism: Caveat? {
+    isFinished && choice?.isOptimistic == true && !verdict.isExternal ? .optimistic : nil
+  }
+
+  private var undefinedFolds: Caveat? {
+    let metric = verdict.metric
+    guard !verdict.isExternal, !chosenArm.values(of: metric).isEmpty else { return nil }
+    let defined = Set(chosenArm.included.filter { metric.value(of: $0) != nil }.map(\.trial.fold))
+    let others = chosenArm.included.filter { !defined.contains($0.trial.fold) }
+    let pooled = PooledPredictions(others, in: testSets)
+    guard !pooled.classes.isEmpty else { return nil }
+    return .undefinedFolds(
+      metric: metric, count: Set(others.map(\.trial.fold)).count, imageCount: pooled.classes.count,
+      accuracy: pooled.accuracy(on: Array(pooled.classes.indices)))
   }
 
   /// Returns the caveat that the swap test has not even been tried, if photographs end with the advice to change
@@ -87,10 +112,8 @@ extension Evidence {
     }
   }
 
-  private func missingFolds(for mainResult: MainResult) -> Caveat? {
-    guard case .bestConfiguration = mainResult, !verdict.isExternal, let total = experiment.source.foldCount else {
-      return nil
-    }
+  private var missingFolds: Caveat? {
+    guard isFinished, choice != nil, !verdict.isExternal, let total = experiment.source.foldCount else { return nil }
     let count = Set(experiment.members(of: chosenArm).map(\.trial.fold)).count
     return count < total ? .missingFolds(count: count, total: total) : nil
   }
@@ -102,9 +125,11 @@ extension Evidence {
   private func harms(besides mainResult: MainResult) -> [Caveat] {
     var harms = otherHarms
     // The main result names what a mitigation costs in accuracy.
-    if case .mitigated(let mitigation) = mainResult {
+    if case .higherScore(let won) = mainResult {
       let named = [experiment.source.accuracyMetric, .testAccuracy]
-      harms.removeAll { $0.arm == mitigation.arm && $0.reference == mitigation.reference && named.contains($0.metric) }
+      harms.removeAll {
+        $0.arm == won.challenger.arm && $0.reference == won.defaultArm.arm && named.contains($0.metric)
+      }
     }
     let keys = harms.map { [$0.reference, $0.metric.name, $0.testSet] }
     return keys.uniqued().map { key in .harm(differences: zip(keys, harms).filter { $0.0 == key }.map(\.1)) }
@@ -126,7 +151,7 @@ extension Evidence {
       // In demo datasets, the shortcut may mislead in the test images.
       guard verdict.isExternal || experiment.source.customDataset != nil else { return nil }
       let arm = verdict.results(of: chosenArm)
-      let classes = (experiment.bestConfiguration(of: arm) ?? arm).missedClasses
+      let classes = arm.missedClasses
       return classes.isEmpty ? nil : .missedClasses(arm: arm.name, testSet: verdict.testSet.name, classes: classes)
     }
   }
@@ -144,8 +169,7 @@ extension Evidence {
   private var swapCaveat: Caveat? {
     guard isFinished, !verdict.isExternal else { return nil }
     guard let (arm, gap) = swapTests.first else { return untestedBackground }
-    let hasChosen = choice?.mitigation?.target == .background || choice?.shortfall?.metric == .swapAccuracy
-    if hasChosen { return .swapIsNoEstimate }
+    if decidingTest == .swap { return .swapIsNoEstimate }
     return gap.finding == .undecided ? .possibleReliance(arm: arm.name, gap: gap) : nil
   }
 
@@ -158,7 +182,7 @@ extension Evidence {
   }
 
   private var unprovenAdjustment: Caveat? {
-    guard choice?.mitigation == nil, !chosenArm.settings.alwaysAdjustsForGroups,
+    guard decidingTest == nil, !chosenArm.settings.alwaysAdjustsForGroups,
       let followed = columns.first(where: { $0.isFollowed && !$0.adjustments.isEmpty })
     else { return nil }
     return .unprovenAdjustment(column: followed.column.name, arm: followed.adjustments[0].comparison.arm.name)
@@ -173,7 +197,7 @@ extension Evidence {
   /// Returns whether the chosen arm relies on the irrelevant region, unless the findings say so or settle it.
   private func reliance(besides mainResult: MainResult) -> Caveat? {
     guard !verdict.isExternal, swapTests.isEmpty, let reliance = ShortcutReliance(chosenArm, in: experiment.source),
-      Shortcut.all(in: self).first != .region(reliance: reliance)
+      shortcuts.first != .region(reliance: reliance)
     else { return nil }
     switch (mainResult, reliance.degree) {
     case (.reliance, _), (.guessing, _), (.worseThanGuessing, _), (.unfinished, _), (_, .notDetected): return nil
@@ -208,6 +232,7 @@ extension Evidence {
 
   /// Folds are checked separately, since one of them may have no validation images with masks.
   private var mixedObjectives: Caveat? {
+    guard experiment.leaderboard.ranking.metric == .score else { return nil }
     let arms = experiment.arms.filter { arm in
       Dictionary(grouping: arm.records, by: \.trial.fold).values.contains { records in
         Set(records.compactMap(\.epochComparedBySearch).map { $0.robustAccuracy == nil }).count > 1

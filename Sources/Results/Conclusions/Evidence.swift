@@ -1,3 +1,5 @@
+import Datasets
+import Images
 import Studies
 import TrialResults
 
@@ -16,15 +18,18 @@ package struct Evidence: Sendable {
   /// The columns that are associated with the class, and the group; empty while trials are pending.
   package let columns: [ColumnAnalysis]
 
-  /// The swap test of the reference, and then of the other arms, each for the models of its best configuration; empty
-  /// if the reference has none, and while trials are pending.
+  /// The swap test of the reference, and then of the other arms; empty if the reference has none, and while trials are
+  /// pending.
   package let swapTests: [(arm: ArmAnalysis, gap: BackgroundGap)]
 
   /// The choice; `nil` if no arm has a model.
-  package private(set) var choice: ModelChoice?
+  package let choice: ModelChoice?
 
-  /// The largest shortfall of the chosen arm; `nil` unless the other arms fail, too.
-  private(set) var remainingShortfall: Shortfall?
+  /// The accuracies of the chosen model; `nil` without one, and while trials are pending.
+  private(set) var accuracies: SplitAccuracies?
+
+  /// The shortcuts that models rely on, beginning with the one that has decided the choice.
+  private(set) var shortcuts: [Shortcut] = []
 
   /// The arm that beats the chosen one, on the latest external test set on which any does.
   private(set) var contradiction: Difference?
@@ -37,56 +42,26 @@ package struct Evidence: Sendable {
     verdicts = experiment.testSets.map {
       TestSetVerdict(experiment, on: $0, margin: study.equivalenceMargin, isFinished: isFinished)
     }
-    choice = ModelChoice(by: verdicts[0], isFinished: isFinished)
-    let defaultArm = choice.flatMap { experiment.arms[named: $0.arm] }
-    columns = isFinished ? ColumnAnalysis.all(in: experiment, defaultArm: defaultArm) : []
+    columns = isFinished ? ColumnAnalysis.all(in: experiment, defaultArm: experiment.defaultArm?.arm) : []
     swapTests = isFinished ? Self.swapTests(in: experiment) : []
+    let counterexamples = experiment.screening.columns.filter { $0.values == CounterexampleGroup.names }
+    let misleading = columns.filter(\.isFollowed).map(\.column) + counterexamples
+    choice = ModelChoice(in: experiment, columns: misleading, isFinished: isFinished)
     guard isFinished else { return }
-    if let mitigation {
-      choice = ModelChoice(mitigation.arm, because: .mitigated(by: mitigation), from: experiment.leaderboard)
-    }
-    replaceFailingChoice()
+    accuracies = SplitAccuracies(of: chosenArm, in: experiment)
+    shortcuts = Shortcut.all(in: self)
     contradiction = verdicts.dropFirst().compactMap { $0.contradiction(of: chosenArm) }.last
-  }
-
-  /// Chooses another arm if the model fails where that arm's does not, whichever comparisons were planned.
-  private mutating func replaceFailingChoice() {
-    guard let planned = choice else { return }
-    // Original test images can reward a shortcut, so that an arm that relies on it does not replace its mitigation.
-    let relying = planned.mitigation.map { mitigation in
-      let followers = columns.filter { mitigation.target == .column(name: $0.column.name) }.flatMap(\.followers)
-      return Set(followers.map(\.name) + [mitigation.reference]).subtracting([mitigation.arm])
-    }
-    let search = ShortfallSearch(in: experiment, excluding: relying ?? [])
-    if let (arm, shortfall) = search.remedy(for: planned.arm) {
-      choice = ModelChoice(arm, because: .shortfall(shortfall: shortfall), from: experiment.leaderboard)
-    }
-    remainingShortfall = search.shortfall(of: chosenArm.name)
   }
 
   private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, BackgroundGap)] {
     let reference = experiment.mainReference
-    guard BackgroundGap(experiment.bestConfiguration(of: reference) ?? reference) != nil else { return [] }
-    return ([reference] + experiment.arms.filter { $0.name != reference.name }).compactMap { arm in
-      let best = experiment.bestConfiguration(of: arm) ?? arm
-      return BackgroundGap(best).map { (best, $0) }
-    }
+    guard let gap = BackgroundGap(reference) else { return [] }
+    let others = experiment.arms.filter { $0.name != reference.name }
+    return [(reference, gap)] + others.compactMap { arm in BackgroundGap(arm).map { (arm, $0) } }
   }
 
-  /// Real images in which the shortcut misleads count more than pasted ones, and the study's own criterion counts most.
-  private var mitigation: EffectiveMitigation? {
-    let hasWon = verdicts[0].comparisons(.better).contains { $0.arm.name == choice?.arm && $0.metric.method == nil }
-    guard study.comparisons.isEmpty || (choice?.reason != .better && !hasWon) else { return nil }
-    // The shortcut of an arm that would not be used anyway decides nothing.
-    let candidates = [experiment.mainReference.name, chosenArm.name]
-    if let mitigation = columns.compactMap(EffectiveMitigation.init(of:)).first(where: {
-      candidates.contains($0.reference)
-    }) {
-      return mitigation
-    }
-    guard swapTests.first?.gap.isSignificant == true, !hasCounterexamples else { return nil }
-    return EffectiveMitigation(ofBackgroundAmong: swapTests.map(\.arm), in: experiment.settings)
-  }
+  /// The test to which the chosen arm owes most of its lead; `nil` if it is the default, or leads on original images.
+  package var decidingTest: ShortcutTest? { choice?.wonComparison?.decidingTest }
 
   /// Whether the reference relies on the background, and no counterexamples show better which arm helps.
   var isDecidedBySwap: Bool {
@@ -114,9 +89,7 @@ package struct Evidence: Sendable {
   }
 
   /// Whether the most important shortcut is in the background.
-  package var isAboutBackground: Bool {
-    (Shortcut.all(in: self).first?.target ?? choice?.mitigation?.target) == .background
-  }
+  package var isAboutBackground: Bool { (shortcuts.first?.test ?? decidingTest) == .swap }
 
   /// The strongest column that models follow.
   package var followedColumn: ColumnAnalysis? { columns.first(where: \.isFollowed) }

@@ -2,16 +2,16 @@ import Studies
 
 /// The fall of a metric from the internal test set to an external one.
 package struct ExternalLoss: Codable, Sendable, Equatable {
-  /// The values of an arm's best configuration on the two test sets.
+  /// The values of an arm on the two test sets.
   package struct Change: Codable, Sendable, Equatable {
     package let arm: String
     package let own: Double
     package let external: Double
 
-    var size: Double { own - external }
+    /// Whether the fall is larger than what is usual, and than what chance explains.
+    package let isLarge: Bool
 
-    /// Whether the fall is larger than what is usual, or may be chance.
-    package var isLarge: Bool { size > 0.1 }
+    var size: Double { own - external }
   }
 
   package let testSet: String
@@ -28,10 +28,10 @@ package struct ExternalLoss: Codable, Sendable, Equatable {
     let metrics = [Metric(quantity, scope: scope.subtracting(.external)), Metric(quantity)]
     guard let metric = metrics.first(where: own.experiment.hasValues) else { return nil }
     let changes = ([arm] + own.experiment.arms.filter { $0.name != arm.name }).compactMap { arm -> Change? in
-      guard let before = own.mean(ofBest: arm, by: metric),
-        let after = external.mean(ofBest: arm, by: Metric(quantity, scope: scope))
+      guard let before = own.results(of: arm).estimate(of: metric),
+        let after = external.results(of: arm).estimate(of: Metric(quantity, scope: scope))
       else { return nil }
-      return Change(arm: arm.name, own: before, external: after)
+      return Change(arm: arm.name, own: before.value, external: after.value, isLarge: after.isFarBelow(before))
     }
     guard let first = changes.first, first.arm == arm.name, first.isLarge else { return nil }
     testSet = name

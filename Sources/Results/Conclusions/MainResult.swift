@@ -16,23 +16,23 @@ package enum MainResult: Codable, Sendable, Equatable {
   /// No arm is clearly better than chance. The value belongs to the best arm.
   case guessing(metric: Metric, value: Double, chance: Double)
 
+  /// The best arm is nearer to perfection than to chance, and the test set still cannot rule out that it guesses.
+  case tooFewPatients(metric: Metric, value: Double)
+
   /// All arms are clearly worse than chance. The value belongs to the best arm.
   case worseThanGuessing(metric: Metric, value: Double)
 
   /// The result of an experiment with one arm.
   case accuracy(estimate: Estimate)
 
-  /// The result of a search with one arm. The mean of its models would include the settings that it has rejected.
+  /// The result of a search with one arm. It has no interval if it is optimistic.
   case bestConfiguration(estimate: Estimate)
 
   /// The result of an experiment with one arm, whose masks allow a conclusion.
   case reliance(reliance: ShortcutReliance)
 
-  /// The chosen arm mitigates a shortcut.
-  case mitigated(by: EffectiveMitigation)
-
-  /// The arm that would have been used fails, so that another one is chosen.
-  case shortfall(shortfall: Shortfall)
+  /// The chosen arm has replaced the default.
+  case higherScore(comparison: ScoreComparison)
 
   /// The reference relies on the background, and no arm clearly helps. This other arm does best in the swap test.
   case unmitigated(arm: String, accuracy: Double)
@@ -81,10 +81,11 @@ extension Evidence {
   /// The study's own test images share the shortcut, so that their verdict is beside the point.
   fileprivate var mainResultAboutShortcut: MainResult? {
     guard !verdict.isExternal else { return nil }
-    if let mitigation = choice?.mitigation { return .mitigated(by: mitigation) }
-    // A planned result about heatmaps recommends no model, and so it remains the main result.
-    if let shortfall = choice?.shortfall {
-      return (verdict.metric.method == nil ? nil : improvement) ?? .shortfall(shortfall: shortfall)
+    if let won = choice?.wonComparison {
+      // A verdict about the method says more than a score of its model. One about heatmaps recommends no model.
+      let answersQuestion = !study.comparisons.isEmpty || shortcuts.first?.test == nil
+      let agrees = verdict.metric.method != nil || chosenDifference?.outcome == .better
+      return (answersQuestion && agrees ? improvement : nil) ?? guessing ?? .higherScore(comparison: won)
     }
     guard isDecidedBySwap, study.comparisons.isEmpty else { return nil }
     let best = swapTests.dropFirst().max { $0.gap.swapAccuracy < $1.gap.swapAccuracy }
@@ -116,16 +117,15 @@ extension Evidence {
     guard verdict.comparisons(.worse).isEmpty, let (measure, chance) = verdict.chanceLevel else { return nil }
     let arms = verdict.judgedArms + [verdict.results(of: chosenArm)]
     let estimates = arms.compactMap { $0.estimate(of: measure) }
-    // A search has succeeded if its winner has learned, however many other settings have not.
-    let winners = arms.compactMap { experiment.bestConfiguration(of: $0)?.estimate(of: measure) }
-    let isAtChance = (estimates + winners).allSatisfy { estimate in
+    let isAtChance = estimates.allSatisfy { estimate in
       // An interval over models does not say how far an accuracy can be from chance on few images.
       let lower = experiment.source.countsPatients(in: measure) ? estimate.interval?.lower : nil
       let lowerBound = lower ?? (estimate.value / 1.1)
       return lowerBound <= chance
     }
     guard isAtChance, let best = estimates.map(\.value).max() else { return nil }
-    return (estimates + winners).allSatisfy(verdict.isWorseThanGuessing)
+    guard best <= (1 + chance) / 2 else { return .tooFewPatients(metric: measure, value: best) }
+    return estimates.allSatisfy(verdict.isWorseThanGuessing)
       ? .worseThanGuessing(metric: measure, value: best) : .guessing(metric: measure, value: best, chance: chance)
   }
 
@@ -149,9 +149,8 @@ extension Evidence {
     {
       return .reliance(reliance: reliance)
     }
-    if let best = experiment.bestConfiguration(of: arm)?.estimate(of: verdict.metric) {
-      return .bestConfiguration(estimate: best)
-    }
-    return arm.estimate(of: verdict.metric).map(MainResult.accuracy) ?? .noValues
+    guard let estimate = arm.estimate(of: verdict.metric) else { return .noValues }
+    guard arm.winner != nil else { return .accuracy(estimate: estimate) }
+    return .bestConfiguration(estimate: arm.isOptimistic ? Estimate(value: estimate.value) : estimate)
   }
 }

@@ -1,4 +1,5 @@
 import Statistics
+import TrialResults
 
 /// A class that models almost never find. A high accuracy can hide it.
 package struct MissedClass: Codable, Sendable, Equatable {
@@ -13,14 +14,17 @@ package struct MissedClass: Codable, Sendable, Equatable {
   /// Fewer can all be missed by chance.
   private static let minCount = 5
 
-  /// Returns the missed classes.
-  /// - Parameter repetitionCount: how often the matrix counts each image, on average.
-  static func all(in confusion: ConfusionMatrix, classes: [String], repetitionCount: Double = 1) -> [MissedClass] {
-    classes.enumerated().compactMap { index, name in
-      let count = Int((Double(confusion.observationCount(of: index)) / repetitionCount).rounded())
-      guard count >= minCount, let sensitivity = confusion.sensitivity(of: index)?.value, sensitivity <= maxSensitivity
-      else { return nil }
-      return MissedClass(name: name, sensitivity: sensitivity, count: count)
+  /// Returns the missed classes. They must be found significantly less often than the others, since one of many small
+  /// classes is missed by chance.
+  package static func all(in confusion: MeanConfusion, classes: [String]) -> [MissedClass] {
+    let sensitivities = classes.indices.map { confusion.fraction(of: $0, predictedAs: $0) }
+    let confidence = 1 - GroupComparison.significanceLevel / Double(classes.count)
+    return classes.enumerated().compactMap { index, name in
+      let count = confusion.observationCount(of: index)
+      guard count >= minCount, let sensitivity = sensitivities[index], sensitivity <= maxSensitivity else { return nil }
+      let others = classes.indices.filter { $0 != index }.compactMap { sensitivities[$0] }
+      let upper = wilsonInterval(sensitivity, observations: Double(count), confidence: confidence).upper
+      return upper < others.mean ?? 1 ? MissedClass(name: name, sensitivity: sensitivity, count: count) : nil
     }
   }
 }

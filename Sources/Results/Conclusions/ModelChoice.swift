@@ -1,37 +1,38 @@
+import Datasets
 import Search
 import Studies
 import TrialResults
 
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///
-/// Small test sets cannot choose between methods, so that an arm is fixed before any test image is read. Only a
-/// significant result on the study's own test images replaces it, or a `Shortfall` there. External test sets never do:
-/// they would no longer be a test of the chosen model.
+/// Small test sets cannot choose between methods, so that a default arm is fixed before any test image is read. It is
+/// used unless another one wins a `ScoreComparison`. External test sets never count: they would no longer be a test of
+/// the chosen model.
 package struct ModelChoice: Codable, Sendable, Equatable {
   package enum Reason: Codable, Sendable, Equatable {
-    /// No arm is shown to be better than the reference.
+    /// The arm is the default, since it is the reference.
     case reference
 
-    /// The arm has the mitigation that heatsweep recommends.
+    /// The arm is the default, since it has the mitigation that heatsweep recommends.
     case recommended
 
-    /// The arm has won on validation images, among the combinations of listed values.
+    /// The arm is the default, since it has won on validation images: among the arms of a list, or among all arms if
+    /// the intended one has no model.
     case validation
 
-    /// The arm that would have been used has lost many of its models.
-    case lostModels(arm: String)
-
-    /// The arm is significantly better than the one that would have been used.
+    /// The arm has a significantly higher score than the default.
     case better
-
-    case mitigated(by: EffectiveMitigation)
-
-    /// The model that would have been used fails where that of another arm does not.
-    case shortfall(shortfall: Shortfall)
   }
 
   package let arm: String
   package let reason: Reason
+
+  /// The comparison that the chosen arm has won or, if it is the default, that with its best challenger; `nil` if there
+  /// is none, and while trials are pending.
+  package let comparison: ScoreComparison?
+
+  /// Whether the configuration has won a search in a cross-validation, whose validation images are its test images.
+  package let isOptimistic: Bool
 
   /// The IDs of the models whose mean is used.
   package let trials: [String]
@@ -44,11 +45,28 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   package let value: Double
   package let loss: Double?
 
-  /// Fails if the arm has no model.
-  init?(_ arm: String, because reason: Reason, from leaderboard: Leaderboard) {
-    guard let configuration = leaderboard.ranking.best(where: { $0.name == arm }) else { return nil }
-    self.arm = arm
-    self.reason = reason
+  /// Fails if no arm has a model.
+  /// - Parameter columns: the columns that are known to be shortcuts.
+  init?(in experiment: ExperimentAnalysis, columns: [ScreenedColumn], isFinished: Bool) {
+    guard let (defaultArm, defaultReason) = experiment.defaultArm else { return nil }
+    let challengers = experiment.arms.filter { isFinished && $0.name != defaultArm.name && !$0.included.isEmpty }
+    let leaderboard = experiment.leaderboard
+    let hasFolds = experiment.source.foldCount != nil
+    // In a cross-validation, the test images have already chosen among the configurations of each arm.
+    let testCount = challengers.reduce(0) { $0 + (hasFolds ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
+    let comparisons = challengers.compactMap { arm in
+      ScoreComparison(
+        experiment.candidate(of: arm), with: experiment.candidate(of: defaultArm), in: experiment.source,
+        columns: columns, testCount: testCount)
+    }
+    .sorted { $0.gain > $1.gain }
+    let won = comparisons.first(where: \.isSignificant)
+    let name = won?.challenger.arm ?? defaultArm.name
+    guard let configuration = leaderboard.ranking.best(where: { $0.name == name }) else { return nil }
+    arm = name
+    reason = won == nil ? defaultReason : .better
+    comparison = won ?? comparisons.first
+    isOptimistic = hasFolds && experiment.searchedCount(with: configuration.arm) > 1
     trials = configuration.members.map(\.trial.id)
     settings = Dictionary(uniqueKeysWithValues: leaderboard.values(of: configuration).map { ($0.name, $0.value) })
     metric = leaderboard.ranking.metric
@@ -56,51 +74,30 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     loss = configuration.loss
   }
 
-  /// Creates the choice that holds unless an arm mitigates a shortcut; `nil` if no arm has a model.
-  /// - Parameter verdict: that of the study's own test images.
-  init?(by verdict: TestSetVerdict, isFinished: Bool) {
-    let experiment = verdict.experiment
-    guard let (fixed, reason) = Self.fixedArm(in: experiment) else { return nil }
-    let winner = isFinished ? Self.replacement(of: fixed, by: verdict) : nil
-    self.init(winner ?? fixed.name, because: winner == nil ? reason : .better, from: experiment.leaderboard)
-  }
+  /// The comparison by which the arm has replaced the default; `nil` if it is the default.
+  package var wonComparison: ScoreComparison? { reason == .better ? comparison : nil }
+}
 
-  package var mitigation: EffectiveMitigation? {
-    if case .mitigated(let mitigation) = reason { mitigation } else { nil }
-  }
-
-  package var shortfall: Shortfall? { if case .shortfall(let shortfall) = reason { shortfall } else { nil } }
-
-  /// Returns the arm that is chosen without test images: the recommended one, or else the reference.
-  private static func fixedArm(in experiment: ExperimentAnalysis) -> (arm: ArmAnalysis, reason: Reason)? {
-    let trained = experiment.judgedArms.filter { !$0.included.isEmpty }
-    let named = trained.first(where: \.settings.isAlwaysRecommended) ?? experiment.mainReference
-    let candidates = trained.filter {
-      $0.settings.baseName == named.settings.baseName || named.included.isEmpty || named.hasLostManyMoreModels(than: $0)
-    }
-    let names = Set(candidates.map(\.name))
-    guard let best = experiment.leaderboard.ranking.best(where: { names.contains($0.name) }),
-      let arm = candidates[named: best.arm.name]
+extension ExperimentAnalysis {
+  /// The arm that is chosen without test images; `nil` if no arm has a model.
+  var defaultArm: (arm: ArmAnalysis, reason: ModelChoice.Reason)? {
+    let intended = judgedArms.first { $0.settings.isAlwaysRecommended && !$0.included.isEmpty } ?? mainReference
+    let ranking = leaderboard.ranking
+    let names = judgedArms.filter { $0.settings.baseName == intended.settings.baseName }.map(\.name)
+    guard let best = ranking.best(where: { names.contains($0.name) }) ?? ranking.configurations.first,
+      let arm = arms[named: best.arm.name]
     else { return nil }
-    guard arm.settings.baseName == named.settings.baseName else { return (arm, .lostModels(arm: named.name)) }
-    if arm.settings.isAlwaysRecommended { return (arm, .recommended) }
-    return (arm, arm.settings.sweep == nil ? .reference : .validation)
+    guard names == [arm.name] else { return (arm, .validation) }
+    return (arm, arm.settings.isAlwaysRecommended ? .recommended : .reference)
   }
 
-  /// Returns the name of the best arm that is significantly better than the fixed one.
-  private static func replacement(of fixed: ArmAnalysis, by verdict: TestSetVerdict) -> String? {
-    // A heatmap on the relevant region is not by itself a reason to use a model.
-    guard verdict.metric.method == nil else { return nil }
-    let experiment = verdict.experiment
-    let isBeaten = verdict.comparisons(.worse).contains { $0.arm.name == fixed.name }
-    let better = verdict.comparisons(.better).map(\.arm).filter { arm in
-      arm.name != fixed.name && (isBeaten || verdict.difference(of: arm, from: fixed).outcome == .better)
-    }
-    // The study's own test images have the shortcuts of its training images, and reward a model that uses them.
-    let winner = (better + (isBeaten ? [verdict.reference] : [])).first { arm in
-      !fixed.settings.isAlwaysRecommended || verdict.metric.quantity.changesMaskedRegions
-        || ShortcutReliance(arm, in: experiment.source)?.isDetected != true
-    }
-    return winner?.name
+  func candidate(of arm: ArmAnalysis) -> Candidate {
+    Candidate(arm: arm, models: members(of: arm))
+  }
+
+  /// Returns the number of configurations that an arm and the others of its list have tried.
+  func searchedCount(with arm: Arm) -> Int {
+    let listed = arms.filter { $0.settings.baseName == arms[named: arm.name]?.settings.baseName }
+    return listed.reduce(0) { $0 + leaderboard.ranking.triedCounts[$1.name, default: 0] }
   }
 }

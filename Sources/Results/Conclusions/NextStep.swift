@@ -9,6 +9,9 @@ package enum NextStep: Codable, Sendable, Equatable {
   /// A test on images in which a property that reveals a class in the study's own does not.
   case testWithout(property: String)
 
+  /// A search for what tells the test images from the training and validation images.
+  case compareSplits
+
   case checkImages
   case useOwnImages
 
@@ -19,7 +22,7 @@ package enum NextStep: Codable, Sendable, Equatable {
   case predictInstead(arm: String)
 
   /// The use of the arm that relies on something, for readers who know that it is a true sign of the class.
-  case keep(arm: String, target: EffectiveMitigation.Target)
+  case keep(arm: String, despite: ShortcutTest)
 
   /// The training of an arm that is adjusted for a column.
   case adjust(column: String, isGroup: Bool)
@@ -48,7 +51,8 @@ extension Evidence {
     // The column explains the errors, so that the labels need no check.
     case (.checkImages, let step?) where followedColumn != nil: return [step]
     case (_, let step?): return [main, step]
-    case (.checkImages, _), (.resume, _), (.trainOnExternalImages, _), (.predictInstead, _): return [main]
+    case (.checkImages, _), (.compareSplits, _), (.resume, _), (.trainOnExternalImages, _), (.predictInstead, _):
+      return [main]
     case _ where !experiment.settings.isSearch || choice == nil: return [main]
     case (.retry, _): return [main, .export]
     default: return Set(experiment.arms.map(\.settings.baseName)).count > 1 ? [main, .export] : [.export, main]
@@ -69,6 +73,7 @@ extension Evidence {
     case .unfinished: .resume
     case _ where counts.failed > 0: .retry
     case _ where !externalLosses(of: bestArm).isEmpty: .trainOnExternalImages
+    case _ where accuracies?.hasFallen == true: .compareSplits
     case .allExcluded, .noValues, .guessing, .worseThanGuessing: .checkImages
     case .notCompared where verdict.reference.included.isEmpty: .checkImages
     case _ where verdict.isExternal && !isAboveChance(bestArm): .checkImages
@@ -88,13 +93,13 @@ extension Evidence {
 
   private func isAboveChance(_ arm: ArmAnalysis) -> Bool {
     guard let (measure, chance) = verdict.chanceLevel else { return true }
-    return verdict.mean(ofBest: arm, by: measure) ?? 1 > chance
+    return verdict.results(of: arm).mean(of: measure) ?? 1 > chance
   }
 
   private func stepAboutShortcut(after mainResult: MainResult) -> NextStep? {
     // An external test set shows by itself whether the mitigation was right.
-    if let mitigation = choice?.mitigation {
-      return verdict.isExternal ? nil : .keep(arm: mitigation.reference, target: mitigation.target)
+    if let won = choice?.wonComparison, let test = won.decidingTest, test == .swap || test == shortcuts.first?.test {
+      return verdict.isExternal ? nil : .keep(arm: won.defaultArm.arm, despite: test)
     }
     if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
       !experiment.arms.contains(where: \.settings.alwaysAdjustsForGroups), !hasCounterexamples

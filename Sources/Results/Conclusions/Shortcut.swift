@@ -29,7 +29,6 @@ package enum Shortcut: Codable, Sendable, Equatable {
 
   /// Returns the shortcuts, beginning with the one that the chosen arm mitigates.
   static func all(in evidence: Evidence) -> [Shortcut] {
-    guard evidence.isFinished else { return [] }
     let experiment = evidence.experiment
     var all = evidence.columns.filter(\.isFollowed).map { analysis in
       Shortcut.column(name: analysis.column.name, arms: analysis.followers.map(\.name), gap: Gap(in: analysis))
@@ -39,15 +38,15 @@ package enum Shortcut: Codable, Sendable, Equatable {
     } else if let reliance = ShortcutReliance(experiment.mainReference, in: experiment.source), reliance.isDetected {
       all.append(.region(reliance: reliance))
     }
-    guard let mitigated = evidence.choice?.mitigation?.target else { return all }
-    return all.filter { $0.target == mitigated } + all.filter { $0.target != mitigated }
+    guard let deciding = evidence.decidingTest else { return all }
+    return all.filter { $0.test == deciding } + all.filter { $0.test != deciding }
   }
 
-  /// The shortcut as a mitigation names it; `nil` for a region, for which the verdict's metric chooses.
-  package var target: EffectiveMitigation.Target? {
+  /// The test in which the shortcut misleads; `nil` for a region, which has several.
+  package var test: ShortcutTest? {
     switch self {
-    case .column(let name, _, _): .column(name: name)
-    case .background: .background
+    case .column(let name, _, _): .worstGroups(column: name)
+    case .background: .swap
     case .region: nil
     }
   }

@@ -1,4 +1,5 @@
 import Conclusions
+import Documents
 import Studies
 
 /// The comparisons of a study's arms by some metrics, for `heatsweep compare`. Encodes as a list like `comparisons` in
@@ -27,8 +28,11 @@ package struct MetricComparisons: Encodable {
       let pair = "\(comparison.arm.name) is not compared with \(comparison.reference.name)"
       return "Experiment \(comparison.experiment.name): \(pair). \(reason)"
     }
+    let optimistic = results.filter(\.isOptimistic).map(\.experiment.name).uniqued().map {
+      "Experiment \($0): the intervals and p-values do not hold, since a search has chosen its winner on these images."
+    }
     let pending = [report.pendingNote].compactMap(\.self)
-    warnings = [pending, report.warnings, singleArms, skipped].flatMap(\.self)
+    warnings = [pending, report.warnings, singleArms, skipped, optimistic].flatMap(\.self)
   }
 
   package func encode(to encoder: any Encoder) throws {

@@ -78,18 +78,21 @@ package struct StudyReport: Sendable {
   /// - Parameters:
   ///   - records: one per trial, in any order; trials without a record count as pending.
   ///   - caveats: those about results that could not be read.
+  ///   - earlierChoices: the models that another version has chosen, by experiment.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
-    versions: SoftwareVersions, expectsMoreResults: Bool = false, resultsDigest: String = ""
+    earlierChoices: [String: EarlierChoice] = [:], versions: SoftwareVersions, expectsMoreResults: Bool = false,
+    resultsDigest: String = ""
   ) {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
     testSets = TestSets(datasets: datasets, external: externalTests)
     analysis = Analysis(
-      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats, titles: ArmLabel.titles)
+      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats,
+      earlierChoices: earlierChoices, titles: ArmLabel.titles)
     findings = ExecutiveSummary(analysis.conclusions, of: study)
     self.images = images
     self.examples = examples

@@ -69,10 +69,10 @@ package struct ClassifierPredictions: Sendable {
 
   package var averagePrecision: RankingMetric { rankingMetric(\.averagePrecision) }
 
-  package var linearizedAUROC: LinearizedMetric? { LinearizedMetric.mean(overallRankings.map(\.auroc)) }
+  package var linearizedAUROC: LinearizedMetric? { .mean(LinearizedMetric.collapsed(overallRankings.map(\.auroc))) }
 
   package var linearizedAveragePrecision: LinearizedMetric? {
-    LinearizedMetric.mean(overallRankings.map(\.averagePrecision))
+    .mean(LinearizedMetric.collapsed(overallRankings.map(\.averagePrecision)))
   }
 
   /// Returns the receiver operating characteristic curve of the positive class or, with more classes, the mean of their
@@ -143,7 +143,7 @@ package struct ClassifierPredictions: Sendable {
     let influences = zip(differences, binIndices).map { difference, binIndex in
       ((sums[binIndex] < 0 ? -difference : difference) - value) / count
     }
-    return LinearizedMetric(value: value, influences: influences)
+    return LinearizedMetric(value: value, influences: influences, weights: influences.map { _ in 1 / count })
   }
 
   /// The mean squared difference between the probability of a class and the outcome, 1 for the true class and 0 for
@@ -165,7 +165,8 @@ package struct ClassifierPredictions: Sendable {
     }
     let count = Double(scores.count)
     let value = scores.reduce(0, +) / count
-    return LinearizedMetric(value: value, influences: scores.map { ($0 - value) / count })
+    return LinearizedMetric(
+      value: value, influences: scores.map { ($0 - value) / count }, weights: scores.map { _ in 1 / count })
   }
 }
 

@@ -8,12 +8,18 @@ package struct LinearizedMetric: Sendable {
   /// The influences on the value, one per observation. Missing ones at the end are 0.
   package var influences: [Double]
 
-  package init(value: Double, influences: [Double]) {
+  /// The weight of each observation in the mean that it is a part of, such as 1 / 12 for one of 12 ill patients, and 0
+  /// if it does not count. It is empty if the weights are unknown.
+  package private(set) var weights: [Double]
+
+  package init(value: Double, influences: [Double], weights: [Double] = []) {
     self.value = value
     self.influences = influences
+    self.weights = weights
   }
 
-  /// Creates the mean of the observations or, with strata such as classes, the mean of their means.
+  /// Creates the mean of the observations or, with strata such as classes, the mean of their means. The strata are
+  /// collapsed, as in `collapsed(_:)`.
   /// - Parameters:
   ///   - observations: `nil` for those that do not count.
   ///   - strata: for each observation, the number of its stratum, from 0.
@@ -29,31 +35,47 @@ package struct LinearizedMetric: Sendable {
     let means = totals.filter { $0.count > 0 }.map { $0.sum / $0.count }
     guard !means.isEmpty else { return nil }
     let stratumCount = Double(means.count)
-    value = means.reduce(0, +) / stratumCount
-    influences = observations.enumerated().map { [totals] index, observation in
-      guard let observation else { return 0 }
-      let total = totals[strata?[index] ?? 0]
-      return (observation - total.sum / total.count) / total.count / stratumCount
+    let mean = means.reduce(0, +) / stratumCount
+    let weights: [Double] = observations.indices.map { [totals] index in
+      observations[index] == nil ? 0 : 1 / (totals[strata?[index] ?? 0].count * stratumCount)
     }
+    self.init(value: mean, influences: zip(observations, weights).map { (($0 ?? mean) - mean) * $1 }, weights: weights)
   }
 
   /// Returns the metric with an influence per cluster, such as a patient, instead of per observation.
   /// - Parameter clusters: for each observation, the number of its cluster, from 0.
   package func clustered(by clusters: [Int]) -> LinearizedMetric {
-    var sums = [Double](repeating: 0, count: (clusters.max() ?? -1) + 1)
-    for (cluster, influence) in zip(clusters, influences) {
-      sums[cluster] += influence
+    func sums(of values: [Double]) -> [Double] {
+      var sums = [Double](repeating: 0, count: (clusters.max() ?? -1) + 1)
+      for (cluster, value) in zip(clusters, values) {
+        sums[cluster] += value
+      }
+      return sums
     }
-    return LinearizedMetric(value: value, influences: sums)
+
+    return LinearizedMetric(value: value, influences: sums(of: influences), weights: sums(of: weights))
+  }
+
+  /// Returns the metrics of some strata, such as classes or folds, with influences that are deviations from the mean of
+  /// all strata, instead of from their own.
+  ///
+  /// The only patient of a stratum does not deviate from its mean, and would seem to add no uncertainty. This is the
+  /// method of collapsed strata (Wolter, Introduction to Variance Estimation, 2007). It overestimates the variance by
+  /// as much as the strata truly differ.
+  static func collapsed(_ strata: [LinearizedMetric]) -> [LinearizedMetric] {
+    let mean = strata.reduce(0) { $0 + $1.value } / Double(strata.count)
+    return strata.map { stratum in
+      var centered = stratum
+      centered.influences.add(stratum.weights, times: stratum.value - mean)
+      return centered
+    }
   }
 
   /// Adds a multiple of a metric of the same observations.
   mutating func add(_ other: LinearizedMetric, times factor: Double = 1) {
     value += factor * other.value
-    influences += repeatElement(0, count: max(other.influences.count - influences.count, 0))
-    for (index, influence) in other.influences.enumerated() {
-      influences[index] += factor * influence
-    }
+    influences.add(other.influences, times: factor)
+    weights.add(other.weights, times: factor)
   }
 
   /// The mean of some metrics of the same observations; `nil` if there are none.
@@ -63,7 +85,8 @@ package struct LinearizedMetric: Sendable {
       sum.add(metric)
     }
     let count = Double(metrics.count)
-    return LinearizedMetric(value: sum.value / count, influences: sum.influences.map { $0 / count })
+    return LinearizedMetric(
+      value: sum.value / count, influences: sum.influences.map { $0 / count }, weights: sum.weights.map { $0 / count })
   }
 
   /// The metric with its 95 % interval by the normal approximation, clipped to `range`.
@@ -85,5 +108,15 @@ package struct LinearizedMetric: Sendable {
       interval: ConfidenceInterval(
         lower: max(value - halfWidth, range.lowerBound), upper: min(value + halfWidth, range.upperBound),
         confidence: 0.95))
+  }
+}
+
+extension [Double] {
+  /// Adds a multiple of other numbers. Missing ones at the end are 0.
+  fileprivate mutating func add(_ others: [Double], times factor: Double) {
+    self += repeatElement(0, count: Swift.max(others.count - count, 0))
+    for (index, other) in others.enumerated() {
+      self[index] += factor * other
+    }
   }
 }

@@ -42,13 +42,22 @@ package struct ModelScores: Sendable {
   }
 
   /// The number of patients that limits the precision.
-  var effectiveCount: Int { min(maxEffectiveCount ?? patientCount, patientCount) }
+  package var effectiveCount: Int { min(maxEffectiveCount ?? patientCount, patientCount) }
+
+  /// Whether each patient has helped to train the models that test the others.
+  var isCrossValidated: Bool { foldCount != nil && !isExternal }
+
+  /// The factor of the variance over the patients.
+  var varianceFactor: Double { isCrossValidated ? PooledDifference.crossValidationFactor : 1 }
 
   /// The mean of each fold, so that repeating a fold does not make it count twice, or else the replicates.
   var units: [Int: LinearizedMetric] {
     let replicates = byReplicate.sorted { $0.key < $1.key }
-    return Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
+    let means = Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
       .compactMapValues { LinearizedMetric.mean($0.map(\.value)) }
+    guard isCrossValidated else { return means }
+    return Dictionary(
+      uniqueKeysWithValues: zip(means.keys.sorted(), LinearizedMetric.collapsed(means.valuesInKeyOrder)))
   }
 
   /// Returns the mean of the models, with its 95 % interval over the patients: what these models would reach on other
@@ -56,20 +65,23 @@ package struct ModelScores: Sendable {
   /// Methodology 24, 1998), or a t interval unless the metric is a fraction. Returns `nil` without models.
   package func mean() -> Estimate? {
     guard let mean = LinearizedMetric.mean(units.valuesInKeyOrder) else { return nil }
-    guard patientCount > 1, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
+    guard patientCount > 0, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
     let value = mean.value
-    let variance = mean.variance(patientCount: patientCount)
+    let variance = varianceFactor * mean.variance(patientCount: patientCount)
     let t = studentTQuantile(upperTail: 0.025, degreesOfFreedom: min(max(effectiveCount - 1, 3), maxDegreesOfFreedom))
     var center = value
     var halfWidth = t * variance.squareRoot()
     if range == 0...1 {
       let binomialVariance = max(value * (1 - value), 0)
-      let estimated = binomialVariance > 0 && variance > 0 ? binomialVariance / variance : Double(patientCount)
+      let estimated =
+        binomialVariance > 0 && variance > 0 && patientCount > 1 ? binomialVariance / variance : Double(patientCount)
       // The count is tiny for a value that is almost 0, and the reciprocal of its square must be finite.
       let count = min(max(estimated, 1e-100), Double(max(maxEffectiveCount ?? .max, 1)))
       let shrinkage = 1 / (1 + t * t / count)
       center = (value + t * t / (2 * count)) * shrinkage
       halfWidth = t * (binomialVariance / count + t * t / (4 * count * count)).squareRoot() * shrinkage
+    } else if patientCount == 1 {
+      return Estimate(value: value)
     }
     // At the ends of the range, rounding could exclude the estimate.
     let lower = min(max(center - halfWidth, range.lowerBound), value)
@@ -95,7 +107,7 @@ package struct ModelScores: Sendable {
 extension LinearizedMetric {
   /// The variance over samples of other patients, if there is an influence per patient.
   func variance(patientCount: Int) -> Double {
-    influences.reduce(0) { $0 + $1 * $1 } * Double(patientCount) / Double(patientCount - 1)
+    influences.reduce(0) { $0 + $1 * $1 } * Double(patientCount) / Double(max(patientCount - 1, 1))
   }
 }
 

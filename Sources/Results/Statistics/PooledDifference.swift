@@ -77,16 +77,15 @@ package struct PooledDifference: Sendable {
     difference.add(referenceMean, times: -1)
 
     let count = min(arm.patientCount, reference.patientCount)
-    let knowsPatients = count > 1 && (armUnits + referenceUnits).allSatisfy { !$0.influences.isEmpty }
+    let knowsPatients = count > 0 && (armUnits + referenceUnits).allSatisfy { !$0.influences.isEmpty }
     patientCount = knowsPatients ? count : 0
-    // If no patient tells the arms apart, up to 3 in n still may (the rule of three), which is two standard errors.
     let effectiveCount = max(min(arm.effectiveCount, reference.effectiveCount), 2)
-    let minStandardError = 1.5 / Double(effectiveCount)
 
-    let isCrossValidated = knowsPatients && arm.foldCount != nil && !arm.isExternal
+    let isCrossValidated = knowsPatients && arm.isCrossValidated
     let factor = isCrossValidated ? Self.crossValidationFactor : 1
     patientVariance =
-      knowsPatients ? max(factor * difference.variance(patientCount: count), minStandardError * minStandardError) : 0
+      knowsPatients
+      ? max(factor * difference.variance(patientCount: count), minVariance(patientCount: effectiveCount)) : 0
 
     let areIdentical = arm.foldCount == nil && arm.areDeterministic && reference.areDeterministic
     let unitCount = areIdentical ? 1 : min(armUnits.count, referenceUnits.count)
@@ -145,6 +144,13 @@ package struct PooledDifference: Sendable {
     let limit = min(modelDegrees * modelDegrees, maxDegreesOfFreedom)
     return max(Int(min(total * total / spread, Double(limit)).rounded()), 1)
   }
+}
+
+/// Returns the lower limit of the variance of a difference. If no patient tells two models apart, up to 3 in n still
+/// may (the rule of three), which is two standard errors.
+func minVariance(patientCount: Int) -> Double {
+  let standardError = 1.5 / Double(patientCount)
+  return standardError * standardError
 }
 
 /// Returns the sample variance of some models' values, minus what the sampling of their patients contributes to it.

@@ -102,6 +102,6 @@ struct ScoreRanking {
       value: value,
       influences: zip(tieIndices, isPositive).map { tieIndex, isPositive in
         isPositive ? positive[tieIndex] : negative[tieIndex]
-      })
+      }, weights: isPositive.map { 1 / ($0 ? positiveCount : negativeCount) })
   }
 }

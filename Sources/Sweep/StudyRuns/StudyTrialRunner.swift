@@ -100,7 +100,7 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
     trainer.shouldPrune = { epochs in
-      let validationScore = epochs.last?.selectionAccuracy ?? 0
+      let validationScore = epochs.last?.selectionValue(in: trial.experiment) ?? 0
       let isLast = trial.arm.isComplete(after: epochs)
       return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
     }

@@ -146,10 +146,7 @@ package struct TrialTrainer {
 
   /// Whether models are chosen by their robust accuracy, which takes long to measure.
   private var comparesModelsByRobustness: Bool {
-    // Trials that compare their epochs always measure it, so that the other trials of their search must, too.
-    if trial.experiment.minSelectionAccuracy != nil || trial.arm.searchesEpochSelection { return true }
-    guard !trial.experiment.evaluation.skipsRobustness else { return false }
-    return trial.arm.isAdaptive || RelatedObjects.unreliability(in: images.sets) == nil
+    trial.experiment.minSelectionAccuracy != nil || SelectionMetric(of: trial.experiment) == .score
   }
 
   /// Returns the accuracy on validation images with misleading regions; `nil` if they have no such regions.

@@ -27,7 +27,9 @@ extension EndToEndTests {
     /// Writes the tables of an output directory again, and expects all that 1.0 has written into them.
     private func expectSameTables(in sandbox: StudySandbox, of directory: String = "output") throws {
       let files = Self.tables.map { sandbox.root.appending(path: "\(directory)/\($0)") }
-      let promised = try files.map { try PromisedOutput($0) }
+      let hasSearch = try StudyDirectory(sandbox.root.appending(path: directory)).study.experiments.flatMap(\.arms)
+        .contains(where: \.samplesTunedHyperparameters)
+      let promised = try files.map { try PromisedOutput($0).withoutCorrectedStatistics(hasSearch: hasSearch) }
       for file in files {
         try FileManager.default.removeItem(at: file)
       }
@@ -39,6 +41,7 @@ extension EndToEndTests {
 
     private func expect(_ later: PromisedOutput, toKeep name: String, in sandbox: StudySandbox) throws {
       let promised = try PromisedOutput(sandbox.root.appending(path: "expected/\(name)"))
+        .withoutCorrectedStatistics(hasSearch: false)
       // Networks round differently on other CPUs.
       #expect(promised.brokenPromises(in: later, tolerance: 1e-3) == [], "\(name)")
     }
@@ -74,6 +77,21 @@ extension EndToEndTests {
         let run = try sandbox.start(["predict"] + model + ["external/images.csv", "--output", "predicted.csv"])
         try #require(try run.waitForExit() == 0, "\(run.errors)")
         try expect(PromisedOutput(sandbox.root.appending(path: "predicted.csv")), toKeep: name, in: sandbox)
+      }
+    }
+
+    @Test func `predict says that 1.0 chose another model, also after the report was written again`() throws {
+      let sandbox = try Fixture.masks.sandbox()
+      let summary = sandbox.text("output/summary.json")
+      let predict = ["predict", "output", "external/images.csv"]
+      for isOther in [false, true] {
+        let text = isOther ? summary.replacing("recommended", with: "baseline") : summary
+        try Data(text.utf8).write(to: sandbox.file("summary.json"))
+        try sandbox.succeed("status", "output")
+        try sandbox.succeed("report", "output", "--format", "json")
+        let run = try sandbox.start(predict)
+        try #require(try run.waitForExit() == 0, "\(run.errors)")
+        #expect(run.errors.contains(/chose another model; to keep .*baseline/) == isOther, "\(run.errors)")
       }
     }
 

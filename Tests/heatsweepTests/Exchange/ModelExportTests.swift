@@ -62,12 +62,11 @@ extension EndToEndTests {
     /// The learning rates of the study are searched, so that each configuration has one model.
     @Test(arguments: ["cce", "heatmap"]) func `best configuration is selected by validation`(arm: String) throws {
       let models = try sandbox.results().values.filter { $0["experiment"] == "size" && $0["arm"] == arm }
+      let curves = try sandbox.rows("output/curves.csv")
 
       func rank(_ model: [String: String]) -> (Double, Double) {
-        let accuracy = ["validation_robust_accuracy", "validation_accuracy"].lazy.compactMap {
-          model[$0].flatMap(Double.init)
-        }
-        return (accuracy.first ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
+        let score = curves.last { $0["trial_id"] == model["trial_id"] }?["validation_score"]
+        return (score.flatMap(Double.init) ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
       }
 
       let best = try #require(models.max { rank($0) < rank($1) }?["trial_id"])

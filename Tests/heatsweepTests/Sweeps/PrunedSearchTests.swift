@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyRuns
 import TestKit
 import Testing
 import TrialResults
@@ -53,7 +54,12 @@ extension EndToEndTests {
       try sandbox.succeed(SmallStudy.run)
       let rows = try sandbox.results().values
       try #require(Set(rows.map { $0[setting] }).count == 2)
-      #expect(rows.allSatisfy { $0["validation_robust_accuracy"].flatMap(Double.init) != nil })
+      for record in try StudyDirectory(sandbox.output).records {
+        let epoch = try #require(record.result?.selectedEpoch)
+        #expect(record.selectionValue == epoch.balancedAccuracy ?? epoch.validationAccuracy)
+      }
+      let plan = try sandbox.succeed("check", SmallStudy.run[1]).output
+      #expect(plan.contains("The search of marker maximizes the validation balanced accuracy."), "\(plan)")
     }
 
     @Test func `decisions survive killed processes, and pruned trials are no failures in any display`() throws {
@@ -88,7 +94,8 @@ extension EndToEndTests {
 
       let count = results.values.count { $0["state"] == "pruned" }
       let log = first.errors + second.errors
-      #expect(log.contains(/pruned in .*\): validation accuracy [\d.]+ % after epoch \d, best [\d.]+ %\n/), "\(log)")
+      #expect(
+        log.contains(/pruned in .*\): validation balanced accuracy [\d.]+ % after epoch \d, best [\d.]+ %\n/), "\(log)")
       #expect(log.contains("12/12 trials finished, \(count) pruned, in "), "\(log)")
       let status = try sandbox.succeed(["status", "output"]).output
       #expect(status.contains("complete, 12/12 trials finished") && status.contains(" pruned \(count), "), "\(status)")

@@ -4,6 +4,7 @@ import Report
 import Studies
 import StudyRuns
 import Training
+import TrialResults
 
 /// The arms of a study with their trials, and the estimated time and disk space, for `heatsweep check`.
 struct StudyPlan {
@@ -44,7 +45,7 @@ struct StudyPlan {
       \(usedCores.counted("core")) of this machine, about \(bytes.formattedBytes) of disk space\
       \(study.subset == nil ? "" : " for the full study")
       """
-    var lines = [heading] + study.foldNotes
+    var lines = [heading] + study.foldNotes + searchNotes
     if trials.contains(where: { !$0.arm.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half.")
     }
@@ -54,6 +55,15 @@ struct StudyPlan {
       lines += ["", "warning: \(warning)"]
     }
     return lines
+  }
+
+  /// A sentence for each search that names its metric.
+  private var searchNotes: [String] {
+    study.experiments.filter(\.isSearch).map { experiment in
+      let metric = SelectionMetric(of: experiment)
+      let definition = metric == .score ? ", the mean of balanced and robust accuracy" : ""
+      return "The search of \(experiment.name) maximizes the \(metric.title)\(definition)."
+    }
   }
 
   private var table: TextTable {

@@ -23,10 +23,11 @@ package struct Analysis: Sendable {
   /// - Parameters:
   ///   - plan: `nil` to regard all comparisons as planned.
   ///   - caveats: those about results that could not be read.
+  ///   - earlierChoices: the models that another version has chosen, by experiment.
   ///   - titles: returns the titles in figures for the arms of an experiment.
   package init(
     study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets, caveats: [Caveat],
-    titles: ([Arm]) -> [String]
+    earlierChoices: [String: EarlierChoice], titles: ([Arm]) -> [String]
   ) {
     let sorted = testSets.completing(records).sortedByNumber()
     let plannedComparisons = study.plannedComparisons
@@ -40,7 +41,7 @@ package struct Analysis: Sendable {
         ArmAnalysis(
           arm, legend: ArmAnalysis.Legend(title: title, styleIndex: styleIndices[arm.name, default: 0]), in: experiment,
           records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name },
-          testSets: testSets)
+          testSets: testSets, winner: leaderboard.winner(of: arm))
       }
       return ExperimentAnalysis(
         leaderboard, arms: arms, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)
@@ -55,7 +56,9 @@ package struct Analysis: Sendable {
     let main = experiments.first { $0.relevance == highestRelevance }?.name
     let ordered = experiments.filter { $0.name == main } + experiments.filter { $0.name != main }
     evidence = ordered.map { [counts] in Evidence($0, in: study, counts: counts) }
-    conclusions = evidence.map { Conclusion($0, furtherCaveats: caveats) }
+    conclusions = evidence.map {
+      Conclusion($0, furtherCaveats: caveats, earlierChoice: earlierChoices[$0.experiment.name])
+    }
   }
 
   package var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }

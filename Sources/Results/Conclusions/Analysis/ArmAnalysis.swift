@@ -3,7 +3,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The trials of an arm, and the values of its included models.
+/// The trials of an arm, and the values of the models that represent it. A search is represented by its winner.
 package struct ArmAnalysis: Sendable {
   package let settings: Arm
   package let legend: Legend
@@ -20,7 +20,13 @@ package struct ArmAnalysis: Sendable {
     package let styleIndex: Int
   }
 
-  /// The trials whose models are compared.
+  /// The configuration that has won the arm's search; `nil` if all trials represent the arm.
+  package let winner: Configuration?
+
+  /// The trials that represent the arm, in any state.
+  let representatives: [TrialRecord]
+
+  /// Those of them whose models are compared.
   package let included: [TrialRecord]
 
   package let counts: TrialCounts
@@ -35,7 +41,7 @@ package struct ArmAnalysis: Sendable {
 
   package init(
     _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], testSets: TestSets,
-    testSet: String? = nil
+    testSet: String? = nil, winner: Configuration? = nil
   ) {
     self.testSets = testSets
     source = experiment.source
@@ -43,11 +49,20 @@ package struct ArmAnalysis: Sendable {
     self.legend = legend
     self.testSet = testSet
     self.records = records
-    included = records.filter(\.isIncluded)
+    self.winner = winner
+    let numbers = winner.map { Set($0.trials.filter { $0.state != .pruned }.map(\.trial.number)) }
+    representatives = numbers.map { numbers in records.filter { numbers.contains($0.trial.number) } } ?? records
+    included = representatives.filter(\.isIncluded)
     counts = TrialCounts(records, planned: experiment.trialsPerArm)
   }
 
   package var name: String { settings.name }
+
+  /// Whether the models have won a search on the images that test them, as they do in a cross-validation.
+  package var isOptimistic: Bool { winner != nil && testSet == nil && source.foldCount != nil }
+
+  /// Whether the models classify the study's own patients, who have several images.
+  var decidesOnPatients: Bool { !values(of: Metric(.testAccuracy, scope: .patients)).isEmpty }
 
   /// Whether `Arm.usesPredictedRegion` holds with any of the arm's choices.
   package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.usesPredictedRegion) }
@@ -126,11 +141,12 @@ package struct ArmAnalysis: Sendable {
   static let maxEmptyMapFraction = 0.1
 
   /// Whether the included models may not be representative.
-  package var hasManyExclusions: Bool { counts.excluded * 10 > counts.planned }
+  package var hasManyExclusions: Bool { winner == nil && counts.excluded * 10 > counts.planned }
 
   /// Whether at least a quarter of the models is excluded, and fewer of another arm. Cancelled trials do not count.
   func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
-    counts.lost > other.counts.lost && counts.lost * 4 >= counts.lost + counts.included
+    let own = TrialCounts(representatives)
+    return own.lost > TrialCounts(other.representatives).lost && own.lost * 4 >= own.lost + own.included
   }
 
   /// Returns the predictions of a model for the images of this test set; `nil` if they are not stored.
@@ -144,20 +160,22 @@ package struct ArmAnalysis: Sendable {
     return testSets.external.first { $0.name == testSet }?.metrics[record.trial.id]
   }
 
-  /// Returns the confusion matrix on this test set, summed over the included models; `nil` without predictions.
+  /// Returns the confusion matrix of the included models on this test set; `nil` without predictions.
   /// - Parameter scope: `patients` to count patients, or empty to count images.
-  package func confusion(scope: Metric.Scope = []) -> ConfusionMatrix? {
-    let pairs = included.flatMap { record -> [(Int, Int)] in
+  package func confusion(scope: Metric.Scope = []) -> MeanConfusion? {
+    func matrix(of record: TrialRecord) -> ConfusionMatrix? {
       // Demo datasets have no stored list of their test images.
-      if testSet == nil, scope.isEmpty, let result = record.result {
-        return Array(zip(result.trueClasses, result.predictions))
+      guard testSet == nil, scope.isEmpty, let result = record.result, !result.predictions.isEmpty else {
+        return tested(record, scope: scope)?.predictions.confusion
       }
-      guard let predictions = tested(record, scope: scope)?.predictions else { return [] }
-      return Array(zip(predictions.trueClasses, predictions.predictedClasses))
+      return ConfusionMatrix(
+        classCount: source.format.classes.count, trueClasses: result.trueClasses, predictedClasses: result.predictions)
     }
-    guard !pairs.isEmpty else { return nil }
-    return ConfusionMatrix(
-      classCount: source.format.classes.count, trueClasses: pairs.map(\.0), predictedClasses: pairs.map(\.1))
+
+    // The models of all folds have classified all images of an external test set.
+    let folds = Dictionary(grouping: included) { testSet == nil ? $0.trial.fold ?? 0 : 0 }.valuesInKeyOrder
+    let matrices = folds.map { $0.compactMap(matrix) }.filter { !$0.isEmpty }
+    return matrices.isEmpty ? nil : MeanConfusion(folds: matrices)
   }
 
   /// The classes that the models almost never find in this test set. On external images, their mean counts, as in
@@ -165,20 +183,19 @@ package struct ArmAnalysis: Sendable {
   var missedClasses: [MissedClass] {
     let classes = source.format.classes
     guard testSet != nil else {
-      let repetitionCount = Double(included.count) / Double(Set(included.map(\.trial.fold)).count)
       let matrix = confusion(scope: .patients) ?? confusion()
-      return matrix.map { MissedClass.all(in: $0, classes: classes, repetitionCount: repetitionCount) } ?? []
+      return matrix.map { MissedClass.all(in: $0, classes: classes) } ?? []
     }
     let models = included.filter { tested($0) != nil }
     guard !models.isEmpty else { return [] }
     let sets = [[.external, .patients], .external].flatMap { testSets.tested(meanOf: models, scope: $0) }
-    return sets.first.map { MissedClass.all(in: $0.predictions.confusion, classes: classes) } ?? []
+    return sets.first.map { MissedClass.all(in: MeanConfusion($0.predictions.confusion), classes: classes) } ?? []
   }
 
   /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
   /// unfinished and unreadable trials are left out.
   package func outcomes(_ value: (TrialRecord) -> Double?) -> [Int: Double?] {
-    let pairs = records.filter(\.hasKnownOutcome).map { record -> (Int, Double?) in
+    let pairs = representatives.filter(\.hasKnownOutcome).map { record -> (Int, Double?) in
       guard record.isIncluded, let outcome = value(record), outcome.isFinite else {
         return (record.trial.replicate, nil)
       }

@@ -90,13 +90,15 @@ package struct ArmComparison: Sendable {
     self.arm = arm
     self.reference = reference
     self.role = role
-    // The best configurations of two searches may be of different rounds.
-    let replicates = [arm, reference].map { Set($0.records.map(\.trial.replicate)) }
-    let areOfOtherRounds =
-      arm.counts.pending + reference.counts.pending == 0 && replicates[0].isDisjoint(with: replicates[1])
+    // The winners of two searches may be of different rounds.
+    let replicates = [arm, reference].map { Set($0.representatives.map(\.trial.replicate)) }
+    let areOfOtherRounds = (arm.winner ?? reference.winner) != nil && replicates[0] != replicates[1]
     isMatched = arm.settings.isMatched(with: reference.settings) && !areOfOtherRounds
     unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
     guard unreliability == nil else { return }
+    if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
+      excludingEmptyMaps = makeTest { $0.result?.test?[method]?.meansExcludingEmpty[metric.quantity] }
+    }
     guard !experiment.source.countsPatients(in: metric) else {
       let difference = PooledDifference(
         arm.scores(of: metric), minus: reference.scores(of: metric), isMatched: isMatched)
@@ -107,9 +109,6 @@ package struct ArmComparison: Sendable {
     let outcomes = [arm, reference].map { $0.outcomes(metric.value).valuesInKeyOrder }
     if outcomes.joined().contains(where: { $0 != nil }) {
       worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
-    }
-    if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
-      excludingEmptyMaps = testOverModels { $0.result?.test?[method]?.meansExcludingEmpty[metric.quantity] }
     }
   }
 
@@ -135,6 +134,13 @@ package struct ArmComparison: Sendable {
     adjustedWorstRankP = worstRankP
   }
 
+  /// Compares another value of the models in the same way as the metric; `nil` if an arm has no values.
+  private func makeTest(by value: (TrialRecord) -> Double?) -> Test? {
+    guard experiment.source.countsPatients(in: metric) else { return testOverModels(by: value) }
+    let scores = [arm, reference].map { $0.testSets.scores(of: $0.included, by: metric, value: value) }
+    return PooledDifference(scores[0], minus: scores[1], isMatched: isMatched).map(Test.pooled)
+  }
+
   /// Compares the models alone by means and by ranks, as matched pairs if there are any; `nil` if an arm has no values.
   private func testOverModels(by value: (TrialRecord) -> Double?) -> Test? {
     let armValues = arm.outcomes(value).compactMapValues(\.self)
@@ -144,7 +150,6 @@ package struct ArmComparison: Sendable {
       scores.range = metric.quantity.range
       return scores
     }
-    let isMatched = arm.settings.isMatched(with: reference.settings)
     let means =
       PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
       ?? PooledDifference(scores[0], minus: scores[1], isMatched: false)
@@ -198,8 +203,11 @@ package struct ArmComparison: Sendable {
 
   package var isExploratory: Bool { role == .exploratory }
 
+  /// Whether an arm was chosen on the images of the comparison.
+  package var isOptimistic: Bool { arm.isOptimistic || reference.isOptimistic }
+
   /// Whether the test is about the arms. Single models say nothing about their arms.
-  var describesArms: Bool { pooled.map { $0.modelVariance != nil } ?? (test != nil) }
+  var describesArms: Bool { !isOptimistic && (pooled.map { $0.modelVariance != nil } ?? (test != nil)) }
 
   /// Whether the difference is significant after the correction for multiple comparisons.
   package var isSignificant: Bool { describesArms && (adjustedP ?? 1) < GroupComparison.significanceLevel }
@@ -230,7 +238,11 @@ package struct ArmComparison: Sendable {
 
   /// Whether the difference is due to the number of empty heatmaps: without them, it disappears or reverses.
   var dependsOnEmptyMaps: Bool {
-    guard isSignificant, let effect = excludingEmptyMaps?.effect else { return false }
+    guard isSignificant, let method = metric.method else { return false }
+    guard let effect = excludingEmptyMaps?.effect else {
+      // Nothing can clear a winner whose maps are all empty, or whose metric has no value without them.
+      return (isAhead ? arm : reference).emptyMapFraction(method) ?? 0 > ArmAnalysis.maxEmptyMapFraction
+    }
     return effect.p >= GroupComparison.significanceLevel || effect.difference.value * direction <= 0
   }
 }

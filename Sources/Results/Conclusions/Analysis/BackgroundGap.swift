@@ -25,9 +25,6 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
   package let objectCount: Int
   package let finding: Finding
 
-  /// Whether the gap is large and significant. Imperfect regions may explain it, unless the finding is `relies`.
-  var isSignificant: Bool { finding != .notDetected && interval?.lower ?? 0 > 0 }
-
   /// Fails without models.
   private init?(control: ModelScores, swapped: ModelScores, objectCount: Int) {
     guard let test = PooledDifference(control, minus: swapped, isMatched: true) else { return nil }
@@ -61,7 +58,7 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
 
 extension ArmAnalysis {
   /// The class of each object in the swap test, over all folds.
-  var swappedClasses: [Int] {
+  fileprivate var swappedClasses: [Int] {
     Dictionary(grouping: included, by: \.trial.fold).values.compactMap { $0[0].result }.flatMap { result in
       result.swap?[.swapAccuracy]?.testedImages.map { result.trueClasses[$0] } ?? []
     }

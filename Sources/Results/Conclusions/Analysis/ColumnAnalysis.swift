@@ -80,7 +80,7 @@ package struct ColumnAnalysis: Sendable {
   package let adjustments: [Adjustment]
 
   /// Returns the analyses of the named columns and of the group, the strongest first.
-  /// - Parameter defaultArm: the arm that is used unless another one mitigates a shortcut.
+  /// - Parameter defaultArm: the arm that is used unless another one has a higher score.
   static func all(in experiment: ExperimentAnalysis, defaultArm: ArmAnalysis?) -> [ColumnAnalysis] {
     let screening = experiment.screening
     let columns = screening.columns.filter { column in
@@ -94,10 +94,7 @@ package struct ColumnAnalysis: Sendable {
       trained.count <= maxArmCount || tested.contains(arm.name) || arm.settings.alwaysAdjustsForGroups
     }
     let ordered = shown.filter { $0.name == tested[0] } + shown.filter { $0.name != tested[0] }
-    // The settings that a search has rejected would dilute what its model does.
-    let arms = ordered.map { arm in
-      (arm: arm, pooled: PooledPredictions((experiment.bestConfiguration(of: arm) ?? arm).included, in: arm.testSets))
-    }
+    let arms = ordered.map { (arm: $0, pooled: PooledPredictions($0.included, in: $0.testSets)) }
     let testedCount = columns.count { $0.isNamed && $0.variesWithinClass }
     return columns.compactMap { column in
       ColumnAnalysis(column, in: experiment, arms: arms, testedArms: tested, testedColumnCount: testedCount)
@@ -214,7 +211,7 @@ extension ColumnAnalysis.Adjustment {
 extension ArmComparison {
   /// Returns the difference in the mean accuracy over the combinations of class and value; `nil` if the arms have no
   /// fold in common.
-  func balanced(over column: ScreenedColumn) -> PooledDifference? {
+  fileprivate func balanced(over column: ScreenedColumn) -> PooledDifference? {
     // Both arms need the same images, since the cells are weighted by their sizes.
     let folds = Set(arm.included.map(\.trial.fold)).intersection(reference.included.map(\.trial.fold))
     let scores = [arm, reference].compactMap { arm -> ModelScores? in

@@ -216,27 +216,13 @@ extension ExperimentAnalysis {
       let testSets = arm.testSets.only(test)
       return ArmAnalysis(
         arm.settings, legend: arm.legend, in: settings, records: testSets.completing(arm.records),
-        testSets: testSets, testSet: test.name)
+        testSets: testSets, testSet: test.name, winner: arm.winner)
     }
   }
 
   /// Returns the models of an arm whose mean `heatsweep predict` uses.
   package func members(of arm: ArmAnalysis) -> [TrialRecord] {
     leaderboard.ranking.best { $0.name == arm.name }?.members ?? []
-  }
-
-  /// Returns an arm with only the models of its best configuration; `nil` unless a search has left others out.
-  package func bestConfiguration(of arm: ArmAnalysis) -> ArmAnalysis? {
-    guard settings.isSearch else { return nil }
-    let numbers = Set(members(of: arm).map(\.trial.number))
-    let members = arm.included.filter { numbers.contains($0.trial.number) }
-    guard members.count < arm.included.count else { return nil }
-    // The trials of other configurations would count as pending, and leave every comparison undecided.
-    var own = settings
-    own.trialsPerArm = members.count
-    return ArmAnalysis(
-      arm.settings, legend: arm.legend, in: own, records: members, testSets: arm.testSets,
-      testSet: arm.testSet)
   }
 }
 

@@ -1,14 +1,18 @@
+import Statistics
 import Studies
 import TrialResults
 
-/// Whether an arm's models rely on the irrelevant region: their accuracy on unchanged images, compared with that if the
-/// region indicates a wrong class.
+/// Whether an arm's models rely on the irrelevant region: their accuracy on unchanged images, compared with that on the
+/// same images if the region indicates a wrong class.
 package struct ShortcutReliance: Codable, Sendable, Equatable {
   package enum Degree: Codable, Sendable, Equatable {
     /// At most half of the accuracy remains.
     case strong
 
     case partial
+
+    /// The accuracy falls far enough, but on so few images that chance may explain it.
+    case undecided
 
     /// This doesn't prove that there is no reliance.
     case notDetected
@@ -26,6 +30,9 @@ package struct ShortcutReliance: Codable, Sendable, Equatable {
   /// Whether patients have several images, of which the accuracies count each.
   package let hasPatients: Bool
 
+  /// The number of test images that the accuracies are about; `nil` unless others were left out for lack of a mask.
+  package let maskedImageCount: Int?
+
   /// The accuracy with a misleading shortcut; `nil` if it was not measured. If `isUpperBound`, a part of the shortcut
   /// may have remained.
   package let accuracyWhenMisled: Double?
@@ -33,7 +40,7 @@ package struct ShortcutReliance: Codable, Sendable, Equatable {
   package let isUpperBound: Bool
   package let degree: Degree
 
-  /// The minimum drop in accuracy that counts. Smaller drops in accuracy may be due to chance.
+  /// The minimum drop in accuracy that counts. The seams of an edit can cause smaller ones.
   static let minDrop = 0.1
 
   /// The drop that is needed if the robust accuracy is only an upper bound, as it is in all small datasets.
@@ -44,41 +51,51 @@ package struct ShortcutReliance: Codable, Sendable, Equatable {
 
   /// Returns `nil` if the arm has no models or the images have no irrelevant region.
   package init?(_ arm: ArmAnalysis, in source: ImageSource) {
-    guard source.mayHaveIrrelevantRegions, let accuracy = Self.accuracyWithShortcut(arm, source) else { return nil }
-    let bound = arm.included.mean { $0.result?.robustness?.maxRobustAccuracy }
+    guard source.mayHaveIrrelevantRegions, let original = Self.accuracyWithShortcut(arm, source) else { return nil }
+    let models = Candidate(arm: arm, models: arm.included)
+    let exchanged = models.accuracy(by: .robustAccuracy)
     // A demo generates its test images with a misleading shortcut too, which serve if no regions were exchanged.
-    let variants = source.misleadingVariants.compactMap { arm.mean(of: Metric(.accuracy(on: $0))) }
-    let generated = bound == nil && arm.mean(of: .robustAccuracy) == nil ? variants.min() : nil
+    let variants = source.misleadingVariants.compactMap { models.accuracy(by: Metric(.accuracy(on: $0))) }
+    let generated = exchanged == nil ? variants.min { $0.value < $1.value } : nil
+    let misled = exchanged ?? generated
     let unreliability = generated == nil ? arm.unreliability(of: .robustAccuracy) : nil
-    let misled = generated ?? (unreliability == nil ? arm.mean(of: .robustAccuracy) : bound)
     let chance = source.chanceAccuracy
     self.arm = arm.name
-    hasPatients = !arm.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty
-    self.accuracy = accuracy
-    accuracyWhenMisled = misled
+    hasPatients = arm.decidesOnPatients
+    maskedImageCount = Self.maskedImageCount(of: arm)
+    accuracy = original.value
+    accuracyWhenMisled = misled?.value
     isUpperBound = unreliability != nil
     if (accuracy - chance) / (1 - chance) <= Self.minLearnedFraction {
       degree = .learnedTooLittle(chance: chance)
-    } else if let misled, accuracy - misled >= (unreliability == nil ? Self.minDrop : Self.minDropIfUnreliable) {
-      degree = misled <= accuracy / 2 ? .strong : .partial
+    } else if let misled, accuracy - misled.value >= (unreliability == nil ? Self.minDrop : Self.minDropIfUnreliable) {
+      let size: Degree = misled.value <= accuracy / 2 ? .strong : .partial
+      degree = original.exceeds(misled) ? size : .undecided
     } else {
-      degree = unreliability.map(Degree.undetermined) ?? .notDetected
+      degree =
+        unreliability.map(Degree.undetermined) ?? (misled == nil ? .undetermined(reason: .fewMasks) : .notDetected)
     }
   }
 
   var isDetected: Bool { degree == .strong || degree == .partial }
 
   /// The mean over the classes, like the accuracy with a misleading shortcut.
-  private static func accuracyWithShortcut(_ arm: ArmAnalysis, _ source: ImageSource) -> Double? {
-    guard !source.description.hasMisleadingTestImages else {
-      return arm.included.mean { $0.result?.selectedEpoch?.validationAccuracy }
+  private static func accuracyWithShortcut(_ arm: ArmAnalysis, _ source: ImageSource) -> MeasuredAccuracy? {
+    if let paired = MeasuredAccuracy(arm.testSets.scoresBeforeExchange(of: arm.included)) { return paired }
+    // The test images of volumes include slices that show nothing, unlike the validation images.
+    guard !source.description.hasMisleadingTestImages, !source.format.hasVolumes else {
+      let count = arm.included.first?.trial.experiment.images.validation ?? 0
+      return arm.included.balancedValidationAccuracy.map { MeasuredAccuracy($0, imageCount: count) }
     }
-    // The test images include slices that show nothing, unlike the validation images and those with changed regions.
-    guard !source.format.hasVolumes else {
-      return arm.included.mean { record in
-        record.result?.selectedEpoch.map { $0.balancedAccuracy ?? $0.validationAccuracy }
-      }
+    let models = Candidate(arm: arm, models: arm.included)
+    return models.accuracy(by: Metric(.balancedAccuracy)) ?? models.accuracy(by: .testAccuracy)
+  }
+
+  private static func maskedImageCount(of arm: ArmAnalysis) -> Int? {
+    let byFold = Dictionary(grouping: arm.included, by: \.trial.fold).values.compactMap { models in
+      models.lazy.compactMap { $0.result?.robustness?.outcomes?[.robustAccuracy]?.testedImages.count }.first
     }
-    return arm.mean(of: Metric(.balancedAccuracy)) ?? arm.mean(of: .testAccuracy)
+    let count = byFold.reduce(0, +)
+    return count > 0 && count < arm.included.testImageCount ? count : nil
   }
 }

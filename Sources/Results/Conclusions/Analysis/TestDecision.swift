@@ -24,6 +24,12 @@ package enum TestDecision: Codable, Sendable, Equatable {
     case fewerEmptyHeatmaps
     case modelsPerArm(count: Int)
 
+    /// Test images on which the winner of a search was not chosen.
+    case externalTest
+
+    /// More models with the settings that have won a search. More trials would try other settings.
+    case studyOfWinner
+
     /// A model for each of this many folds.
     case allFolds(count: Int)
 
@@ -39,6 +45,7 @@ extension ArmComparison {
   package func outcome(margin: Double) -> TestDecision {
     guard let test else { return .undecided(need: .values) }
     guard arm.counts.pending + reference.counts.pending == 0 else { return .undecided(need: .remainingTrials) }
+    guard !isOptimistic else { return .undecided(need: .externalTest) }
     if isSignificant {
       // Harm counts even if exclusions may have caused it.
       if dependsOnEmptyMaps { return .undecided(need: .fewerEmptyHeatmaps) }
@@ -50,10 +57,13 @@ extension ArmComparison {
       return arm.hasLostManyMoreModels(than: reference) ? .undecided(need: .fewerExclusions) : .equivalent
     }
     guard role != .unplanned else { return .undecided(need: .plannedComparison) }
-    return switch test {
-    case .models(let means, let ranks): .undecided(need: need(means, modelCount: ranks.sampleSize, margin: margin))
-    case .pooled(let difference): .undecided(need: need(difference, margin: margin))
-    }
+    let needed =
+      switch test {
+      case .models(let means, let ranks): need(means, modelCount: ranks.sampleSize, margin: margin)
+      case .pooled(let difference): need(difference, margin: margin)
+      }
+    if case .modelsPerArm = needed, (arm.winner ?? reference.winner) != nil { return .undecided(need: .studyOfWinner) }
+    return .undecided(need: needed)
   }
 
   private static let z = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2)

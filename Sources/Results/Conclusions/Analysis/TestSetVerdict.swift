@@ -65,14 +65,12 @@ package struct TestSetVerdict: Sendable {
     return all.filter { $0.outcome == .better }.sorted { $0.gain > $1.gain }
   }
 
-  /// Returns the difference of the best arm whose model is significantly better than that of the chosen one. In a
-  /// search, these models are the best configurations, whereas the rows include the settings that it has rejected.
+  /// Returns the difference of the best arm whose models are significantly better than those of the chosen one.
   func contradiction(of chosen: ArmAnalysis) -> Difference? {
     guard experiment.settings.isSearch else { return improvements(over: chosen).first }
-    let arms = [results(of: chosen)] + judgedArms.filter { $0.name != chosen.name }
-    let best = arms.map { experiment.bestConfiguration(of: $0) ?? $0 }
-    let comparisons = best.dropFirst().map {
-      ArmComparison($0, with: best[0], by: metric, in: experiment.settings, among: best.count - 1)
+    let others = judgedArms.filter { $0.name != chosen.name }
+    let comparisons = others.map {
+      ArmComparison($0, with: results(of: chosen), by: metric, in: experiment.settings, among: others.count)
     }
     // The question is about these very models, so that a single one of each arm is enough.
     let better = comparisons.filter { $0.isAhead && $0.adjustedP ?? 1 < GroupComparison.significanceLevel }

@@ -57,7 +57,7 @@ package struct AuditReport {
   private func document() throws -> Document {
     let maps = audit.examples.maps(
       of: audit.result, format: audit.format, origin: ("", "", model), className: className(at:))
-    let confusion = audit.counted.confusion.table(
+    let confusion = MeanConfusion(audit.counted.confusion).table(
       classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
     let (purpose, command) = nextStep
     let sections = [

@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Files
 import Images
 import Studies
 
@@ -34,17 +35,22 @@ extension ConclusionText {
         that read it are wrong.
         """)
     case .initialWeights(let warning): return CaveatText(warning.problem, warning.details)
-    case .exploratoryChoice(let shortfall):
+    case .changedChoice(let earlier): return CaveatText(earlier.sentence(chosenArm: conclusion.choice?.arm))
+    case .fallFromValidation(let accuracies):
+      let (validation, test) = MetricUnit.fraction.texts(accuracies.validation, accuracies.test)
+      let fall = "from \(validation) on validation images to \(test) on test \(accuracies.testedUnits)"
       return CaveatText(
-        "The choice of the model is exploratory: no planned comparison shows that \(shortfall.arm.inQuotes) fails.",
+        "Balanced accuracy falls \(fall) (chance: \(NumberText.shortPercent(accuracies.chance))).",
+        "Usually, the test images are from another source, or lack a shortcut that the others have.")
+    case .optimistic:
+      return CaveatText("The winner’s result is optimistic: it was chosen on the images that test it.")
+    case .undefinedFolds(let metric, let count, let imageCount, let accuracy):
+      let folds = count.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold")
+      return CaveatText(
         """
-        The finding is about these models, whose \(figures(of: shortfall)). Before you conclude anything about the \
-        methods, confirm it with a new study that has another seed and plans this comparison.
+        \(metric.phrase(in: source).capitalizedStart) leaves out \(folds) where it is undefined: accuracy on these \
+        \(imageCount.counted("image")) is \(NumberText.percent(accuracy)).
         """)
-    case .shortfall(let shortfall):
-      return CaveatText(
-        "Exploratory: \(Self.subject(shortfall.arm).lowercasedStart) fails: \(figures(of: shortfall)).",
-        "No other arm is clearly a better choice, since those that do better there fail on other test images.")
     case .needsMasks:
       return CaveatText(
         "These results hold only for new images that come with masks.",
@@ -54,7 +60,7 @@ extension ConclusionText {
       return CaveatText("\(Self.subject(arm)) is worse than guessing: \(result).", usualCauses)
     case .missingFolds(let count, let total):
       return CaveatText(
-        "The best configuration has models for only \(count) of \(total) folds.",
+        "The chosen arm has models for only \(count) of \(total) folds.",
         "Its test result leaves out the images of the others, which may be harder.")
     case .externalImages(let testSet, let warning):
       return CaveatText("External test set \(testSet.inQuotes): \(warning.problem)", warning.details)
@@ -83,7 +89,7 @@ extension ConclusionText {
         parts that define the class.
         """)
     case .untestedBackground(let obstacle):
-      return CaveatText("Whether the models rely on the background is unknown: \(obstacle.text).")
+      return CaveatText("The background was not tested: \(obstacle.text).")
     case .pooledHeatmaps(let arms): return CaveatText(ConclusionText.poolingSentence(arms))
     case .possibleReliance(let arm, let gap):
       return CaveatText(
@@ -124,11 +130,11 @@ extension ConclusionText {
       return CaveatText(
         """
         The search of \(arms.map(\.inQuotes).list("and")) may have missed the best settings: it compared some trials \
-        by robust accuracy, and others by accuracy.
+        with their robust accuracy, and others without.
         """,
         """
-        This happens if `evaluation.robustness` or `min_selection_accuracy` is edited during a search. Run the study \
-        file with another `--output`.
+        This happens if `evaluation.robustness` is edited during a search. Run the study file with \
+        another `--output`.
         """)
     case .mixedBuilds(let pairs):
       return CaveatText(
@@ -176,6 +182,20 @@ extension ConclusionText {
     let arms = differences.map { "\($0.arm.inQuotes) by \($0.amount)" }
     return CaveatText("Worse\(heading ?? ""): \(arms.joined(separator: ", ")).")
   }
+}
+
+extension EarlierChoice {
+  /// Returns a sentence that names the model, and the option that selects it if there is one.
+  package func sentence(chosenArm: String?) -> String {
+    let start = "Another version of heatsweep chose another model"
+    if trials.count == 1 { return "\(start); to keep it, add `--trial \(trials[0].shellWord)`." }
+    if arm != chosenArm { return "\(start); to keep its arm, add `--arm \(arm.shellWord)`." }
+    return "\(start), the ensemble of \(trials.list("and"))."
+  }
+}
+
+extension SplitAccuracies {
+  var testedUnits: String { countsTestPatients ? "patients" : "images" }
 }
 
 extension Caveat.MixedPairs {

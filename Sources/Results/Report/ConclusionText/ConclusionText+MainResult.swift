@@ -9,7 +9,8 @@ extension ConclusionText {
 
   /// The sentence that follows the statement that models are worse than guessing; `nil` if the cause is known.
   var usualCauses: String? {
-    conclusion.shortcuts.isEmpty ? "Usually, a shortcut misleads, or labels are swapped." : nil
+    let isExplained = !conclusion.shortcuts.isEmpty || conclusion.accuracies?.hasFallen == true
+    return isExplained ? nil : "Usually, a shortcut misleads, or labels are swapped."
   }
 
   /// The main result: the most detailed wording of at most `maxWordCount` words, or else the shortest.
@@ -42,6 +43,10 @@ extension ConclusionText {
       return [
         "\(subject) clearly better than guessing: \(name(measure)) is \(texts.0)\(limit), and chance is \(texts.1)."
       ]
+    case .tooFewPatients(let measure, let value):
+      let result =
+        "\(name(measure).capitalizedStart) is \(MetricUnit.fraction.text(value))\(hasOneArm ? "" : " at best")"
+      return ["\(result), but the test set is too small to rule out guessing."]
     case .worseThanGuessing(let measure, let value):
       let subject = hasOneArm ? "The models are" : "All arms are"
       let start = "\(subject) worse than guessing: \(name(measure)) is \(MetricUnit.fraction.text(value))"
@@ -53,11 +58,7 @@ extension ConclusionText {
       return ["In the best configuration, \(split)\(metric) is \(text(of: estimate))."]
     case .reliance(let reliance):
       return [source.shortcut, "a shortcut"].map { reliance.sentence(about: "The model", shortcut: $0) }
-    case .mitigated(let mitigation): return [wording(of: mitigation)]
-    case .shortfall(let shortfall):
-      let chosen = conclusion.choice?.arm ?? shortfall.otherArm
-      let start = "Use \(chosen.inQuotes), since \(shortfall.arm.inQuotes) fails (exploratory)"
-      return ["\(start): its \(figures(of: shortfall)).", "\(start) in \(name(shortfall.metric))."]
+    case .higherScore(let won): return [wording(of: won)]
     case .unmitigated(let arm, let accuracy):
       let value = NumberText.percent(accuracy)
       return ["No arm is shown to gain more than it costs: \(arm.inQuotes) gets \(value) right in swapped backgrounds."]
@@ -72,7 +73,7 @@ extension ConclusionText {
       return (endings + ["."]).flatMap { end in results.map { "\(start) \($0)\(end)" } }
     case .possibleImprovement(let ahead):
       let lead = "Undecided: \(ahead.arm.inQuotes) leads \(reference) by \(ahead.amount) in \(metric)"
-      let starts = ahead.mayBeChance ? ["\(lead), but that may be chance", lead] : [lead]
+      let starts = ["\(lead), but \(ahead.doubt)", lead]
       return endings.flatMap { end in starts.map { $0 + end } }
     case .noImprovement(let isCertain):
       guard conclusion.differences.count == 1 else {
@@ -92,24 +93,26 @@ extension ConclusionText {
     }
   }
 
-  private func wording(of mitigation: EffectiveMitigation) -> String {
-    let (before, after) = MetricUnit.fraction.texts(mitigation.referenceAccuracy, mitigation.accuracy)
+  private func wording(of won: ScoreComparison) -> String {
+    let arm = won.challenger.arm.inQuotes
+    let start =
+      conclusion.choice?.isOptimistic == true ? "The chosen model, of \(arm), raises" : "Use \(arm): its model raises"
+    guard let test = won.decidingTest, let low = won.defaultArm.misledAccuracy, let high = won.challenger.misledAccuracy
+    else {
+      let (before, after) = MetricUnit.fraction.texts(won.defaultArm.balancedAccuracy, won.challenger.balancedAccuracy)
+      return "\(start) \(won.accuracyName) from \(before) to \(after)."
+    }
+    let (before, after) = MetricUnit.fraction.texts(low, high)
     let accuracy =
-      mitigation.target == .background ? "accuracy in swapped backgrounds" : "the mean accuracy of the groups"
-    let cost =
-      mitigation.originalChange < -0.0005 ? MetricUnit.fraction.amount(mitigation.originalChange) : "no accuracy"
-    return """
-      Use \(mitigation.arm.inQuotes): it raises \(accuracy) from \(before) to \(after), and costs \(cost) on original \
-      images.
-      """
-  }
-
-  /// Returns the two accuracies as a clause that begins with the metric.
-  func figures(of shortfall: Shortfall) -> String {
-    let (own, other) = MetricUnit.fraction.texts(shortfall.accuracy, shortfall.otherAccuracy)
-    let bound = shortfall.isUpperBound ? "at most " : ""
-    let owner = shortfall.otherArm == conclusion.choice?.arm ? "" : " for \(shortfall.otherArm.inQuotes)"
-    return "\(shortfall.metric.phrase(in: source)) is \(bound)\(own), against \(bound)\(other)\(owner)"
+      switch test {
+      case .swap: "accuracy in swapped backgrounds"
+      // This holds also if the edit has left a part of the shortcut, so that the robust accuracy is lower.
+      case .edit(Metric.robustAccuracy): "accuracy with exchanged regions"
+      case .edit(let metric): metric.phrase(in: source)
+      case .worstGroups: "accuracy on the worst group of each class"
+      }
+    let cost = won.originalGain < -0.0005 ? MetricUnit.fraction.amount(won.originalGain) : "no accuracy"
+    return "\(start) \(accuracy) from \(before) to \(after), and costs \(cost) on original images."
   }
 
   /// The words after the chosen arm that say why it is chosen.
@@ -117,11 +120,7 @@ extension ConclusionText {
     switch conclusion.choice?.reason {
     case .recommended: ", the default method"
     case .validation: ", the best in validation"
-    case .lostModels(let arm): ", since \(arm.inQuotes) lost many models"
     case .better: ", the best internally"
-    case .mitigated(let mitigation):
-      mitigation.target == .background ? ", the best in the swap test" : ", which resists the shortcut"
-    case .shortfall(let shortfall): ", since \(shortfall.arm.inQuotes) fails internally"
     case .reference, nil: ""
     }
   }
@@ -132,7 +131,7 @@ extension ConclusionText {
     guard difference.gain != 0 else { return ["is not shown to differ from \(reference) in \(metric)"] }
     let result = "\(difference.gain < 0 ? "trails" : "leads") \(reference) by \(difference.amount) in \(metric)"
     guard difference.outcome != .worse else { return [result] }
-    return (difference.mayBeChance ? ["\(result), but that may be chance"] : []) + ["\(result), unproven"]
+    return ["\(result), but \(difference.doubt)", "\(result), unproven"]
   }
 
   private func text(of estimate: Estimate) -> String {
@@ -179,8 +178,18 @@ extension Difference {
   /// The size of the difference without its sign.
   var amount: String { metric.quantity.unit.amount(value) }
 
-  /// With exclusions or empty heatmaps, chance is not the reason why a difference is undecided.
-  fileprivate var mayBeChance: Bool {
-    ![.undecided(need: .fewerExclusions), .undecided(need: .fewerEmptyHeatmaps)].contains(outcome)
+  /// The reason why the difference is undecided, as a clause.
+  fileprivate var doubt: String {
+    switch outcome {
+    case .undecided(.fewerExclusions): "excluded models may explain that"
+    case .undecided(.fewerEmptyHeatmaps): "empty heatmaps explain that"
+    case .undecided(.externalTest): "a search has seen these images"
+    default: "that may be chance"
+    }
   }
+}
+
+extension ScoreComparison {
+  /// The name of the accuracy on the original images.
+  var accuracyName: String { "balanced accuracy" + (countsPatients ? " per patient" : "") }
 }

@@ -21,6 +21,8 @@ extension ConclusionText {
       return ("test on images whose \(property) does not reveal the class", "heatsweep test \(directory) FOLDER")
     case .markObjects:
       return ("if the images show small objects, mark them", "heatsweep masks FOLDER --size 448 --web 8080")
+    case .compareSplits:
+      return ("find out how the test images differ from the training images", "heatsweep check \(studyFile)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
     case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
@@ -28,8 +30,8 @@ extension ConclusionText {
     case .export: return ("export the model", "heatsweep export \(directory)\(option)")
     case .predictInstead(let arm):
       return ("classify such images with \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
-    case .keep(let arm, let target):
-      let subject = if case .column(let name) = target { name.inQuotes } else { "the background" }
+    case .keep(let arm, let test):
+      let subject = if case .worstGroups(let name) = test { name.inQuotes } else { "the background" }
       return ("if \(subject) is legitimate evidence, keep \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
     case .adjust(let column, let isGroup):
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "

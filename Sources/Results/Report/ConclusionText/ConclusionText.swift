@@ -32,8 +32,10 @@ struct ConclusionText: Sendable {
     conclusion.externalResults.count > 1 ? testSet.map { " on \($0.inQuotes)" } ?? "" : ""
   }
 
-  /// A sentence about the model that a user takes away; `nil` if there is none.
-  var model: String? {
+  /// The sentences about the model that a user takes away: which it is, why, and how accurate; empty if there is none.
+  var modelSentences: [String] { [model, reasonOfChoice, accuracies].compactMap(\.self) }
+
+  private var model: String? {
     guard let choice = conclusion.choice else { return nil }
     let scope = hasOtherExperiments ? " of experiment \(experiment.name)" : ""
     let time = if case .unfinished = conclusion.mainResult { " so far" } else { "" }
@@ -46,6 +48,39 @@ struct ConclusionText: Sendable {
     let values = settings.isEmpty ? "" : " (\(settings.joined(separator: ", ")))"
     return "\(start)\(values), with a \(choice.metric.title) of \(NumberText.percent(choice.value))."
   }
+
+  /// The reason for the choice; `nil` if the experiment has only one arm.
+  private var reasonOfChoice: String? {
+    guard let choice = conclusion.choice, experiment.arms.count > 1 else { return nil }
+    let role =
+      switch choice.reason {
+      case .reference: "It is the reference"
+      case .recommended: "It is the default method"
+      case .validation: "It is the best in validation"
+      case .better: "It beats the default"
+      }
+    guard let comparison = choice.comparison else { return "\(role)." }
+    let (challenger, own) = MetricUnit.fraction.texts(comparison.challenger.score, comparison.defaultArm.score)
+    let score =
+      comparison.hardestTest == nil ? comparison.accuracyName : "score, the mean of original and worst-case accuracy"
+    if choice.reason == .better {
+      return "\(role) \(comparison.defaultArm.arm.inQuotes) in \(score): \(challenger) against \(own)."
+    }
+    return
+      "\(role), and no arm clearly beats its \(score): \(own) (\(comparison.challenger.arm.inQuotes): \(challenger))."
+  }
+
+  /// The validation result beside that of the test; `nil` if the headline has them, or is about other images.
+  private var accuracies: String? {
+    guard let accuracies = conclusion.accuracies, !accuracies.hasFallen, conclusion.testSet == nil else { return nil }
+    let (validation, test) = MetricUnit.fraction.texts(accuracies.validation, accuracies.test)
+    let images = "test \(accuracies.testedUnits)"
+    let chance = NumberText.shortPercent(accuracies.chance)
+    return "Balanced accuracy: \(validation) on validation images, \(test) on \(images), \(chance) by chance."
+  }
+
+  /// The sentences that follow the main result at once.
+  var qualifications: [String] { conclusion.qualifications.map { text(of: $0).text } }
 
   /// A sentence with a figure for each external test set, the latest first; `nil` unless there are several.
   var externalResults: String? {

@@ -18,7 +18,7 @@ package struct ExecutiveSummary: Sendable {
   }
 
   /// What the study has found, the most important first: what is wrong with the chosen model, a shortcut, the main
-  /// result, and the results of external tests. The first sentence is the headline.
+  /// result, the results of external tests, and what they leave out. The first sentence is the headline.
   package var sentences: [String] {
     guard let main = experiments.first else { return ["The study has no trials."] }
     var start = [main.shortcut, main.mainResult]
@@ -27,7 +27,8 @@ package struct ExecutiveSummary: Sendable {
     }
     var leading = main.leadingCaveats
     if main.hasOtherExperiments, !leading.isEmpty { leading[0] = main.introducing(leading[0]) }
-    return Headline.terminal.fitting(leading + (start + [main.externalResults]).compactMap(\.self))
+    return Headline.terminal.fitting(
+      leading + (start + [main.externalResults]).compactMap(\.self) + main.qualifications)
   }
 
   /// The headline of a page, and the sentences that follow it as one text.
@@ -39,8 +40,8 @@ package struct ExecutiveSummary: Sendable {
   /// The `sentences` as one text.
   package var text: String { sentences.joined(separator: " ") }
 
-  /// A sentence about the chosen model of each experiment that has one.
-  package var models: [String] { experiments.compactMap(\.model) }
+  /// The sentences about the chosen model of each experiment that has one.
+  package var models: [String] { experiments.flatMap(\.modelSentences) }
 
   /// The most important caveats, which stand right below the main result.
   package var caveats: [String] { allCaveats.prefix(Self.maxCaveatCount).map(\.text) }
@@ -64,7 +65,7 @@ package struct ExecutiveSummary: Sendable {
   /// The caveats of the first experiment, and those of the others that it does not share.
   private var allCaveats: [CaveatText] {
     guard let main = experiments.first else { return [] }
-    let shared = main.conclusion.leadingCaveats + main.conclusion.caveats
+    let shared = main.conclusion.allCaveats
     let others = experiments.dropFirst().flatMap { other in
       other.conclusion.caveatsForStudy.filter { !shared.contains($0) }.map { caveat in
         let text = other.text(of: caveat)

@@ -1,4 +1,5 @@
 import Conclusions
+import Documents
 import TrialResults
 
 extension BackgroundGap {
@@ -35,9 +36,9 @@ extension SwapResult.Obstacle {
   /// The reason as a clause.
   var text: String {
     switch self {
-    case .body: "the images seem to be scans or to show patients, whose body is no mere background"
-    case .noObjects: "most images have no object that stands out from its background"
-    case .notRun: "the swap test is switched off, or has neither masks of objects nor a transformer to find them"
+    case .body: "the images look like scans, skin or tissue"
+    case .noObjects: "most images have no object that stands out"
+    case .notRun: "the swap test is off, or needs masks or a transformer"
     case .fewImages: "two classes need two test images each"
     }
   }
@@ -49,6 +50,7 @@ extension ShortcutReliance {
     switch degree {
     case .strong: "relies on it"
     case .partial: isUpperBound ? "relies on it" : "partly relies on it"
+    case .undecided: "undecided"
     case .notDetected: "no reliance found"
     case .learnedTooLittle(let chance): "unknown: has learned too little (chance: \(NumberText.shortPercent(chance)))"
     case .undetermined: "unknown"
@@ -64,16 +66,21 @@ extension ShortcutReliance {
   func clauses(about subject: String, shortcut: String) -> (claim: String, figures: String) {
     let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
     let unknown = "Whether \(subject.lowercasedStart) relies on \(shortcut) is unknown"
+    let name = "accuracy" + (maskedImageCount.map { " on \($0.counted("masked image"))" } ?? "")
     switch degree {
+    case .undecided:
+      return (
+        "\(subject) may rely on \(shortcut)", "\(name) falls from \(usual) to \(misled), which chance may explain"
+      )
     case .strong, .partial:
       let verb = degree == .strong || isUpperBound ? "relies" : "partly relies"
       let fall = "from \(usual) to \(misled)\(isUpperBound ? " or less" : "")"
-      return ("\(subject) \(verb) on \(shortcut)", "accuracy falls \(fall) if it indicates a wrong class")
+      return ("\(subject) \(verb) on \(shortcut)", "\(name) falls \(fall) if it indicates a wrong class")
     case .notDetected:
-      return ("\(subject) shows no clear reliance on \(shortcut)", "accuracy is \(usual), and \(misled) if it misleads")
+      return ("\(subject) shows no clear reliance on \(shortcut)", "\(name) is \(usual), and \(misled) if it misleads")
     case .learnedTooLittle(let chance):
-      let unit = hasPatients ? " per image" : ""
-      return (unknown, "its accuracy\(unit) is only \(usual) (chance: \(NumberText.shortPercent(chance)))")
+      let unit = hasPatients && maskedImageCount == nil ? " per image" : ""
+      return (unknown, "its \(name)\(unit) is only \(usual) (chance: \(NumberText.shortPercent(chance)))")
     case .undetermined(let reason): return (unknown, reason.text)
     }
   }

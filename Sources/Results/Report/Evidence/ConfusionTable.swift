@@ -1,6 +1,7 @@
-import Statistics
+import Conclusions
+import Foundation
 
-extension ConfusionMatrix {
+extension MeanConfusion {
   /// Returns the matrix as a table. With many classes, the table lists the most frequent errors.
   /// - Parameter caption: the start of the caption, which names the model and the test set.
   func table(classes: [String], caption: RichText) -> Table {
@@ -11,7 +12,7 @@ extension ConfusionMatrix {
   private func matrixTable(classes: [String], caption: RichText) -> Table {
     let rows = classes.indices.map { row -> [RichText] in
       let cells = classes.indices.map { column -> RichText in
-        let count = "\(counts[row][column])"
+        let count = String(format: "%.1f", counts[row][column]).replacing(".0", with: "")
         let text = row == column ? RichText.strong(count) : RichText(count)
         return text.noting(NumberText.percent(fraction(of: row, predictedAs: column)))
       }
@@ -25,7 +26,7 @@ extension ConfusionMatrix {
   private func errorTable(classes: [String], caption: RichText) -> Table {
     Table(
       caption: caption + "The most frequent wrong predictions for each class.",
-      columns: [.text("true class"), .number("predictions"), .number("correct"), .text("mistaken for")],
+      columns: [.text("true class"), .number("cases"), .number("correct"), .text("mistaken for")],
       rows: classes.indices.map { row in
         // Wrong predictions are sorted by decreasing count, then by class.
         let counts = self.counts[row]
@@ -39,10 +40,5 @@ extension ConfusionMatrix {
           texts.isEmpty ? "–" : texts.joined(separator: ", "),
         ].map { RichText($0) }
       })
-  }
-
-  private func fraction(of trueClass: Int, predictedAs predictedClass: Int) -> Double? {
-    let count = observationCount(of: trueClass)
-    return count > 0 ? Double(counts[trueClass][predictedClass]) / Double(count) : nil
   }
 }

@@ -79,9 +79,10 @@ extension ExperimentAnalysis {
       rows: rows.map { row in [row.title] + defined.map { RichText(quantities[$0].unit.text(row.means[$0])) } })
   }
 
-  /// Returns the confusion matrix of an arm, summed over its included models; `nil` without predictions.
+  /// Returns the confusion matrix of an arm, as the mean of its included models; `nil` without predictions.
   func confusionTable(of arm: ArmAnalysis) -> Table? {
-    let start = "Experiment \(name), \(arm.testSetTitle), confusion matrix of \(arm.included.count.counted("model")): "
+    let models = arm.included.count > 1 ? "\(arm.included.count) models, with each image counted once" : "1 model"
+    let start = "Experiment \(name), \(arm.testSetTitle), confusion matrix of \(models): "
     return arm.confusion().map { $0.table(classes: source.format.classes, caption: RichText(start) + .arm(arm) + ". ") }
   }
 }

@@ -18,14 +18,6 @@ extension StudyReport {
     }
     return Section(id: "settings", title: "Effects of the settings", blocks: blocks)
   }
-
-  /// A sentence with the results of the chosen model on the test images; `nil` unless a search has found it.
-  var chosenTestResults: String? {
-    guard let main, main.choice != nil, let search = SweepAnalysis(main.experiment, isInterim: isInterim) else {
-      return nil
-    }
-    return search.testResults(of: main.experiment.members(of: main.chosenArm))
-  }
 }
 
 /// The trials of an experiment by the values of their settings.
@@ -63,19 +55,10 @@ private struct SweepAnalysis {
   private var metric: SelectionMetric { leaderboard.ranking.metric }
 
   private var testMetrics: [Metric] {
-    isInterim ? [] : [experiment.source.accuracyMetric] + (metric == .robustAccuracy ? [.robustAccuracy] : [])
+    isInterim ? [] : [experiment.source.accuracyMetric] + [Metric.robustAccuracy].filter(experiment.hasValues)
   }
 
   // MARK: Configurations
-
-  /// Returns a sentence with the means of some models on the test images; `nil` while trials are pending.
-  func testResults(of models: [TrialRecord]) -> String? {
-    let results = testMetrics.map { metric in
-      "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(models.mean(of: metric.value)))"
-    }
-    let images = experiment.source.foldCount == nil ? "images" : "folds, which have also validated other models"
-    return results.isEmpty ? nil : "On the test \(images): \(results.list("and"))."
-  }
 
   var ranking: Table {
     let all = leaderboard.ranking.configurations
@@ -89,10 +72,11 @@ private struct SweepAnalysis {
       return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
+    let notes = (metric == .score ? " The score is the mean of balanced and robust accuracy." : "") + missingModelNote
     let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
       caption:
-        "\(limit) configurations with a model, by \(metric.title) and then by validation loss.\(missingModelNote)",
+        "\(limit) configurations with a model, by \(metric.title) and then by validation loss.\(notes)",
       columns: [.text("configuration")] + settings + meanColumns + [loss], rows: rows)
   }
 
@@ -119,7 +103,7 @@ private struct SweepAnalysis {
 
     func group(_ name: String, where isMember: (SettingValue) -> Bool) -> Group {
       let members = records.indices.filter { values[$0].map(isMember) ?? false }.map { records[$0] }
-      return Group(name: name, records: members, validationValue: members.meanCountingMissingModels(of: metric.value))
+      return Group(name: name, records: members, validationValue: members.meanSelectionValue)
     }
 
     if case .categorical(let categories) = setting.distribution {

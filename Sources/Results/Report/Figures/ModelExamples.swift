@@ -26,7 +26,13 @@ package struct ModelExamples: Sendable {
     // A directory may have been copied without its models.
     let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
-      let arms = experiment.arms.map { saved.included(experiment: experiment.name, arm: $0.name) }
+      let leaderboard = study.leaderboard(of: records, in: experiment)
+      let arms = experiment.arms.map { arm in
+        let winners = leaderboard.winner(of: arm)?.members.map(\.trial.id)
+        return saved.included(experiment: experiment.name, arm: arm.name).filter {
+          winners?.contains($0.trial.id) ?? true
+        }
+      }
       let chosen = Self.modelsOfOneFold(arms)
       if chosen.isEmpty, records.contains(where: { $0.isIncluded && $0.trial.experiment.name == experiment.name }) {
         warnings.append(

@@ -43,7 +43,7 @@ extension ExperimentAnalysis {
     return arms.flatMap { arm in
       arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
         guard let means, record.state == .done else {
-          return (arm.style, record, leaderboard.ranking.metric.value(of: record))
+          return (arm.style, record, record.selectionValue)
         }
         return means[record.trial.id].map { (arm.style, record, $0) }
       }

@@ -43,7 +43,7 @@ extension ExperimentAnalysis {
     let modelCount = arm.records.count { $0.result != nil }
     return plot.panel(
       title: arm.legend.title.capitalizedStart,
-      description: "Validation accuracy of \(modelCount.counted("model")) by epoch; \(arm.included.count) included."
+      description: "Validation accuracy of \(modelCount.counted("model")) by epoch; \(arm.counts.included) included."
     ) {
       plot.yAxis(yScale, title: "validation accuracy")
       plot.xAxis(xScale, title: "epoch")

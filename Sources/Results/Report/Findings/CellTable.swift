@@ -29,7 +29,7 @@ struct CellTable {
   private var caption: String {
     let experiment = analysis.experiment
     let folds = source.foldCount == nil ? "" : ", pooled over the folds"
-    let isSearch = analysis.arms.contains { experiment.bestConfiguration(of: $0) != nil }
+    let isSearch = analysis.arms.contains { $0.winner != nil }
     let hasOtherFolds = Set(analysis.arms.map { Set($0.included.map(\.trial.fold)) }).count > 1
     let worst = analysis.rankedCells(of: analysis.arms[0]).first.map { cell, _ in
       let group = "\(source.className(at: cell.classIndex)) with \(analysis.valueName(at: cell.value))"

@@ -17,6 +17,9 @@ struct ModelTable {
     /// The estimates, one per quantity.
     let estimates: [Estimate?]
 
+    /// The number of patients or images that each estimate rests on, such as `n = 40`; `nil` if these are all.
+    let subsetSizes: [String?]
+
     var name: String { testSet ?? "internal" }
   }
 
@@ -29,6 +32,7 @@ struct ModelTable {
   let threshold: Double?
 
   private let source: ImageSource
+  private let isOptimistic: Bool
 
   /// Returns `nil` for demo datasets without an external test set.
   init?(_ evidence: Evidence) {
@@ -49,9 +53,11 @@ struct ModelTable {
       guard let chosen = all.first(where: { $0.scores.contains { !$0.byReplicate.isEmpty && $0.patientCount > 0 } })
       else { return nil }
       let noun = evidence.chosenArm.testedNoun(Metric(.auroc, scope: chosen.scope))
+      let counts = chosen.scores.map(\.patientCount)
+      let total = scores(Metric(.testAccuracy, scope: chosen.scope)).patientCount
       return Row(
-        testSet: testSet, size: (chosen.scores.map(\.patientCount).max() ?? 0).counted(noun),
-        estimates: chosen.scores.map { $0.mean() })
+        testSet: testSet, size: total.counted(noun), estimates: chosen.scores.map { $0.mean() },
+        subsetSizes: counts.map { $0 > 0 && $0 < total ? "n\u{A0}=\u{A0}\($0)" : nil })
     }
 
     let external = testSets.externalTests(of: experiment.name).compactMap { test in
@@ -64,6 +70,7 @@ struct ModelTable {
     let operatingPoint = operatingPoints.isEmpty ? nil : OperatingPoint(meanOf: operatingPoints)
     threshold = operatingPoint?.threshold(ofClass: experiment.source.format.positiveClass)
     arm = chosen
+    isOptimistic = evidence.choice?.isOptimistic == true
     source = experiment.source
     self.members = members
     self.quantities = quantities
@@ -81,8 +88,12 @@ struct ModelTable {
     if members.count > 1, rows.contains(where: { $0.testSet == nil }) {
       text += " The internal test images were classified by individual models that had not seen them."
     }
+    if hasSites { text += " Each site counts equally." }
+    if isOptimistic { text += " The internal results are optimistic, since the search has chosen by these images." }
     return text + " With 95\u{A0}% confidence intervals."
   }
+
+  private var hasSites: Bool { source.customDataset?.settings.folds == .sites }
 
   private var titles: [String] { ["test set", "size"] + quantities.map { Metric($0).title(in: source) } }
 
@@ -91,21 +102,24 @@ struct ModelTable {
       caption: RichText(caption.replacing("`", with: "")),
       columns: titles.enumerated().map { $0 == 0 ? .text($1) : .number($1) },
       rows: rows.map { row in
-        [RichText(row.name), RichText(row.size)] + row.estimates.map { .estimate($0, .fraction) }
+        [RichText(row.name), RichText(row.size)]
+          + zip(row.estimates, row.subsetSizes).map { RichText.estimate($0, .fraction).noting($1) }
       })
   }
 
   /// A row per metric, and a column per test set.
   var terminalTable: TerminalTable {
     let hasExternal = rows.contains { $0.testSet != nil }
-    let names = rows.map { "\($0.testSet ?? "internal test set") (\($0.size))" }
+    let mean = hasSites ? "; mean of the sites" : ""
+    let names = rows.map { "\($0.testSet ?? "internal test set") (\($0.size)\($0.testSet == nil ? mean : ""))" }
     // The verdict is about the single models, and so has another value.
     let ensemble = "On external images, `heatsweep predict` averages \(members.count) models, with these results:"
     let cells = quantities.enumerated().map { index, quantity in
       [Metric(quantity).title(in: source)]
-        + rows.map(\.estimates[index]).map { estimate in
+        + rows.map { row -> String in
+          let estimate = row.estimates[index]
           let interval = MetricUnit.fraction.text(estimate?.interval).map { " (\($0))" } ?? ""
-          return MetricUnit.fraction.text(estimate?.value) + interval
+          return MetricUnit.fraction.text(estimate?.value) + interval + (row.subsetSizes[index].map { ", \($0)" } ?? "")
         }
     }
     return TerminalTable(

@@ -47,8 +47,8 @@ struct Summary: Encodable {
     /// The means of the included models and the ends of their 95 % intervals, by metric.
     let means: [String: [String: Double]]
 
-    /// Test images by true and predicted class, in the order of `classes`, over all included models.
-    let confusionMatrix: [[Int]]?
+    /// Test images by true and predicted class, in the order of `classes`, as the mean of the models.
+    let confusionMatrix: [[Double]]?
 
     let classes: [String]
 

@@ -17,7 +17,7 @@ extension StudyReport {
       let (purpose, command) = words.text(of: step, directory: directory, studyFile: studyFile)
       return Self.lines(ofStep: index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):", command: command)
     }
-    let sentences = findings.sentences + [main.swapSentence, words.model, chosenTestResults].compactMap(\.self)
+    let sentences = findings.sentences + [main.swapSentence].compactMap(\.self) + words.modelSentences
     let start = [Self.lines(sentences), table(of: main).lines]
     let end = [Self.lines(findings.caveatLines), steps]
     // Further experiments get the room that is left.
@@ -59,7 +59,9 @@ extension StudyReport {
   private func otherVerdicts(count: Int) -> [String] {
     let others = findings.experiments.dropFirst()
     let shown = others.prefix(count).map { words in
-      words.introducing([words.shortShortcut, words.mainResult].compactMap(\.self).joined(separator: " "))
+      let optimism = words.conclusion.qualifications.contains(.optimistic) ? "That is optimistic." : nil
+      return words.introducing(
+        [words.shortShortcut, words.mainResult, optimism].compactMap(\.self).joined(separator: " "))
     }
     let restCount = others.count - count
     return shown + (restCount > 0 ? ["The report has \(restCount.counted("more experiment"))."] : [])

@@ -9,10 +9,8 @@ extension StudyReport {
 
   /// The model that a user takes away; `nil` if there is none.
   var modelSection: Section? {
-    findings.experiments.first?.model.map { sentence in
-      let text = [sentence, chosenTestResults].compactMap(\.self).joined(separator: " ")
-      return Section(id: "model", title: "Chosen model", style: .finding, blocks: [.paragraph(RichText(text))])
-    }
+    guard let blocks = findings.experiments.first?.modelBlocks, !blocks.isEmpty else { return nil }
+    return Section(id: "model", title: "Chosen model", style: .finding, blocks: blocks)
   }
 
   /// The accuracy by class and by the column that models rely on; `nil` without such a column.
@@ -71,10 +69,11 @@ extension StudyReport {
     let blocks = zip(analysis.evidence, findings.experiments).dropFirst().flatMap { evidence, words -> [Block] in
       let sentences =
         words.leadingCaveats + [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
+        + words.qualifications
       var blocks: [Block] = [
         .heading("Experiment \(words.experiment.name)"), .paragraph(.strong(sentences.joined(separator: " "))),
       ]
-      if let model = words.model { blocks.append(.paragraph(RichText(model))) }
+      blocks += words.modelBlocks
       if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence: evidence).table)) }
       return blocks + evidence.tables + evidence.columns.blocks()
     }
@@ -92,6 +91,19 @@ extension StudyReport {
       return blocks
     }
     return Section(id: "shortcuts", title: "Images and shortcuts", style: .expandedInPrint, blocks: blocks)
+  }
+}
+
+extension ConclusionText {
+  /// The sentences about the chosen model, and the definition of its score; empty without a model.
+  fileprivate var modelBlocks: [Block] {
+    guard let choice = conclusion.choice else { return [] }
+    let definition = choice.comparison.flatMap { comparison in
+      comparison.hardestTest.map { _ in
+        "The score is the mean of the \(comparison.accuracyName) and the lowest accuracy where a shortcut misleads."
+      }
+    }
+    return [.paragraph(RichText((modelSentences + [definition].compactMap(\.self)).joined(separator: " ")))]
   }
 }
 
@@ -116,7 +128,8 @@ extension ExperimentAnalysis {
       guard case .undetermined(let reason) = reliance.degree else { return nil }
       return " Unknown: \(reason.text)."
     }
-    let subject = "Experiment \(name), internal test set: accuracy after changes to \(source.shortcut)"
+    let images = reliances.first?.1.maskedImageCount.map { " (\($0.counted("masked image")))" } ?? ""
+    let subject = "Experiment \(name), internal test set\(images): accuracy after changes to \(source.shortcut)"
     return Table(
       caption: RichText("\(subject); means of the models.\(reasons.uniqued().joined())"),
       columns: [.text("arm"), .number(usual), .number("misleading")]
@@ -130,14 +143,12 @@ extension Evidence {
   fileprivate var tables: [Block] {
     let others = verdicts.filter { $0.isExternal && $0.testSet.name != verdict.testSet.name }
     var blocks = ([verdict] + others).map { Block.table(VerdictTable($0).table) }
-    if choice?.mitigation != nil, !verdict.isExternal {
+    if decidingTest != nil, !verdict.isExternal, Metric.Quantity.predictionQuantities.contains(verdict.metric.quantity)
+    {
       blocks.append(
         .note(
           "The recommendation does not rest on these differences: on original images, the shortcut inflates accuracy.")
       )
-    }
-    if let shortfall = choice?.shortfall, !verdict.isExternal {
-      blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))
     }
     if let table = ModelTable(self)?.table { blocks.append(.table(table)) }
     return blocks

@@ -53,7 +53,8 @@ struct VerdictTable {
     let metric = verdict.metric
     let experiment = verdict.experiment
     let isPooled = experiment.source.countsPatients(in: metric)
-    let start = "Means of each arm’s models on the \(verdict.reference.testSetTitle)"
+    let models = verdict.judgedArms.contains { $0.winner != nil } ? "best configuration" : "models"
+    let start = "Means of each arm’s \(models) on the \(verdict.reference.testSetTitle)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
       let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
@@ -110,10 +111,10 @@ struct VerdictTable {
       [arm.name] + cells + [groups.map { NumberText.percent($0.rankedCells(of: arm).first?.accuracy) } ?? ""]
     }
     let sizes = Set(verdict.rows.map { $0.comparison.sampleSizes(pair: "seed") }.filter { !$0.isEmpty })
-    let isSearch = groups != nil && verdict.experiment.settings.isSearch
+    let isSearch = verdict.judgedArms.contains { $0.winner != nil }
     let details = [
       sizes.count == 1 ? sizes.first : nil, rows.count > names.count ? "\(names.count) of \(rows.count) arms" : nil,
-      isSearch ? "worst groups of each arm’s best configuration" : nil,
+      isSearch ? "the winner of each search" : nil,
     ]
     let suffix = details.compactMap(\.self).joined(separator: "; ")
     let worstGroup = metric.scope.contains(.external) ? "internal worst group" : "worst-group accuracy"

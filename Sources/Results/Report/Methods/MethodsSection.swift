@@ -38,11 +38,15 @@ extension StudyReport {
     if study.experiments.flatMap(\.arms).contains(where: { $0.pruner == .asha }) {
       paragraph += """
          Searches stopped weak trials by asynchronous successive halving with a reduction factor of \
-        \(SuccessiveHalving.reductionFactor) (Li et al., 2020). These were not tested, so that means are those of the \
-        trials that passed.
+        \(SuccessiveHalving.reductionFactor) (Li et al., 2020). These were not tested.
         """
     } else if !isStoppedEarly {
       paragraph += " Trials were not stopped early."
+    }
+    let searches = analysis.experiments.filter { $0.arms.contains { $0.winner != nil } }
+    if !searches.isEmpty {
+      let metrics = searches.map(\.leaderboard.ranking.metric.title).uniqued().list("or")
+      paragraph += " The results of a search are those of its configuration with the highest \(metrics)."
     }
     let refitted = analysis.records.map(\.trial.arm).filter(\.refit).map(\.name)
     if !refitted.isEmpty {
@@ -195,6 +199,7 @@ extension StudyReport {
     return """
       Arms were compared by the means of their models, paired by \(unit) and, if matched, by seed. The variance of a \
       difference is the sum of that from the \(unit)s, by the delta method\(clusters), \
+      centered on the mean of all classes and folds, \
       and that from the models, as in the multi-bootstrap (Sellam et al., 2022).\(folds) Confidence intervals and \
       two-sided p-values are from the t distribution with Satterthwaite’s degrees of freedom, and p-values were \
       adjusted by Holm’s method (Holm, 1979). An arm is called better or worse if the adjusted p is below \

@@ -83,6 +83,7 @@ extension TestSetVerdict.Row {
     if comparison.isLostToCorrection { return "after correction for \(comparison.familySize) comparisons" }
     return switch need {
     case .fewerExclusions: "due to excluded models"
+    case .externalTest: "since it is optimistic"
     case .fewerEmptyHeatmaps: "due to empty heatmaps"
     default: nil
     }
@@ -98,6 +99,8 @@ extension TestSetVerdict.Row {
     case .fewerExclusions:
       "fewer excluded models (now \(comparison.arm.counts.excluded) of \(comparison.arm.counts.finished))"
     case .fewerEmptyHeatmaps: "fewer empty heatmaps, which cause the difference"
+    case .externalTest: "an external test set, since the winner was chosen on these images"
+    case .studyOfWinner: "a study with several models of the winning settings"
     case .modelsPerArm(let count): "about \(count) models per arm"
     case .allFolds(let count): "a model for each of the \(count) folds"
     case .testPatients(let count): "a test set of about \(count.counted(comparison.arm.testedNoun(comparison.metric)))"

@@ -48,7 +48,7 @@ extension Leaderboard {
   /// Returns the validation metric of a trial that has finished and the best so far, as a phrase for a terminal; `nil`
   /// if the trial has no value.
   package func progressText(after record: TrialRecord) -> String? {
-    guard let value = ranking.metric.value(of: record) else { return nil }
+    guard let value = record.selectionValue else { return nil }
     var text = "\(ranking.metric.title) \(NumberText.percent(value))"
     if record.state == .pruned { text += " after epoch \(record.result?.epochs.count ?? 0)" }
     if let best = ranking.configurations.first(where: \.isRepresentative) {
@@ -61,7 +61,7 @@ extension Leaderboard {
 extension Configuration {
   /// The number of included models, such as `5`, or `3 of 5` if some are lost or if folds have none.
   var modelCountText: String {
-    let lostCount = trials.count { $0.hasKnownOutcome && !$0.isIncluded }
+    let lostCount = trials.count { $0.hasKnownOutcome && !$0.isIncluded && $0.state != .pruned }
     let missingCount = lostCount + (trials[0].trial.experiment.source.foldCount ?? 1) - foldCount
     return "\(members.count)" + (missingCount > 0 ? " of \(members.count + missingCount)" : "")
   }

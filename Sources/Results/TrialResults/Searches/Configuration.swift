@@ -6,7 +6,8 @@ import Studies
 ///
 /// Configurations are compared on the same folds, each of which counts equally. A model that is missing counts against
 /// its configuration: an excluded or pruned one with its own value, and a diverged or failed one as chance. A trial
-/// that says nothing about its settings, such as a cancelled one, does not count.
+/// that says nothing about its settings, such as a cancelled one, does not count. Neither does a pruned one if
+/// another one was trained to the end.
 package struct Configuration: Sendable {
   /// The trials, in any state; at least one.
   package let trials: [TrialRecord]
@@ -26,14 +27,14 @@ package struct Configuration: Sendable {
   }
 
   /// Returns the configurations of an experiment that have a value, in the order of their first trials.
-  /// - Parameter value: returns the validation metric of a trial that `isValidated`.
-  static func all(
-    of records: [TrialRecord], in experiment: Experiment, by value: (TrialRecord) -> Double?
-  ) -> [Configuration] {
+  static func all(of records: [TrialRecord], in experiment: Experiment) -> [Configuration] {
     let keys = keys(of: records, in: experiment)
     let indicesByKey = Dictionary(grouping: records.indices) { keys[$0] }
     let groups = indicesByKey.values.sorted { $0[0] < $1[0] }.map { indices in indices.map { records[$0] } }
-    let byFold = groups.map { $0.valuesByFold(value) }
+    let byFold = groups.map { trials in
+      let isTrained = trials.contains { $0.state == .done }
+      return trials.filter { !isTrained || $0.state != .pruned }.valuesByFold
+    }
     let difficulties = difficulties(byFold)
     return zip(groups, byFold).compactMap { trials, values in
       guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + difficulties[$0, default: 0] }).mean else {
@@ -89,14 +90,12 @@ package struct Configuration: Sendable {
 }
 
 extension [TrialRecord] {
-  /// Returns the mean of a validation metric, in which folds and missing models count as in a `Configuration`; `nil` if
-  /// no trial counts.
-  package func meanCountingMissingModels(of value: (TrialRecord) -> Double?) -> Double? {
-    valuesByFold(value).valuesInKeyOrder.mean
-  }
+  /// The mean of the `SelectionMetric`, in which folds and missing models count as in a `Configuration`; `nil` if no
+  /// trial counts.
+  package var meanSelectionValue: Double? { valuesByFold.valuesInKeyOrder.mean }
 
-  fileprivate func valuesByFold(_ value: (TrialRecord) -> Double?) -> [Int: Double] {
-    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.isValidated ? value($0) : nil) }
+  fileprivate var valuesByFold: [Int: Double] {
+    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.selectionValue) }
     // Models that a shortcut misleads are worse than chance, and a failure must not improve their mean.
     let missing = ended.compactMap(\.value).reduce(first?.trial.experiment.source.chanceAccuracy ?? 0, Swift.min)
     return Dictionary(grouping: ended, by: \.fold).compactMapValues { $0.map { $0.value ?? missing }.mean }

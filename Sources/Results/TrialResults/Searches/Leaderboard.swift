@@ -11,6 +11,17 @@ package struct Leaderboard: Sendable {
   /// Whether the study has other experiments.
   package let hasOtherExperiments: Bool
 
+  /// Whether the experiment repeats a publication, which compares all the models of its searches.
+  fileprivate let isReplication: Bool
+
+  /// Returns the configuration that represents an arm; `nil` unless it has won a search against others.
+  package func winner(of arm: Arm) -> Configuration? {
+    guard arm.samplesTunedHyperparameters, !isReplication, ranking.triedCounts[arm.name, default: 0] > 1 else {
+      return nil
+    }
+    return ranking.best { $0.name == arm.name }
+  }
+
   /// Returns a configuration's value of a swept setting; `nil` if it has none, or if its models differ in it.
   package func value(of setting: SearchDimension, in configuration: Configuration) -> SettingValue? {
     let values = Set(configuration.trials.filter { $0.result != nil }.map { $0.trial.value(of: setting) })
@@ -52,6 +63,7 @@ extension Study {
   package func leaderboard(of records: [TrialRecord], in experiment: Experiment) -> Leaderboard {
     Leaderboard(
       experiment: experiment, settings: experiment.sweptSettings, ranking: Ranking(records, in: experiment),
-      hasOtherExperiments: experiments.count > 1)
+      hasOtherExperiments: experiments.count > 1, isReplication: published.contains { $0.experiment == experiment.name }
+    )
   }
 }

@@ -9,18 +9,22 @@ package struct Ranking: Sendable {
   /// their values are less certain.
   package let configurations: [Configuration]
 
+  /// The number of configurations that each arm has tried, with or without an included model, by its name.
+  package let triedCounts: [String: Int]
+
   /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
   package init(_ records: [TrialRecord], in experiment: Experiment) {
     let own = records.filter { $0.trial.experiment.name == experiment.name }
-    metric = SelectionMetric(for: own.filter(\.isValidated))
+    metric = SelectionMetric(of: experiment)
 
     func key(of configuration: Configuration) -> (Int, Double, Double) {
       let missingFolds: Int = configuration.isRepresentative ? .min : -configuration.foldCount
       return (missingFolds, -configuration.value, configuration.loss ?? .infinity)
     }
 
-    configurations = Configuration.all(of: own, in: experiment, by: metric.value)
-      .filter { $0.trials.contains(where: \.isIncluded) }
+    let all = Configuration.all(of: own, in: experiment)
+    triedCounts = Dictionary(all.map { ($0.arm.name, 1) }, uniquingKeysWith: +)
+    configurations = all.filter { $0.trials.contains(where: \.isIncluded) }
       .map { (configuration: $0, key: key(of: $0)) }
       .sorted { $0.key < $1.key }.map(\.configuration)
   }

@@ -99,8 +99,7 @@ package final class SearchService: Sendable {
     var experiment = trial.experiment
     experiment.arms = [trial.arm]
     var objectives: [Int: Double] = [:]
-    for configuration in Configuration.all(of: records, in: experiment, by: \.result?.selectedEpoch?.selectionAccuracy)
-    {
+    for configuration in Configuration.all(of: records, in: experiment) {
       objectives.merge(configuration.trials.map { ($0.trial.round, configuration.value) }) { $1 }
     }
     var observed: [Observation] = []

@@ -53,7 +53,8 @@ package struct SearchState: Codable, Equatable, Sendable {
     guard let result = record.result else { return entry }
     entry.values = entry.values ?? result.sampledValues
     if let first = record.trial.arm.firstPrunableEpoch {
-      let reports = result.epochs.enumerated().map { ($0 + 1, $1.selectionAccuracy) }.dropFirst(first - 1)
+      let values = result.epochs.map { $0.selectionValue(in: record.trial.experiment) }
+      let reports = zip(1..., values).dropFirst(first - 1)
       entry.reports.merge(reports) { reported, _ in reported }
     }
     if entry.ending == nil, result.divergence == nil {

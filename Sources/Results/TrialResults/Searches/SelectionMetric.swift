@@ -1,29 +1,36 @@
-/// The metric on validation images by which some models are ranked.
-package enum SelectionMetric: String, Codable, Sendable {
-  case robustAccuracy = "validation_robust_accuracy"
-  case balancedAccuracy = "validation_balanced_accuracy"
-  case accuracy = "validation_accuracy"
+import Statistics
+import Studies
 
-  /// Chooses the robust accuracy if the masks allow a reliable estimate of it for all models.
-  init(for models: [TrialRecord]) {
-    let isRobust = models.allSatisfy { model in
-      model.result?.robustness?.unreliability == nil && model.result?.selectedEpoch?.robustAccuracy != nil
-    }
-    self =
-      if isRobust, !models.isEmpty {
-        .robustAccuracy
-      } else if models.contains(where: { $0.result?.selectedEpoch?.balancedAccuracy != nil }) {
-        .balancedAccuracy
-      } else {
-        .accuracy
-      }
+/// The metric on validation images by which the sampler, the pruner and the ranking compare models.
+package enum SelectionMetric: String, Codable, Sendable {
+  /// The mean of the balanced accuracy and the robust accuracy.
+  case score = "validation_score"
+
+  case balancedAccuracy = "validation_balanced_accuracy"
+
+  /// Creates the metric of an experiment. It depends on no result, so that it is known before the first trial.
+  package init(of experiment: Experiment) {
+    let testsRobustness = experiment.source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
+    self = testsRobustness ? .score : .balancedAccuracy
   }
 
   package var title: String { rawValue.replacing("_", with: " ") }
+}
 
-  /// Returns the value in the tested epoch or, for a pruned trial, in the last one, 0...1; `nil` if there is none.
-  package func value(of record: TrialRecord) -> Double? {
-    guard record.isValidated, let epoch = record.result?.selectedEpoch else { return nil }
-    return self == .robustAccuracy ? epoch.robustAccuracy : epoch.balancedAccuracy ?? epoch.validationAccuracy
+extension EpochResult {
+  /// Returns the `SelectionMetric` of an experiment, 0...1.
+  package func selectionValue(in experiment: Experiment) -> Double {
+    let accuracy = balancedAccuracy ?? validationAccuracy
+    guard let robustAccuracy, SelectionMetric(of: experiment) == .score else { return accuracy }
+    // No shortcut can mislead a model that guesses, which would thus beat all models that have learned one.
+    let interval = wilsonInterval(accuracy, observations: Double(experiment.images.validation))
+    return (accuracy + (interval.lower > experiment.source.chanceAccuracy ? robustAccuracy : 0)) / 2
+  }
+}
+
+extension TrialRecord {
+  /// The `SelectionMetric` in the tested epoch or, for a pruned trial, in the last one; `nil` if there is none.
+  package var selectionValue: Double? {
+    isValidated ? result?.selectedEpoch?.selectionValue(in: trial.experiment) : nil
   }
 }

@@ -53,17 +53,21 @@ package struct ResultsTable: Sendable {
   package static func byEpoch(_ records: some Sequence<TrialRecord>) -> ResultsTable {
     let columns: [(name: String, value: (EpochResult) -> Double?)] = [
       ("training_loss", \.trainingLoss), ("training_accuracy", \.trainingAccuracy),
-      ("validation_loss", \.validationLoss), (SelectionMetric.accuracy.rawValue, \.validationAccuracy),
+      ("validation_loss", \.validationLoss), ("validation_accuracy", \.validationAccuracy),
       (SelectionMetric.balancedAccuracy.rawValue, { $0.balancedAccuracy ?? $0.validationAccuracy }),
-      (SelectionMetric.robustAccuracy.rawValue, \.robustAccuracy),
+      ("validation_robust_accuracy", \.robustAccuracy),
     ]
     let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
       let identity = ResultsColumn.identity.map { $0.text(record) }
-      return (record.result?.epochs ?? []).enumerated().map { index, epoch in
-        identity + ["\(index + 1)"] + columns.map { column in column.value(epoch).map { "\($0)" } }
+      let hasScore = SelectionMetric(of: record.trial.experiment) == .score
+      return (record.result?.epochs ?? []).enumerated().map { index, epoch -> [String?] in
+        let score = hasScore ? epoch.selectionValue(in: record.trial.experiment) : nil
+        let values = columns.map { $0.value(epoch) } + [score]
+        return identity + ["\(index + 1)"] + values.map { $0?.description }
       }
     }
-    return ResultsTable(names: ResultsColumn.identity.map(\.name) + ["epoch"] + columns.map(\.name), fields: fields)
+    let names = ["epoch"] + columns.map(\.name) + [SelectionMetric.score.rawValue]
+    return ResultsTable(names: ResultsColumn.identity.map(\.name) + names, fields: fields)
   }
 
   /// The column `match_id` by trial number: trials with the same replicate number in matched arms have the same one.

@@ -29,13 +29,14 @@ package struct PooledPredictions: Sendable {
   private let areDeterministic: Bool
 
   /// Leaves out the models whose test images are unknown.
-  package init(_ records: [TrialRecord], in testSets: TestSets) {
+  /// - Parameter scope: `patients` to take each patient for one image, which then has no columns.
+  package init(_ records: [TrialRecord], in testSets: TestSets, scope: Metric.Scope = []) {
     foldCount = records.first?.trial.experiment.source.foldCount
     areDeterministic = records.first?.trial.arm.isDeterministic == true
     let byFold = Dictionary(grouping: records) { $0.trial.fold ?? 0 }.sorted { $0.key < $1.key }
     for (_, members) in byFold {
       let tested = members.compactMap { record in
-        testSets.tested(record, scope: []).first.map { (replicate: record.trial.replicate, set: $0) }
+        testSets.tested(record, scope: scope).first.map { (replicate: record.trial.replicate, set: $0) }
       }
       guard let first = tested.first?.set, first.patients.count == first.predictions.trueClasses.count else { continue }
       let images = classes.count..<classes.count + first.patients.count
@@ -76,6 +77,18 @@ package struct PooledPredictions: Sendable {
     return largeCells(values: groups.compactMap { indices[$0] }).min { accuracy(on: $0) < accuracy(on: $1) }
   }
 
+  /// The mean accuracy over the classes, to which folds with a single class also contribute; `nil` without images.
+  package var balancedAccuracy: ModelScores? {
+    classes.isEmpty ? nil : scores(balancedOver: Dictionary(grouping: classes.indices) { classes[$0] }.valuesInKeyOrder)
+  }
+
+  /// Returns the mean over the classes of the accuracy on their worst large cell; `nil` without such cells.
+  package func accuracyOnWorstGroups(of column: ScreenedColumn) -> ModelScores? {
+    let byClass = Dictionary(grouping: largeCells(values: values(of: column) ?? [])) { classes[$0[0]] }
+    let worst = byClass.valuesInKeyOrder.compactMap { $0.min { accuracy(on: $0) < accuracy(on: $1) } }
+    return worst.isEmpty ? nil : scores(balancedOver: worst)
+  }
+
   /// Returns the mean accuracy of the models on some images, of which there is at least one.
   package func accuracy(on images: [Int]) -> Double {
     let fractions = images.map { image in
@@ -101,10 +114,12 @@ package struct PooledPredictions: Sendable {
     }
     let pooled = accuracies.reduce(0, +) / Double(cells.count)
     let metrics = models.map { model in
-      let influences = zip(model.images, model.predictedClasses).map { image, predicted in
+      let deviations = zip(model.images, model.predictedClasses).map { image, predicted in
         weights[image] * ((predicted == classes[image] ? 1 : 0) - cellAccuracies[image])
       }
-      let metric = LinearizedMetric(value: influences.reduce(pooled, +), influences: influences)
+      // The cells are collapsed, like the strata of a `LinearizedMetric`.
+      let influences = zip(model.images, deviations).map { $1 + weights[$0] * (cellAccuracies[$0] - pooled) }
+      let metric = LinearizedMetric(value: deviations.reduce(pooled, +), influences: influences)
       return (model.replicate, metric.clustered(by: Array(patients[model.images])))
     }
     var scores = ModelScores(

@@ -213,29 +213,60 @@ extension TestSets {
   /// Returns the values of some models of an arm, with the influence of each patient if it is known.
   /// - Parameter records: results of `completing(_:)`.
   package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
-    var scores = ModelScores(
-      byReplicate: [:], foldCount: records.first?.trial.experiment.source.foldCount, patientCount: 0)
-    scores.areDeterministic = records.first?.trial.arm.isDeterministic == true
-    scores.areStable = records.first?.trial.isStable(in: metric) == true
-    var classes: [Int: Set<Int>] = [:]
-    for record in records {
-      guard let value = metric.value(of: record), value.isFinite else { continue }
-      let sets = tested(record, scope: metric.scope)
-      let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
-      let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
-      scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
-      let sample = metric.quantity.isSwapTestMetric ? record.result?.swap?[metric.quantity]?.testedImages : nil
-      Self.addPatients(of: sample.map { sample in sets.compactMap { $0.subset(sample) } } ?? sets, to: &classes)
-    }
-    let positiveClass = records.first?.trial.experiment.source.format.positiveClass ?? 1
-    scores.describe(metric, patientsByClass: classes, positiveClass: positiveClass)
+    var scores = scores(of: records, by: metric, value: metric.value)
     guard metric.quantity == .worstGroupAccuracy else { return scores }
+    var patientCounts: [Int] = []
     // The models of a round have one value, which hides how their folds differ.
     for round in Dictionary(grouping: records, by: Round.init).values {
       guard let (pooled, images) = worstGroup(of: round) else { continue }
       scores.byReplicate.merge(pooled.scores(balancedOver: [images]).byReplicate) { $1 }
-      scores.maxEffectiveCount = min(scores.maxEffectiveCount ?? .max, pooled.patientCount(of: images))
+      patientCounts.append(pooled.patientCount(of: images))
     }
+    scores.patientCount = patientCounts.max() ?? 0
+    scores.maxEffectiveCount = patientCounts.min()
+    return scores
+  }
+
+  /// Returns another value of some models, with the influences of the patients on a metric of the same images.
+  package func scores(of records: [TrialRecord], by metric: Metric, value: (TrialRecord) -> Double?) -> ModelScores {
+    let defined = records.filter { value($0)?.isFinite == true }
+    var scores = scores(of: defined, like: metric) { Self.linearized(metric, of: $0, on: $1) }
+    for record in defined {
+      let withoutPatients = LinearizedMetric(value: 0, influences: [])
+      scores.byReplicate[record.trial.replicate, default: withoutPatients].value = value(record) ?? 0
+    }
+    return scores
+  }
+
+  /// Returns the balanced accuracy of some models on the originals of the images that their robust accuracy is about.
+  package func scoresBeforeExchange(of records: [TrialRecord]) -> ModelScores {
+    scores(of: records, like: .robustAccuracy) { record, set in
+      let classes = set.predictions.trueClasses
+      guard let exchanged = record.result?.robustness?.outcomes?[.robustAccuracy]?.values,
+        exchanged.count == classes.count
+      else { return nil }
+      let outcomes = classes.indices.map { image -> Double? in
+        exchanged[image].map { _ in set.predictions.predictedClasses[image] == classes[image] ? 1 : 0 }
+      }
+      return LinearizedMetric(meanOf: outcomes, strata: classes)
+    }
+  }
+
+  /// Leaves out the models for which `linearize` returns `nil`, and the patients to whom it gives no weight.
+  private func scores(
+    of records: [TrialRecord], like metric: Metric, linearize: (TrialRecord, Tested) -> LinearizedMetric?
+  ) -> ModelScores {
+    let trial = records.first?.trial
+    var scores = ModelScores(byReplicate: [:], foldCount: trial?.experiment.source.foldCount, patientCount: 0)
+    scores.areDeterministic = trial?.arm.isDeterministic == true
+    scores.areStable = trial?.isStable(in: metric) == true
+    var classes: [Int: Set<Int>] = [:]
+    for record in records {
+      scores.byReplicate[record.trial.replicate] = Self.mean(
+        over: tested(record, scope: metric.scope), addingPatientsTo: &classes
+      ) { linearize(record, $0) }
+    }
+    scores.describe(metric, patientsByClass: classes, positiveClass: trial?.experiment.source.format.positiveClass ?? 1)
     return scores
   }
 
@@ -244,21 +275,28 @@ extension TestSets {
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
     let sets = tested(meanOf: records, scope: metric.scope)
-    let bySet = sets.compactMap { $0.predictions.linearized(metric.quantity)?.clustered(by: $0.patients) }
-    scores.byReplicate[0] = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
     var classes: [Int: Set<Int>] = [:]
-    Self.addPatients(of: sets, to: &classes)
+    scores.byReplicate[0] = Self.mean(over: sets, addingPatientsTo: &classes) {
+      $0.predictions.linearized(metric.quantity)
+    }
     scores.describe(
       metric, patientsByClass: classes, positiveClass: records[0].trial.experiment.source.format.positiveClass)
     return scores
   }
 
-  private static func addPatients(of sets: [Tested], to patientsByClass: inout [Int: Set<Int>]) {
-    for set in sets {
-      for (patient, trueClass) in zip(set.patients, set.predictions.trueClasses) {
-        patientsByClass[trueClass, default: []].insert(patient)
+  /// Returns the mean of a metric over some test sets, with an influence per patient; `nil` unless all have a value.
+  private static func mean(
+    over sets: [Tested], addingPatientsTo patientsByClass: inout [Int: Set<Int>],
+    linearize: (Tested) -> LinearizedMetric?
+  ) -> LinearizedMetric? {
+    let metrics = sets.compactMap(linearize)
+    guard metrics.count == sets.count else { return nil }
+    for (set, metric) in zip(sets, metrics) {
+      for (index, weight) in zip(set.patients.indices, metric.weights) where weight > 0 {
+        patientsByClass[set.predictions.trueClasses[index], default: []].insert(set.patients[index])
       }
     }
+    return .mean(zip(sets, metrics).map { $1.clustered(by: $0.patients) })
   }
 
   /// The metric with an influence per prediction; `nil` if the results do not have a value for each.

@@ -36,6 +36,6 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.gradientNorms = gradientNorms
   }
 
-  /// The accuracy by which models are selected. It does not reward shortcuts or neglect rare classes, if possible.
+  /// The accuracy by which epochs are selected. It does not reward shortcuts or neglect rare classes, if possible.
   package var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
 }

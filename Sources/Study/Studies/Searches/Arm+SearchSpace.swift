@@ -20,11 +20,6 @@ extension Arm {
     return rates.upperBound < Self.maxNarrowRatio * rates.lowerBound
   }
 
-  /// Whether a pruner or a sampler may compare trials that have `comparesEpochs` with trials that do not.
-  package var searchesEpochSelection: Bool {
-    (isAdaptive || pruner != .none) && searchSpace.dimensions.contains { ["keep", "patience"].contains($0.name) }
-  }
-
   /// The configurations among which the `{choice: [...]}` fields choose, in the order of `searchSpace.subspaces`.
   ///
   /// For example, `optimizer: {choice: [adam, sgd]}` gives two, and an arm without choices has one. Like `Trial.arm`,

@@ -4,7 +4,7 @@ package enum SearchQuery: Equatable, Sendable {
   /// Asks for the `Trial` with the values that the sampler chooses for it.
   case trial
 
-  /// Reports `EpochResult.selectionAccuracy` after an epoch, counted from 1, and asks whether the trial is pruned.
+  /// Reports the `SelectionMetric` after an epoch, counted from 1, and asks whether the trial is pruned.
   /// `isLast` says whether that was its last epoch.
   case shouldPrune(epoch: Int, value: Double, isLast: Bool)
 

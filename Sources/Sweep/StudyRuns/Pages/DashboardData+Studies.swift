@@ -63,7 +63,7 @@ extension DashboardLeaderboard {
     let metric = leaderboard.ranking.metric
     var valuesByTrial: [String: Double] = [:]
     for record in records where record.trial.experiment.name == leaderboard.experiment.name {
-      valuesByTrial[record.trial.id] = metric.value(of: record)
+      valuesByTrial[record.trial.id] = record.selectionValue
     }
     let best = leaderboard.ranking.configurations.prefix(Leaderboard.maxListedCount).map { configuration in
       let hyperparameters = leaderboard.values(of: configuration).map { ($0.name, $0.value.description) }

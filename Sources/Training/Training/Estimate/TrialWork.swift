@@ -98,7 +98,7 @@ package struct TrialWork {
     let source = experiment.source
     let counts = experiment.images
     let testsRobustness = source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
-    let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil || trial.arm.searchesEpochSelection
+    let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
     let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstPrunableEpoch != nil)
     let validationCount = validatesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
     let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0

@@ -203,10 +203,13 @@ package struct RobustnessTest {
 
   /// The score of each image's class minus the largest other score: positive if the image is classified correctly.
   private func margins(_ decisions: [Decision], _ indices: [Int]) -> [Float] {
-    zip(decisions.map(\.scores), indices).map { scores, image in
+    zip(decisions, indices).map { decision, image in
+      let scores = decision.scores
       let trueClass = images.classIndices[image]
       let otherScores = scores.indices.filter { $0 != trueClass }.map { scores[$0] }
-      return scores[trueClass] - (otherScores.max() ?? 0)
+      let margin = scores[trueClass] - (otherScores.max() ?? 0)
+      // The classes of a constant model can be tied, and it still predicts one of them.
+      return margin == 0 && decision.classIndex == trueClass ? .leastNormalMagnitude : margin
     }
   }
 }

@@ -6,8 +6,8 @@ import TestKit
 import Testing
 import TrialResults
 
-/// A model that fails where that of another arm does not is never recommended.
-@Suite struct ShortfallTests {
+/// The default arm is used unless another one has a significantly higher score.
+@Suite struct ModelChoiceTests {
   @Test(arguments: BrokenArmStudy.Defect.allCases)
   func `broken model is never chosen, whatever the plan and the external tests`(defect: BrokenArmStudy.Defect) throws {
     var replacedCount = 0
@@ -16,12 +16,13 @@ import TrialResults
       let report = study.report(isTestedExternally: false)
       let choice = try #require(report.conclusions[0].choice)
       #expect(!study.brokenArms.contains(choice.arm), "seed \(seed): \(report.title)")
-      guard let shortfall = choice.shortfall else { continue }
+      let reason = choice.reason == .better ? "It beats the default" : "It is the reference, and no arm"
+      #expect(report.summary().contains { $0.hasPrefix(reason) }, "seed \(seed)")
+      guard choice.reason == .better else { continue }
       replacedCount += 1
-      #expect(study.brokenArms.contains(shortfall.arm), "seed \(seed)")
-      let advice = "Use “\(choice.arm)”, since “\(shortfall.arm)” fails (exploratory)"
-      #expect(report.title.contains(advice) || report.conclusions[0].metric == .hirescamInside, "seed \(seed)")
-      #expect(report.summary().contains { $0.hasPrefix("caveat: The choice of the model is exploratory") })
+      #expect(
+        report.title.contains("\(choice.isOptimistic ? "of" : "Use") “\(choice.arm)”")
+          || report.conclusions[0].metric == .hirescamInside, "seed \(seed)")
       #expect(study.report(isTestedExternally: true).conclusions[0].choice == choice, "seed \(seed)")
     }
     #expect(replacedCount > 0)
@@ -38,21 +39,30 @@ import TrialResults
     return study.report().conclusions[0]
   }
 
-  @Test func `if every arm fails somewhere, the one that fails far less is chosen, and its failure is named`() {
-    let conclusion = conclusion(skills: [6, 1.1], robustness: [.measured(0), .measured(0.7)])
-    #expect(conclusion.choice?.arm == "arm1")
-    let remaining = conclusion.caveats.compactMap { if case .shortfall(let own) = $0 { own } else { nil } }
-    #expect(remaining.map(\.arm) == ["arm1"] && remaining.map(\.metric) == [Metric(.balancedAccuracy)])
+  @Test func `score is the mean of the two accuracies`() throws {
+    let choice = conclusion(skills: [20, 1.1], robustness: [.measured(0.1), .measured(0.7)]).choice
+    let won = try #require(choice?.wonComparison)
+    #expect(choice?.arm == "arm1" && abs(won.defaultArm.score - 0.55) < 1e-9 && won.originalGain < -0.2)
+    #expect(abs(won.challenger.score - (won.challenger.balancedAccuracy + 0.7) / 2) < 1e-9)
   }
 
   @Test(arguments: [
-    [Robustness.MisledAccuracy.measured(0.8), .measured(0.95)], [.measured(0), .measured(0.5)],
-    [.measured(0.5), .atMost(1, because: .missedShortcut)],
+    [Robustness.MisledAccuracy.measured(0.8), .measured(0.83)], [.measured(0.1), .unreliable(.missedShortcut)],
   ])
-  func `arm that is only a little better, at chance or overestimated changes no choice`(
+  func `arm that is hardly better, or was not tested where the default fails, is not chosen`(
     robustness: [Robustness.MisledAccuracy]
   ) {
     #expect(conclusion(skills: [4, 4], robustness: robustness).choice?.reason == .reference)
+  }
+
+  @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {
+    #expect(conclusion(skills: [1.5, -0.1], robustness: [.measured(0), .measured(0.5)]).choice?.arm == "arm0")
+    #expect(conclusion(skills: [-0.1, 1.5], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
+  }
+
+  @Test func `one model per arm chooses a model, but decides nothing about the methods`() {
+    let conclusion = PatientStudy(.init(skills: [0.8, 3], trials: 1)).report().conclusions[0]
+    #expect(conclusion.choice?.arm == "arm1" && conclusion.differences[0].outcome != .better)
   }
 
   @Test func `arm that has lost the hard folds is compared on the others`() {

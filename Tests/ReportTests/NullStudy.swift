@@ -1,0 +1,201 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Randomness
+import Report
+import Statistics
+import Studies
+import StudyTestKit
+import TrialResults
+
+/// A study of linear probes that are trained, calibrated and tested on made-up features. Each arm and each
+/// configuration has other features of the same quality, and the background says nothing about the class.
+struct NullStudy {
+  private struct Image {
+    let patient: Int
+    let classIndex: Int
+
+    /// The fold or the split; `nil` for the external test set.
+    let part: Int?
+
+    /// Whether the image validates the models of other sites.
+    let isForValidation: Bool
+
+    let hasMask: Bool
+    var features: [Double]
+  }
+
+  /// The last three features are those of the background.
+  private static let featureCount = 8
+  private static let objectFeatureCount = 5
+
+  let design: NullDesign
+  private var random: RandomGenerator
+  private var images: [Image] = []
+  private var study = Study(name: "null", seed: 1, experiments: [])
+  private var records: [TrialRecord] = []
+  private var externalLogits: [String: ClassLogits] = [:]
+
+  init(_ kind: NullDesign.Kind, seed: Int) {
+    var random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "\(kind)"))
+    design = NullDesign(kind, &random)
+    self.random = random
+    for (part, counts) in design.patientCounts.enumerated() {
+      addPatients(counts, to: part)
+    }
+    addPatients(design.externalCounts, to: nil)
+    study.experiments = [experiment]
+    var seen = images
+    let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
+    for trial in study.trials(takingLearningRatesInTurn: rates) {
+      if trial.replicate == 0 || (design.isSearch && trial.fold ?? 0 == 0) { seen = imagesOfAnotherNetwork() }
+      let result = train(trial, on: seen)
+      records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
+    }
+  }
+
+  var report: StudyReport {
+    let folds = (0..<(design.foldCount ?? 1)).map { fold in list(images.filter { $0.part == fold }) }
+    let others = images.filter { $0.part == nil }
+    var stored = ExternalTest.Predictions(images: list(others), trueClasses: others.map(\.classIndex))
+    stored.logits = externalLogits
+    var test = ExternalTest(name: "hospital", dataset: ExternalDataset(path: "hospital"))
+    test.add(stored, of: study.experiments[0], records: records)
+    return StudyReport(
+      study: study, studyText: "", records: records, images: [], examples: [],
+      datasets: [DatasetRecord(experiment: "scans", folds: folds)], externalTests: others.isEmpty ? [] : [test],
+      versions: SyntheticStudy.versions)
+  }
+
+  // MARK: The dataset
+
+  private mutating func noise() -> [Double] {
+    (0..<Self.featureCount).map { _ in random.normal() / 2.squareRoot() }
+  }
+
+  private mutating func addPatients(_ counts: [Int], to part: Int?) {
+    for (classIndex, count) in counts.enumerated() {
+      for number in 0..<count {
+        let hasMask = random.uniform() < design.maskFraction
+        var features = noise()
+        features[classIndex % Self.objectFeatureCount] += design.signal / 2.squareRoot() * (hasMask ? 0.6 : 1)
+        let image = Image(
+          patient: (images.last?.patient ?? -1) + 1, classIndex: classIndex, part: part,
+          isForValidation: number % 5 == 1,
+          hasMask: hasMask, features: features)
+        images += Array(repeating: image, count: 1 + random.uniform(below: design.maxImagesPerPatient))
+      }
+    }
+  }
+
+  /// Half of the variance of the features is the same in all networks. The images of a patient are very much alike.
+  private mutating func imagesOfAnotherNetwork() -> [Image] {
+    let byPatient = images.map { _ in noise() }
+    return images.map { image in
+      var seen = image
+      seen.features = zip(image.features, byPatient[image.patient]).map { $0 + $1 + 0.2 * random.normal() }
+      return seen
+    }
+  }
+
+  private func list(_ images: [Image]) -> TestImages {
+    let patients = design.maxImagesPerPatient > 1 ? images.map(\.patient) : []
+    return TestImages(
+      files: images.indices.map { "\($0).png" }, patients: patients, patientNames: patients.map { "\($0)" })
+  }
+
+  private func split(_ images: [Image], fold: Int) -> (training: [Image], validation: [Image], test: [Image]) {
+    func validates(_ image: Image) -> Bool {
+      design.kind == .sites ? image.isForValidation : image.part == (fold + 1) % design.patientCounts.count
+    }
+
+    let others = images.filter { $0.part != nil && $0.part != fold }
+    return (others.filter { !validates($0) }, others.filter(validates), images.filter { $0.part == fold })
+  }
+
+  private var experiment: Experiment {
+    let counts = (0..<(design.foldCount ?? 1)).map { split(images, fold: $0) }.map {
+      ImageCounts(training: $0.training.count, validation: $0.validation.count, test: $0.test.count)
+    }
+    let format = ImageFormat(
+      height: 32, width: 32, classes: (0..<design.classCount).map { "class\($0)" },
+      segments: design.kind == .fewMasks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
+    var dataset = CustomDataset(
+      settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1, format: format, counts: counts[0],
+      digest: "")
+    dataset.foldCounts = design.hasFolds ? counts : nil
+    dataset.settings.folds = design.foldCount.map { design.kind == .sites ? .sites : .random($0) }
+    dataset.hasRareClasses = Set(design.patientCounts[0]).count > 1
+    let arms = (0..<design.armCount).map { number in
+      var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
+      if design.kind != .seedsOfManyArms { arm.optimizer = .lbfgs }
+      return arm
+    }
+    return Experiment(
+      name: "scans", source: .custom(dataset), images: counts[0], trialsPerArm: counts.count * design.roundCount,
+      minValidationAccuracy: 0, arms: arms)
+  }
+
+  // MARK: The trials
+
+  private mutating func train(_ trial: Trial, on images: [Image]) -> TrialResult {
+    let (training, validation, test) = split(images, fold: trial.fold ?? 0)
+    let model = SoftmaxRegression(
+      features: training.map(\.features), classes: training.map(\.classIndex), classCount: design.classCount,
+      seed: trial.arm.isDeterministic ? nil : random.next())
+    let rule = DecisionRule(
+      logits: validation.map { model.logits(of: $0.features) }, classes: validation.map(\.classIndex))
+
+    func decision(on image: Image) -> Decision {
+      rule(model.logits(of: image.features))
+    }
+
+    func outcomes(of indices: [Int], inBackgroundsOfOwnClass: Bool) -> (accuracy: Double, images: ImageOutcomes) {
+      // All arms get the same backgrounds.
+      var random = RandomGenerator(seed: UInt64(trial.fold ?? 0))
+      let areCorrect = indices.map { index in
+        var image = test[index]
+        let donors = test.filter { ($0.classIndex == image.classIndex) == inBackgroundsOfOwnClass }
+        let background = Self.objectFeatureCount...
+        image.features[background] = donors[random.uniform(below: donors.count)].features[background]
+        return decision(on: image).classIndex == image.classIndex
+      }
+      let accuracy = balancedAccuracy(areCorrect, classes: indices.map { test[$0].classIndex })
+      return (accuracy, ImageOutcomes(areCorrect, of: indices, imageCount: test.count))
+    }
+
+    var result = result(of: test.map(decision), on: test, format: trial.experiment.source.format)
+    let areCorrect = validation.map { decision(on: $0).classIndex == $0.classIndex }
+    let accuracy = balancedAccuracy(areCorrect, classes: validation.map(\.classIndex))
+    result.epochs = [EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)]
+    result.operatingPoint = rule.operatingPoint
+    let masked = test.indices.filter { test[$0].hasMask }
+    if Set(masked.map { test[$0].classIndex }).count > 1 {
+      let exchanged = outcomes(of: masked, inBackgroundsOfOwnClass: false)
+      result.robustness = Robustness(.measured(exchanged.accuracy))
+      result.robustness?.outcomes = [.robustAccuracy: exchanged.images]
+    }
+    if design.kind == .swapTest {
+      let both = [true, false].map { outcomes(of: Array(test.indices), inBackgroundsOfOwnClass: $0).images }
+      result.swap = .tested(control: both[0], swapped: both[1])
+    }
+    externalLogits[trial.id] = ClassLogits(of: images.filter { $0.part == nil }.map(decision))
+    return result
+  }
+
+  private func result(of decisions: [Decision], on test: [Image], format: ImageFormat) -> TrialResult {
+    let predictions = ClassifierPredictions(decisions, trueClasses: test.map(\.classIndex))
+    let accuracy = predictions?.confusion.accuracy?.value ?? 0
+    var result = TrialResult(
+      test: Evaluation(imageCount: test.count, accuracy: accuracy, loss: 1, mapMetrics: [:]), testByClass: [:])
+    result.trueClasses = test.map(\.classIndex)
+    result.predictions = decisions.map(\.classIndex)
+    result.logits = ClassLogits(of: decisions)
+    result.predictionMetrics = predictions.map { PredictionMetrics($0, format: format) }
+    guard design.maxImagesPerPatient > 1 else { return result }
+    let byPatient = Dictionary(zip(test.map(\.patient), decisions.map { [$0] }), uniquingKeysWith: +)
+    result.patientDecisions = PatientDecisions(test.compactMap { byPatient[$0.patient] }.map(Decision.init(meanOf:)))
+    return result
+  }
+}
