@@ -39,6 +39,18 @@ final class FileDownloadTests {
     #expect(!FileManager.default.fileExists(atPath: target.path))
   }
 
+  @Test(
+    arguments: [
+      (["https_proxy": "http://bob:p@s/s@gate:3128", "HTTPS_PROXY": "other"], "http://gate:3128 of https_proxy"),
+      (["https_proxy": "", "ALL_PROXY": "bob:secret@gate", "no_proxy": "ample.org"], "gate of ALL_PROXY"),
+      (["https_proxy": "gate", "NO_PROXY": "localhost, .example.org"], nil),
+      (["https_proxy": "gate", "no_proxy": "*"], nil), (["http_proxy": "gate"], nil),
+    ] as [([String: String], String?)])
+  func `proxy is named without its login, unless it is not used`(environment: [String: String], text: String?) {
+    let proxy = Proxy(for: "https://hub.example.org/file", environment: environment)
+    #expect(proxy?.description == text.map { "the proxy \($0)" })
+  }
+
   @Test func `server that is not running is an error`() {
     server.close()
     #expect(throws: DownloadError.self) { try FileDownload(from: url()).write(to: target) }

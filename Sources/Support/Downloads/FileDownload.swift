@@ -39,7 +39,24 @@ package final class FileDownload {
     if fclose(file) != 0, code == CURLE_OK { code = CURLE_WRITE_ERROR }
     guard code != CURLE_OK else { return }
     unlink(target.path)
-    throw DownloadError(description: String(cString: curl_easy_strerror(code)))
+    throw DownloadError(description: reason(for: code, of: handle))
+  }
+
+  /// Describes a failure, with the settings of the environment that may have caused it.
+  private func reason(for code: CURLcode, of handle: UnsafeMutableRawPointer) -> String {
+    var reason = String(cString: curl_easy_strerror(code))
+    guard code != CURLE_WRITE_ERROR else { return reason }
+    // A redirect may have led to a host with another proxy.
+    let address = heatsweep_curl_get_text(handle, CURLINFO_EFFECTIVE_URL).map { String(cString: $0) } ?? source
+    if let proxy = Proxy(for: address, environment: ProcessInfo.processInfo.environment) {
+      let status = heatsweep_curl_get_number(handle, CURLINFO_HTTP_CONNECTCODE)
+      reason = status >= 300 ? "\(proxy) refuses with HTTP status \(status)" : "\(reason), through \(proxy)"
+    }
+    guard code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE else { return reason }
+    guard let (name, path) = Self.chosenCertificates else {
+      return "\(reason); to trust other certificates, set REQUESTS_CA_BUNDLE to their file"
+    }
+    return "\(reason); \(name) is \(path)"
   }
 
   /// - Parameter handle: a `CURL *`, which Swift imports as a raw pointer.
@@ -54,7 +71,17 @@ package final class FileDownload {
     heatsweep_curl_set_number(handle, CURLOPT_CONNECTTIMEOUT, 10)
     heatsweep_curl_set_number(handle, CURLOPT_LOW_SPEED_TIME, 30)
     heatsweep_curl_set_number(handle, CURLOPT_LOW_SPEED_LIMIT, 1000)
-    if let certificates = Self.certificateFile { heatsweep_curl_set_text(handle, CURLOPT_CAINFO, certificates) }
+    if let path = Self.certificatePath {
+      var isFolder: ObjCBool = false
+      _ = FileManager.default.fileExists(atPath: path, isDirectory: &isFolder)
+      let file = isFolder.boolValue ? nil : path
+      heatsweep_curl_set_text(handle, CURLOPT_CAINFO, file)
+      heatsweep_curl_set_text(handle, CURLOPT_PROXY_CAINFO, file)
+      if isFolder.boolValue {
+        heatsweep_curl_set_text(handle, CURLOPT_CAPATH, path)
+        heatsweep_curl_set_text(handle, CURLOPT_PROXY_CAPATH, path)
+      }
+    }
 
     // The pointer is safe: the callback runs only within `curl_easy_perform`, during which this object is alive.
     let context = Unmanaged.passUnretained(self).toOpaque()
@@ -66,11 +93,14 @@ package final class FileDownload {
     heatsweep_curl_set_progress(handle, callback, context)
   }
 
-  /// The certificates of this machine, as the program `curl` would find them. The library in heatsweep's packages knows
-  /// only the path of the distribution that built it.
-  private static var certificateFile: String? {
-    let environment = ProcessInfo.processInfo.environment
-    let chosen = ["CURL_CA_BUNDLE", "SSL_CERT_FILE"].compactMap { environment[$0] }.first { !$0.isEmpty }
-    return chosen ?? certificateFiles.first { FileManager.default.fileExists(atPath: $0) }
+  /// The variable that names the trusted certificates, as for Python's `requests` and the program `curl`.
+  private static var chosenCertificates: (name: String, value: String)? {
+    ProcessInfo.processInfo.environment.firstSet(of: ["REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE"])
+  }
+
+  /// The file or folder of the trusted certificates. The library in heatsweep's packages knows only the path of the
+  /// distribution that built it.
+  private static var certificatePath: String? {
+    chosenCertificates?.value ?? certificateFiles.first { FileManager.default.fileExists(atPath: $0) }
   }
 }

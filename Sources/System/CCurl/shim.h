@@ -24,4 +24,17 @@ static inline CURLcode heatsweep_curl_set_progress(CURL *handle, curl_xferinfo_c
   return curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, callback);
 }
 
+static inline long heatsweep_curl_get_number(CURL *handle, CURLINFO info) {
+  long number = 0;
+  curl_easy_getinfo(handle, info, &number);
+  return number;
+}
+
+// The text belongs to the handle, and may be null.
+static inline const char *heatsweep_curl_get_text(CURL *handle, CURLINFO info) {
+  char *text = NULL;
+  curl_easy_getinfo(handle, info, &text);
+  return text;
+}
+
 #endif
