@@ -6,7 +6,7 @@
 # port: 22                  # ssh port
 # identity: ~/.ssh/lab      # private ssh key
 # jump: gate.example.org    # jump hosts, [USER@]HOST[:PORT]
-# tunnel: false             # true: workers connect through ssh, for networks that block other connections
+# tunnel: true              # workers connect through ssh; false: never; by default if they cannot connect directly
 # workers: 4                # worker processes; by default `workers_per_gpu` per GPU, or the number of cores divided by `threads`
 # threads: 1                # threads per worker; 1 gives the highest throughput
 # device: auto              # cpu: do not use GPUs

@@ -31,7 +31,7 @@ import Testing
           - "fe80::1%eth0"
         """, name: "hosts.yaml")
     #expect(hosts.map(\.name) == ["lab1", "second", "fe80__1_eth0"])
-    #expect(hosts[0].user == "alice" && hosts[0].workers == 4 && hosts[0].threads == 1 && !hosts[0].tunnel)
+    #expect(hosts[0].user == "alice" && hosts[0].workers == 4 && hosts[0].threads == 1 && hosts[0].tunnel == nil)
     #expect(hosts[0].directory == "scratch")
     var second = HostSettings(name: "second", address: "10.0.0.2")
     second.user = "bob"
@@ -125,9 +125,17 @@ import Testing
     expectError(text, line)
   }
 
+  @Test func `host may name its user, but only once`() throws {
+    let hosts = try HostFile.parse(text: "user: alice\nhosts: [bob@lab3, {host: eve@uni.org@lab4}]", name: "hosts.yaml")
+    #expect(hosts.map(\.user) == ["bob", "eve@uni.org"])
+    #expect(hosts.map(\.address) == ["lab3", "lab4"] && hosts.map(\.name) == ["lab3", "lab4"])
+    expectRefusal("hosts: [{host: bob@lab3, user: eve}]", "hosts[0].user: `bob@lab3` names a user already")
+  }
+
   /// Texts that `ssh` or a shell would interpret as an option or a command.
   @Test(arguments: [
-    "-oProxyCommand=reboot", "a b", "a;reboot", "$(reboot)", "`reboot`", "a\\nb", "|cat", "", "a@b", "a/b", "~", "a'b",
+    "-oProxyCommand=reboot", "a b", "a;reboot", "$(reboot)", "`reboot`", "a\\nb", "|cat", "", "a/b", "~", "a'b",
+    "-l@b", "a@-b", "a@", "$(reboot)@b",
   ])
   func `invalid host names are rejected`(word: String) {
     expectRefusal("hosts: [{host: \"\(word)\"}]", "hosts[0].host: expected the name or address of a host, found ")
@@ -184,7 +192,6 @@ import Testing
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: ("0.0.0.0", 5555), clientAddress: nil, remotePort: 20_001)
     let words = SSHCommand.arguments(for: host, remoteCommand: "do it", tunnel: route.tunnel)
-    #expect(words.first == "ssh")
     #expect(words.suffix(3) == ["--", "lab1.example.org", "do it"])
 
     func follows(_ option: String, _ value: String) -> Bool {
@@ -193,7 +200,7 @@ import Testing
 
     #expect(follows("-l", "alice") && follows("-p", "2222") && follows("-J", "gate") && follows("-i", "/keys/a b"))
     #expect(follows("-o", "BatchMode=yes"))
-    #expect(follows("-R", "127.0.0.1:20001:127.0.0.1:5555") && follows("-o", "ExitOnForwardFailure=yes"))
+    #expect(words.contains("127.0.0.1:20001:127.0.0.1:5555") && follows("-o", "ControlMaster=no"))
   }
 
   @Test(arguments: [

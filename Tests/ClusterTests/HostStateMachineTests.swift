@@ -223,7 +223,9 @@ import ZeroMQ
 
   @Test func `messages of the agent are sanitized and displayed`() throws {
     var machine = try starting()
-    #expect(machine.handle(.warning(reason: "cannot reach\ttcp"), at: .zero) == [.notify("cannot reach tcp")])
+    let notice = "cannot reach tcp; using an ssh tunnel instead. To start with one, set `tunnel: true`"
+    var blocked = machine
+    #expect(blocked.handle(.unreachable(reason: "cannot reach\ttcp"), at: .zero).first == .notify(notice))
     #expect(
       machine.processExited(.exited(1), output: "", errors: "Error: no\u{1B}[2J room\n", at: .zero) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason == "Error: no [2J room")
@@ -415,6 +417,41 @@ import ZeroMQ
     #expect(machine.update(moved, at: .zero) == [.kill] && machine.host == moved)
   }
 
+  /// Lets the next check succeed, and returns the route of the agent; `nil` if none is started.
+  private func nextRoute(of machine: inout HostStateMachine) throws -> CoordinatorRoute? {
+    _ = machine.tick(at: machine.nextAttempt)
+    let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
+    return if case .startAgent(let route, _) = actions.first { route } else { nil }
+  }
+
+  @Test func `blocked workers get a tunnel, and the direct route again if the tunnel is refused`() throws {
+    var machine = try running()
+    #expect(machine.handle(.unreachable(reason: "blocked"), at: .zero).contains(.send(.stop)))
+    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+    let port = try #require(try nextRoute(of: &machine)?.tunnel?.remotePort)
+    let warning = "Warning: remote port forwarding failed for listen port"
+    #expect(machine.handle(errors: "\(warning) 8888\r\n", at: .zero).isEmpty)
+    #expect(machine.handle(errors: "\(warning) \(port)\r\n", at: .zero) == [.send(.stop)])
+    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+    #expect(machine.reason.contains("AllowTcpForwarding"))
+    #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
+  }
+
+  @Test func `a host that forbids a tunnel never gets one`() throws {
+    var host = HostSettings(name: "lab1", address: "lab1")
+    host.tunnel = false
+    host.jump = "gate"
+    let bundle = try Self.bundle.get()
+    var machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
+    #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
+    let notice = "blocked; open that port in the firewall, or set `tunnel: true` in the host file"
+    #expect(machine.handle(.unreachable(reason: "blocked"), at: .zero) == [.notify(notice)])
+
+    machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("127.0.0.1", 5555), seed: 1)
+    #expect(try nextRoute(of: &machine) == nil)
+    #expect(machine.phaseName == "failed" && machine.reason.contains("remove `tunnel: false`"))
+  }
+
   @Test func `the port of a tunnel changes only if it is in use`() throws {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = true
@@ -423,12 +460,7 @@ import ZeroMQ
 
     func port(_ errors: String?) throws -> Int? {
       if let errors { _ = machine.processExited(.exited(255), output: "", errors: errors, at: .zero) }
-      _ = machine.tick(at: machine.nextAttempt)
-      guard
-        case .startAgent(let route, _) = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
-          .first
-      else { return nil }
-      return route?.tunnel?.remotePort
+      return try nextRoute(of: &machine)?.tunnel?.remotePort
     }
 
     let first = try #require(try port(nil))

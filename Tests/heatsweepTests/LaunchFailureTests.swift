@@ -49,6 +49,17 @@ extension EndToEndTests {
       #expect(run.errors.contains("old: cannot run workers: "))
     }
 
+    @Test func `launch that reaches no host fails despite --detach, unless it has local workers`() throws {
+      let (sandbox, environment) = try sandbox(
+        hosts: "  - down\n  - refuses\n  - old\n", tinyStudy: SmallStudy.text(arms: ["{name: a}"], trials: 1))
+      let run = try sandbox.start(Self.arguments + ["--detach"], environment: environment)
+      #expect(try run.waitForExit() == 1)
+      #expect(run.errors.contains(/(?s)No route to host.*Error: no host can run .*hosts.yaml/), "\(run.errors)")
+      #expect(try sandbox.run("status", "output").output.hasPrefix("small: failed, "))
+      try DetachedStudy(Self.arguments + ["--workers", "1"], in: sandbox, environment: environment).waitForExit()
+      #expect(try sandbox.column("state") == ["size-a-00": "done"])
+    }
+
     @Test func `workers reconnect to a restarted launch`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n")
       let first = try sandbox.start(Self.arguments, environment: environment)

@@ -83,8 +83,7 @@ extension EndToEndTests {
         #expect(run.errors.contains(text), "\(run.errors)")
       }
       #expect(!run.errors.contains("accept its key"))
-      run.signal(SIGINT)
-      #expect(try run.waitForExit() == 130, "\(run.errors)")
+      #expect(try run.waitForExit() == 1, "\(run.errors)")
     }
 
     /// Outages affect outgoing, incoming, and all traffic of manually started workers.
@@ -272,17 +271,17 @@ extension String {
     #expect(!FileManager.default.fileExists(atPath: sandbox.root.path + "/sweeps/s/lab1/lab1-1.process"))
   }
 
-  @Test func `tunnel is suggested only if the network blocks a running worker`() throws {
+  @Test func `coordinator is reported as unreachable only if the network blocks a running worker`() throws {
     let sandbox = try StudySandbox()
     let path = try sandbox.run("keys", "make", "lab1").output.trimmingCharacters(in: .newlines)
     let isolated = try Agent(
       key: String(contentsOfFile: path, encoding: .utf8), in: sandbox.root.appending(path: "a"))
     let crashing = try Agent(key: "damaged", in: sandbox.root.appending(path: "b"))
-    try eventually("the tunnel is suggested: \(isolated.reports)") { isolated.reports.contains("tunnel: true") }
+    try eventually("it is reported: \(isolated.reports)") { isolated.reports.contains("unreachable") }
     try eventually("the crashing worker is not restarted: \(crashing.reports)") {
       crashing.reports.contains("\"willRestart\":false")
     }
-    #expect(!crashing.reports.contains("tunnel"))
+    #expect(!crashing.reports.contains("unreachable"))
     for agent in [isolated, crashing] {
       try agent.stop()
     }

@@ -28,8 +28,8 @@ final class DetachingDisplay: StudyObserver {
   }
 
   func refresh(_ status: StudyStatus) {
-    // If no host can run workers, the study is about to end with an error, which the user should see.
-    let isReady = launcher.map { $0.haveAllHostsReported && $0.failure == nil } ?? true
+    // Without usable hosts and other workers, the study is about to end with an error, which the user should see.
+    let isReady = launcher.map { $0.haveAllHostsReported && ($0.failure == nil || !status.workers.isEmpty) } ?? true
     if isReady || (status.elapsedSeconds ?? 0) >= Self.maxDelay { detach() }
   }
 

@@ -39,7 +39,7 @@ extension StudyDirectory {
 }
 
 extension LaunchConfiguration {
-  /// Returns an evaluator that uses the hosts that have trained the models; `nil` without a host file.
+  /// Returns an evaluator that uses the hosts that have trained the models; `nil` if none can take part.
   fileprivate func makeEvaluator() -> DistributedEvaluator? {
     guard var hostFile else { return nil }
     do {
@@ -51,6 +51,7 @@ extension LaunchConfiguration {
     // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
     // on a loopback address, which workers reach through an SSH tunnel. Without `--bind`, any free port will do.
     let loopback = endpoint == nil ? nil : Endpoint(.tcp(host: "127.0.0.1", port: 0))
+    guard loopback == nil || hostFile.hosts.contains(where: { $0.tunnel != false }) else { return nil }
     return DistributedEvaluator(
       hostFile: hostFile, endpoint: loopback, keys: options.keyDirectory, cache: options.cache)
   }

@@ -17,8 +17,8 @@ package enum AgentReport: Codable, Equatable {
   /// A worker has exited. `WorkerSlot.ExitReport` documents the values from `identity` to `isClean`.
   case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
 
-  /// A problem to be displayed that does not stop the workers.
-  case warning(reason: String)
+  /// The workers keep running, but cannot connect to the coordinator's endpoint.
+  case unreachable(reason: String)
 
   /// The maximum length of a line in bytes, so that a host cannot exhaust the memory of the coordinator's machine.
   static let maxLineLength = 131_072

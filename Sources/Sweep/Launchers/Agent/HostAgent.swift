@@ -247,8 +247,7 @@ package final class HostAgent {
     else { return }
     // If no worker is connected, a test connection shows whether the network is the cause.
     guard !ConnectionTable.hasConnection(toPort: port), let error = endpoint.connectionError else { return }
-    let fix = "open that port in the firewall, or set `tunnel: true` in the host file"
-    report(.warning(reason: "its workers cannot reach \(configuration.endpoint) (\(error)); \(fix)"))
+    report(.unreachable(reason: "its workers cannot reach \(configuration.endpoint) (\(error))"))
   }
 
   private func report(_ report: AgentReport) {

@@ -7,9 +7,12 @@ package struct CoordinatorRoute: Equatable {
   package private(set) var tunnel: SSHTunnel?
 
   /// Chooses a direct route if possible, and otherwise a tunnel from `remotePort`.
-  /// - Parameter clientAddress: the address of the ssh client, which is the coordinator's machine, as seen by the host.
+  /// - Parameters:
+  ///   - clientAddress: the address of the ssh client, which is the coordinator's machine, as seen by the host.
+  ///   - isDirectRouteBlocked: whether the host's workers have failed to connect directly.
   package init(
-    host: HostSettings, coordinatorAddress: (host: String, port: Int), clientAddress: String?, remotePort: Int
+    host: HostSettings, coordinatorAddress: (host: String, port: Int), clientAddress: String?, remotePort: Int,
+    isDirectRouteBlocked: Bool = false
   ) {
     let bindsAllInterfaces = ["0.0.0.0", "*"].contains(coordinatorAddress.host)
     let isLoopback = coordinatorAddress.host.hasPrefix("127.") || coordinatorAddress.host == "localhost"
@@ -17,9 +20,10 @@ package struct CoordinatorRoute: Equatable {
     // The coordinator's socket is IPv4 only.
     let clientIPv4Address = clientAddress?.contains(":") == true ? nil : clientAddress
     let directAddress: String? = bindsAllInterfaces ? clientIPv4Address : coordinatorAddress.host
+    let prefersTunnel = host.tunnel ?? (isDirectRouteBlocked || host.jump != nil)
     if host.isLocal {
       endpoint = "tcp://\(localAddress)"
-    } else if let directAddress, !isLoopback, !host.tunnel, host.jump == nil {
+    } else if let directAddress, !isLoopback, !prefersTunnel {
       endpoint = "tcp://\(directAddress):\(coordinatorAddress.port)"
     } else {
       // The host cannot connect back directly, or may not be able to, as behind a jump host.
@@ -33,4 +37,10 @@ package struct CoordinatorRoute: Equatable {
 package struct SSHTunnel: Equatable {
   package let remotePort: Int
   package let target: String
+
+  /// The argument of ssh's option `-R`.
+  var forwarding: String { "127.0.0.1:\(remotePort):\(target)" }
+
+  /// The end of the line that ssh prints if the host does not open the port.
+  var refusal: String { "port forwarding failed for listen port \(remotePort)" }
 }

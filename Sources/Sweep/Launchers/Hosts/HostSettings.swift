@@ -20,8 +20,8 @@ package struct HostSettings: Sendable, Equatable {
   /// The path of the private ssh key; `nil` for that of the ssh configuration.
   package var identity: String?
 
-  /// Whether workers connect to the coordinator through the ssh connection.
-  package var tunnel = false
+  /// Whether workers connect to the coordinator through the ssh connection; `nil` for only if they have to.
+  package var tunnel: Bool?
 
   /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkerCount`.
   package var workers: Int?
@@ -88,7 +88,7 @@ extension HostSettings {
   /// The fields that only an item of `hosts` has; `sharedFields` may also be set for all hosts at the top of the file.
   package static let perHostFields = [
     FieldDefinition(
-      "host", "The host name or address, as for `ssh`; `local` for the machine on which you run the study."),
+      "host", "`[USER@]HOST`, as for `ssh`; `local` for the machine on which you run the study."),
     FieldDefinition(
       "name",
       "The name in displays and logs, of its authentication key, and the prefix of its workers; `host` by default."
@@ -101,7 +101,7 @@ extension HostSettings {
     FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
     FieldDefinition("identity", "The private ssh key file; by default that of the ssh configuration."),
     FieldDefinition(
-      "tunnel", "Whether workers connect through the ssh connection; `false` by default; always with `jump`."),
+      "tunnel", "Whether workers connect through the ssh connection; by default only if they have to."),
     FieldDefinition(
       "workers",
       """
@@ -141,8 +141,14 @@ extension HostSettings {
     let fields = item.node.text == nil ? try item.fields(known: (Self.perHostFields + Self.sharedFields).names) : nil
     let addressField = try fields?.required("host") ?? item
     self = defaults
-    address = try addressField.text(expected: "the name or address of a host") {
-      $0.fullyMatches(Pattern.host) && $0.count <= 253
+    let destination = try addressField.text(expected: "the name or address of a host") {
+      $0.fullyMatches("(\(Pattern.user)@)?(\(Pattern.host))") && $0.count <= 253
+    }
+    address = destination
+    if let separator = destination.lastIndex(of: "@") {
+      if let field = fields?["user"] { throw field.error("`\(destination)` names a user already; remove one of them") }
+      user = String(destination[..<separator])
+      address = String(destination[separator...].dropFirst())
     }
     let givenName = try fields?["name"]?.text(
       expected: "a name of 1 to \(Self.maxNameLength) letters, digits, `.`, `-` and `_`"

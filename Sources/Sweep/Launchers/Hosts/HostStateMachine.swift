@@ -25,7 +25,7 @@ package struct HostStateMachine {
     /// `reconnectTime` is set once a worker has failed. Reconnecting repairs a damaged copy of the executable.
     case running(since: Duration, reconnectTime: Duration?)
 
-    /// All workers have failed, and the agent was told to exit.
+    /// All workers or their tunnel have failed, and the agent was told to exit.
     case stoppingAfterFailure(deadline: Duration, reason: String)
 
     /// Waits until the agent has stopped all workers. Then `nextSettings`, if any, replace the host's settings.
@@ -93,6 +93,12 @@ package struct HostStateMachine {
   /// The port on the host that is forwarded to the coordinator if workers cannot connect directly.
   private var remotePort: Int
 
+  /// The tunnel of the latest agent; `nil` if its workers connect directly.
+  private var tunnel: SSHTunnel?
+
+  /// Whether workers have failed to connect directly, and no tunnel has been refused since.
+  private var isDirectRouteBlocked = false
+
   /// - Parameter mayHaveWorkers: whether a previous run may have left workers or files on the host.
   package init(
     host: HostSettings, bundle: ProgramBundle, coordinatorAddress: (host: String, port: Int)?, seed: UInt64,
@@ -120,6 +126,9 @@ package struct HostStateMachine {
   var isRunning: Bool { if case .running = phase { true } else { false } }
   var hasFailed: Bool { if case .failed = phase { true } else { false } }
   var isShuttingDown: Bool { if case .shutDown = goal { true } else { false } }
+
+  /// Whether the host was tried, and no login has succeeded in this run.
+  var wasNeverReached: Bool { facts == nil && failedAttempts > 0 }
 
   /// Whether the host has a connected worker, or a known reason why it has none.
   var hasConnectedOrFailed: Bool {
@@ -172,10 +181,28 @@ package struct HostStateMachine {
     workers.haveConnectedOrFailed = true
   }
 
+  /// Handles the standard error of the current process so far, since ssh goes on if its tunnel is refused.
+  package mutating func handle(errors: String, at now: Duration) -> [HostAction] {
+    guard let tunnel, errors.contains(tunnel.refusal) else { return [] }
+    self.tunnel = nil
+    // A stale ssh session may still hold the port. If the host allows no tunnels, the direct route may recover.
+    remotePort = Int.random(in: Self.tunnelPorts, using: &random)
+    isDirectRouteBlocked = false
+    switch phase {
+    case .starting, .running:
+      let reason = "no tunnel: its port \(tunnel.remotePort) is in use, or its sshd needs `AllowTcpForwarding yes`"
+      phase = .stoppingAfterFailure(deadline: now + Self.stopTimeout, reason: reason)
+      return [.send(.stop)]
+    case .waiting, .checking, .copying, .stoppingAfterFailure, .stopping, .disconnecting, .stopped, .failed: return []
+    }
+  }
+
   /// Handles the exit of the current process, after all its output was read.
   package mutating func processExited(_ status: ExitStatus, output: String, errors: String, at now: Duration)
     -> [HostAction]
   {
+    // The process no longer needs to be told to stop.
+    _ = handle(errors: errors, at: now)
     switch phase {
     case .checking:
       if let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
@@ -191,7 +218,6 @@ package struct HostStateMachine {
 
   /// Handles a process that could not be started, was killed, or has exited without completing its task.
   package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
-    if failure.isPortInUse { remotePort = Int.random(in: Self.tunnelPorts, using: &random) }
     switch phase {
     // If a reconnection was planned anyway, there is no backoff.
     case .disconnecting, .running(_, reconnectTime: .some):
@@ -218,6 +244,11 @@ package struct HostStateMachine {
       phase = .running(since: now, reconnectTime: nil)
       return handle(report, at: now)
     case .running(let start, let reconnectTime):
+      if case .unreachable(let reason) = report, host.tunnel == nil, tunnel == nil, !host.isLocal {
+        isDirectRouteBlocked = true
+        let notice = "\(reason.sanitized()); using an ssh tunnel instead. To start with one, set `tunnel: true`"
+        return [.notify(notice)] + stopWorkers(at: now)
+      }
       let actions = workers.handle(report, isStopping: false)
       if workers.haveAllEnded { return actions + handleAllWorkersExited(at: now) }
       if workers.hasFailure { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
@@ -301,7 +332,13 @@ package struct HostStateMachine {
       return [.startAgent(nil, workers: 0)] + stopWorkers(at: now, within: Self.setupTimeout)
     }
     let route = CoordinatorRoute(
-      host: host, coordinatorAddress: coordinatorAddress, clientAddress: facts.clientAddress, remotePort: remotePort)
+      host: host, coordinatorAddress: coordinatorAddress, clientAddress: facts.clientAddress, remotePort: remotePort,
+      isDirectRouteBlocked: isDirectRouteBlocked)
+    guard route.tunnel == nil || host.tunnel != false else {
+      return fail(
+        "it has no route to the coordinator; remove `tunnel: false`, or --bind an IPv4 address that it reaches")
+    }
+    tunnel = route.tunnel
     let count = host.workers ?? facts.defaultWorkerCount(for: host)
     phase = .starting(deadline: now + Self.setupTimeout)
     workers.reset(count: count)
@@ -335,7 +372,10 @@ package struct HostStateMachine {
   }
 
   private mutating func apply(_ new: HostSettings) {
-    if !new.hasSameDestination(as: host) { mayHaveWorkers = false }
+    if !new.hasSameDestination(as: host) {
+      mayHaveWorkers = false
+      isDirectRouteBlocked = false
+    }
     host = new
   }
 

@@ -10,7 +10,7 @@ final class ManagedHost {
   private(set) var finishedTrials = 0
 
   /// The running ssh process, if any. Releasing it kills the process.
-  private var process: PipedProcess?
+  private var process: SSHProcess?
 
   /// The public key of the host's workers; `nil` without a valid key.
   private var publicKey: String?
@@ -72,8 +72,7 @@ final class ManagedHost {
   /// Flushes the pending input of ssh, and passes the agent's reports and the exit of ssh to the state machine.
   func readOutput(at now: Duration) {
     guard let process else { return }
-    process.write()  // Without new bytes, this flushes.
-    let bytes = process.read()
+    let bytes = process.poll()
     do {
       try reportLines.append(bytes)
       while let line = try reportLines.next() {
@@ -85,11 +84,12 @@ final class ManagedHost {
       // A line has exceeded the limit. The exit of the killed process schedules another attempt.
       reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
       notify("\(error)", at: now)
-      process.kill()
+      process.end()
     }
-    guard let status = process.exitStatus else { return }
+    let pipes = process.pipes
+    guard let status = pipes.exitStatus else { return step(at: now) { $0.handle(errors: pipes.errorText, at: now) } }
     self.process = nil
-    step(at: now) { $0.processExited(status, output: process.outputText, errors: process.errorText, at: now) }
+    step(at: now) { $0.processExited(status, output: pipes.outputText, errors: pipes.errorText, at: now) }
   }
 
   private func perform(_ action: HostAction, at now: Duration) throws {
@@ -98,7 +98,7 @@ final class ManagedHost {
     case .copyExecutable: try startCopy()
     case .startAgent(let route, let count): try startAgent(route, workerCount: count)
     case .send(let command): send(command.rawValue)
-    case .kill: process?.kill()
+    case .kill: process?.end()
     case .log(let number, let bytes): StudyLogs.append(bytes, to: logFile(of: number).path)
     case .workerExited(let identity, let description, let crash):
       emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
@@ -126,7 +126,7 @@ final class ManagedHost {
   }
 
   private func send(_ line: String) {
-    process?.write(Data("\(line)\n".utf8))
+    process?.pipes.write(Data("\(line)\n".utf8))
   }
 
   private func logFile(of worker: Int) -> URL {
@@ -141,7 +141,8 @@ final class ManagedHost {
 
   private func start(_ kind: RemoteScript, tunnel: SSHTunnel? = nil) throws {
     reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
-    process = try PipedProcess(SSHCommand.arguments(for: settings, remoteCommand: kind.command, tunnel: tunnel))
+    let command = SSHCommand.arguments(for: settings, remoteCommand: kind.command, tunnel: tunnel)
+    process = try SSHProcess(command, hasTunnel: tunnel != nil)
     send(script(kind))
   }
 
@@ -150,7 +151,7 @@ final class ManagedHost {
   private func startCopy() throws {
     let pipeline = #"{ printf '%s\n' "$0"; \#(context.programBundle.archiveCommand); } 2>/dev/null | "$@""#
     let ssh = SSHCommand.arguments(for: settings, remoteCommand: RemoteScript.copy.command)
-    process = try PipedProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
+    process = try SSHProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
   }
 
   /// - Parameter route: `nil` for an agent that starts no workers and only stops orphaned ones, so it needs no key.

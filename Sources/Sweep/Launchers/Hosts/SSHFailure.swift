@@ -6,16 +6,12 @@ import Processes
 package struct SSHFailure: Error {
   private static let hostKeyRejected = "Host key verification failed"
   private static let loginDenied = "Permission denied ("
-  private static let portInUse = "port forwarding failed"
 
   /// The last error message of ssh or the remote command, with a fix if one is known.
   let message: String
 
   /// Whether only the user can fix the problem, so that frequent attempts are pointless.
   let needsUserAction: Bool
-
-  /// Whether the port of the tunnel is in use on the host, for example still held by a stale ssh session.
-  private(set) var isPortInUse = false
 
   package init(_ message: String, needsUserAction: Bool = false) {
     self.message = message.sanitized()
@@ -29,7 +25,6 @@ package struct SSHFailure: Error {
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
     needsUserAction = lines.contains { $0.contains(Self.hostKeyRejected) || $0.contains(Self.loginDenied) }
-    isPortInUse = standardError.contains(Self.portInUse)
   }
 
   private static func message(in lines: [String], host: HostSettings) -> String? {
@@ -43,6 +38,7 @@ package struct SSHFailure: Error {
       let command = (["ssh"] + SSHCommand.loginOptions(for: host) + [host.address]).joined(separator: " ")
       return "\(last) Connect once with `\(command)` and accept its key"
     }
-    return last.contains(loginDenied) ? "\(last) Set up login without a password, for example with ssh-copy-id" : last
+    guard last.contains(loginDenied) else { return last }
+    return "\(last) Set up login without a password, for example with ssh-copy-id, or keep a ControlMaster running"
   }
 }

@@ -41,7 +41,8 @@ package final class SSHLauncher: Launcher {
     bundle = try ProgramBundle.current()
   }
 
-  package var isRunning: Bool { hosts.contains(where: \.hasProcess) }
+  /// Whether an ssh process is worth waiting for, which a further attempt at a host that was never reached is not.
+  package var isRunning: Bool { hosts.contains { $0.hasProcess && !$0.state.wasNeverReached } }
 
   /// Always `true`, since hosts may be added at any time.
   package var hasWorkers: Bool { true }
@@ -51,8 +52,10 @@ package final class SSHLauncher: Launcher {
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
-    guard !activeHosts.isEmpty, activeHosts.allSatisfy(\.state.hasFailed) else { return nil }
-    return "no host can run workers; see the messages above"
+    // Once any host has been usable, those that cannot be reached are waited for.
+    let isNoneUsable = hosts.allSatisfy { $0.state.hasFailed || $0.state.wasNeverReached }
+    guard !activeHosts.isEmpty, isNoneUsable || activeHosts.allSatisfy(\.state.hasFailed) else { return nil }
+    return "no host can run workers; see the messages above, and check the hosts in \(hostFile.path)"
   }
 
   package var summary: [String] {
