@@ -163,8 +163,8 @@ extension EndToEndTests {
     }
 
     private func finishFromPython() throws {
-      let call =
-        #"heatsweep.run("photos", "output", model="compact", kubernetes=2, image="\#(KubernetesCluster.image)")"#
+      let options = #"kubernetes=2, image="\#(KubernetesCluster.image)", without="patch""#
+      let call = #"heatsweep.run("photos", "output", model="compact", \#(options))"#
       let path = repositoryRoot.appending(path: "scripts/python").path
       let messages = try user.run("PYTHONPATH='\(path)' python3 -c 'import heatsweep; print(\(call).state)'")
       #expect(messages.contains("Model for predict") && messages.hasSuffix("report.html\ncomplete\n"), "\(messages)")

@@ -277,6 +277,12 @@ extension EndToEndTests {
       let again = try cluster.attempt([SlurmCluster.program, "run", "output"])
       #expect(try again.waitForExit() == 0 && again.errors.contains("nothing was submitted"), "\(again.errors)")
       #expect(try cluster.run("squeue", "--noheader") == "")
+
+      // The command for more trials names no launcher.
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 2), to: "small.yaml")
+      let extended = try cluster.submit(["small.yaml", "--output", "output"])
+      try extended.waitForJobs()
+      #expect(extended.workerLog(1).contains("starting size-a-01"))
     }
 
     @Test func `trials that crash every worker fail, and the worker's job goes on`() throws {

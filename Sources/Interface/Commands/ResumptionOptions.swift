@@ -35,11 +35,11 @@ struct ResumptionOptions: ParsableArguments {
     return retry.isEmpty ? nil : .trials(retry)
   }
 
-  /// The name of one of these options that is set, for error messages; `nil` if none is.
-  var firstSetOption: String? {
+  /// Returns the name of a set option that the run of a study file cannot have; `nil` if there is none.
+  func firstInvalidOption(hasPreviousRun: Bool) -> String? {
     if data != nil { return "--data" }
-    if local { return "--local" }
-    if !without.isEmpty { return "--without" }
+    if local, !hasPreviousRun { return "--local" }
+    if !without.isEmpty, !hasPreviousRun { return "--without" }
     if retryFailed { return "--retry-failed" }
     return retry.isEmpty ? nil : "--retry"
   }

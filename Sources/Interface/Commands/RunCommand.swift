@@ -10,7 +10,8 @@ struct RunCommand: ParsableCommand {
     discussion: """
       Trains and evaluates all trials, and writes the report. Ctrl-C stops the study; run the same command to resume \
       it. Closing the terminal does not stop it. If you add trials, arms or experiments to the study file and run the \
-      command again, only the new trials are trained.
+      command again, only the new trials are trained, with the options of the last run; --local and --without \
+      unset them.
 
       For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per \
       class, or a table that lists the images.
@@ -52,12 +53,20 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var versionOption: TrainingVersionOption
 
+  /// The directory in which the study file or the folder has been run before; `nil` if there is none.
+  private var previousOutput: URL? { study.source.previousOutput(output, draft: folder.options) }
+
   func validate() throws {
+    if resumption.local, let backendOption = options.settings.backend.option {
+      throw ValidationError("expected either --local or \(backendOption.flag)")
+    }
     if study.source.isOutputDirectory {
       try validateResumption()
     } else {
-      try withUsageErrors { try options.settings.validateCombination(in: options.mode) }
-      if let option = resumption.firstSetOption {
+      let hasPreviousRun = previousOutput != nil
+      // Otherwise, the options are checked together with the stored ones.
+      if !hasPreviousRun { try withUsageErrors { try options.settings.validateCombination(in: options.mode) } }
+      if let option = resumption.firstInvalidOption(hasPreviousRun: hasPreviousRun) {
         throw ValidationError("\(option) needs the output directory of a study, and \(study.path) is not one")
       }
     }
@@ -66,7 +75,9 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try options.background.detachIfRequested()
     if !study.source.isOutputDirectory {
-      let launch = try LaunchConfiguration(options.settings, mode: options.mode)
+      // The stored options are read before the study is edited, since they are trusted only for the stored study.
+      let launch =
+        try previousOutput.map(configuration(resuming:)) ?? LaunchConfiguration(options.settings, mode: options.mode)
       try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
     } else if resumption.queueOnly {
       try resumption.trialRetry?.requeueForLaterRun(in: URL(filePath: study.path))
@@ -82,18 +93,19 @@ struct RunCommand: ParsableCommand {
         throw ValidationError("--queue-only does not start the study; give the other options when you run the study")
       }
     }
-    if resumption.local, let backendOption = options.settings.backend.option {
-      throw ValidationError("expected either --local or \(backendOption.flag)")
-    }
     guard output == nil, subset.isEmpty, folder.options == StudyDraft.Options(), !study.skip.skipDamaged else {
       throw ValidationError(
         "\(study.path) is an output directory, whose study is resumed unchanged; to change it, run its study file")
     }
   }
 
-  private func resume(_ directory: URL) throws {
-    let launch = try LaunchConfiguration(
+  private func configuration(resuming directory: URL) throws -> LaunchConfiguration {
+    try LaunchConfiguration(
       resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
+  }
+
+  private func resume(_ directory: URL) throws {
+    let launch = try configuration(resuming: directory)
     let studyRun = try StudyRun(
       resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
       datasets: launch.options.cache.makeDatasetStore())

@@ -76,6 +76,31 @@ extension EndToEndTests {
       try expectRefusal("moved")
     }
 
+    @Test func `extended study keeps its options, if they were stored for the study before the extension`() throws {
+      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
+
+      func run(trials: Int, _ options: String...) throws -> ProgramRun {
+        try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: trials, TinyStudy.lightModel), to: "small.yaml")
+        let run = try sandbox.start(["run", "small.yaml"] + options, environment: environment)
+        try run.waitForExit()
+        return run
+      }
+
+      _ = try run(trials: 1, "--hosts", "hosts.yaml", "--on-finish", Self.hook)
+      let extended = try run(trials: 2).errors
+      #expect(extended.contains(/of the previous run: --hosts \S+ --on-finish 'echo/), "\(extended)")
+      #expect(extended.contains(/size-a-01 done in .* on here-1/), "\(extended)")
+
+      try FileManager.default.copyItem(
+        at: sandbox.root.appending(path: "heatsweep-output-small"), to: sandbox.root.appending(path: "copy"))
+      try expectSingleLineError(try run(trials: 3, "--output", "copy"), ["was launched with --hosts ", "no record"])
+      #expect(try sandbox.run("status", "copy").output.hasPrefix("small: complete, 2/2 "))
+
+      let local = try run(trials: 3, "--local", "--device", "cpu", "--workers", "1").errors
+      #expect(local.contains(/size-a-02 done in .* on worker-1/), "\(local)")
+      #expect(sandbox.text("outcomes") == "complete\ncomplete\ncomplete\n")
+    }
+
     @Test func `directory of a coordinator resumes as a coordinator`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       try sandbox.succeed(["coordinator", "tiny.yaml", "--bind", "ipc://socket", "--output", "output"])

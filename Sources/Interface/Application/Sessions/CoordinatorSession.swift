@@ -66,7 +66,7 @@ struct CoordinatorSession {
   private func begin() throws {
     // The launch options of a Slurm job were stored when it was submitted.
     if session.settings.backend != .slurm {
-      try StoredLaunch.write(session.launch, to: directory)
+      try session.storeLaunch()
       try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()
     }
     if session.launch.endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }

@@ -92,7 +92,7 @@ final class KubernetesSession {
   private func submitOrAttach() throws -> Bool {
     if try jobs.activeSubmissionName != nil {
       Logger.console.info("the study is on Kubernetes; following it")
-      try StoredLaunch.write(session.launch, to: directory)
+      try session.storeLaunch()
       return false
     }
     // A complete study needs no request, and thus no cluster. Others check the cluster before the directory is changed.

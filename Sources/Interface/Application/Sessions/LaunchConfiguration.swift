@@ -25,6 +25,9 @@ package struct LaunchConfiguration {
   /// The options as text, to store them, to pass them to other processes, and to read those that are plain strings.
   package let settings: LaunchSettings
 
+  /// The part of `settings` that comes from the output directory, and not from the command line.
+  private(set) var inheritedSettings = LaunchSettings(options: [])
+
   /// The numbers, the device and the directories among the settings, which are valid or not regardless of the backend.
   package let options: ParsedOptions
 
@@ -53,7 +56,8 @@ package struct LaunchConfiguration {
   package init(
     resuming directory: URL, with new: LaunchSettings, without removed: [LaunchSettings.Name], mode: Mode
   ) throws {
-    try Self.requireSupportedVersion(of: directory)
+    // Without stored options, the store may still be incomplete, because its first coordinator was killed.
+    if StoredLaunch.file(in: directory).fileStatus != nil { try Self.requireSupportedVersion(of: directory) }
     guard let stored = try StoredLaunch.read(in: directory) else {
       try self.init(new, mode: mode)
       return
@@ -66,6 +70,7 @@ package struct LaunchConfiguration {
       guard kept.contains(.hosts), let text = stored.hostFileText else { return try HostFile(path: path) }
       return try HostFile(path: path, previousText: text) { Logger.console.warning("\($0)") }
     }
+    inheritedSettings = kept
   }
 
   private init(

@@ -34,7 +34,8 @@ package struct SlurmSession {
 
   static func requireSbatch() throws {
     guard SlurmCommand.isInstalled else {
-      throw HeatsweepError("--slurm: sbatch is not on the PATH; run this command on a login node of the cluster")
+      throw HeatsweepError(
+        "--slurm: sbatch is not on the PATH; run this command on a login node of the cluster, or resume with --local")
     }
   }
 

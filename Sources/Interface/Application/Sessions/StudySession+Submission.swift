@@ -34,7 +34,7 @@ extension StudySession {
     let datasets = try studyRun.writeDatasetMetadata()
     warnIfDiskSpaceIsLow()
     if isFirstRun { logWarnings(about: datasets) }
-    try StoredLaunch.write(launch, to: directory)
+    try storeLaunch()
   }
 
   func printKubernetesManifests() throws {

@@ -76,6 +76,14 @@ package struct StudySession {
     Logger.console.info("resuming\(location)\(options)")
   }
 
+  /// Stores the launch options, and logs those that the run of a study file has kept from the previous run.
+  func storeLaunch() throws {
+    if studyRun.file != nil, !launch.inheritedSettings.options.isEmpty {
+      Logger.console.info("keeping the options of the previous run: \(launch.inheritedSettings.text)")
+    }
+    try StoredLaunch.write(launch, to: directory)
+  }
+
   /// Throws `HeatsweepError` if the training algorithm has changed since the study began, unless the user accepts that.
   /// It changes nothing, so that the earlier version of heatsweep can still finish a study that is rejected.
   func checkTrainingVersion(retrying retry: TrialRetry? = nil) throws {

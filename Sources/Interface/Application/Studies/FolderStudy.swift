@@ -23,6 +23,9 @@ struct FolderStudy {
 
   private let directory = URL.currentDirectory()
 
+  /// The path of the study file, which may not exist yet.
+  var filePath: String { "\(findFile().name).yaml" }
+
   /// Returns the file of an earlier command if the user has edited it, or if it is up to date. Otherwise, writes it.
   func loadOrCreateFile(datasets: DatasetStore) throws -> StudyFile {
     let (name, checksum) = findFile()

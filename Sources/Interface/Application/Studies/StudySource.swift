@@ -29,6 +29,22 @@ package struct StudySource {
   /// Whether the path is any other directory, in which images are then looked for.
   package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }
 
+  /// Returns the output directory of an earlier run, without reading any images; `nil` if there is none.
+  /// - Parameter output: the output directory; `nil` for the default one.
+  package func previousOutput(_ output: String?, draft options: StudyDraft.Options) -> URL? {
+    guard let path = output ?? defaultOutput(draft: options) else { return nil }
+    return StudyDirectory.containsStudy(URL(filePath: path)) ? URL(filePath: path) : nil
+  }
+
+  /// Returns `nil` without a valid study file. Its errors are reported when it is loaded.
+  private func defaultOutput(draft options: StudyDraft.Options) -> String? {
+    let folder = FolderStudy(folder: url, options: options, pseudoMasks: nil, skipsDamagedFiles: skipsDamagedFiles)
+    let filePath = isFolderOfImages ? folder.filePath : path
+    // A pipe can be read only once.
+    guard let mode = URL(filePath: filePath).fileStatus?.st_mode, mode & S_IFMT != S_IFIFO else { return nil }
+    return (try? StudyFile(path: filePath)).map { StudyDirectory.defaultName(study: $0.unresolved.name) }
+  }
+
   /// Returns the study file, which is written first if the path is a folder of images.
   /// - Parameters:
   ///   - usesPseudoMasks: whether the study of a folder uses the masks that `heatsweep masks` has predicted.
