@@ -263,6 +263,9 @@ extension EndToEndTests {
       let study = try cluster.submit(["output"])
       let status = try cluster.status()
       #expect(status.hasPrefix("small: queued, 0/1 "), "\(status)")
+      // Another login node has no entries under its own name.
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "state/heatsweep/studies"))
+      #expect(try cluster.run(SlurmCluster.program, "list").contains(/\nsmall +queued +0\/1\s/))
       #expect(status.contains("Slurm: coordinator, job \(study.coordinator): pending"), "\(status)")
       try sandbox.write(Self.quick.replacing("name: a", with: "name: edited"), to: "small.yaml")
       for arguments in [Self.arguments, ["output"], ["output", "--local"]] {

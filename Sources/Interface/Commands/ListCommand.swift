@@ -7,7 +7,7 @@ import Terminal
 
 struct ListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "list", abstract: "List your studies on this machine and on Kubernetes, running ones first.",
+    commandName: "list", abstract: "List your studies on this machine, Slurm and Kubernetes, running ones first.",
     discussion: """
       For Kubernetes, it queries the namespaces to which you have submitted studies, and that of kubectl's current \
       context. So it also shows studies whose output directory is gone; delete such a study with 'heatsweep remove'.

@@ -4,7 +4,7 @@ import Foundation
 import Launchers
 import StudyRuns
 
-/// The user's studies on this machine and on Kubernetes.
+/// The user's studies on this machine, Slurm and Kubernetes.
 package struct StudyList {
   package struct Entry: JSONEncodable {
     let directory: String
