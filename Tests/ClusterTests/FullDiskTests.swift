@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import TestKit
 import Testing
@@ -16,6 +17,11 @@ import Testing
       coordinator.errors.contains("\(sweep.directory.path): no space left on the disk; the study continues as soon as")
     }
     #expect(coordinator.process.isRunning && worker.process.isRunning)
+    if isThorough {
+      try eventually("the status is stale") {
+        try StudyStatus(directory: sweep.directory, subset: { _ in nil }).staleSeconds != nil
+      }
+    }
     try disk.resize(kilobytes: 100_000)
     #expect(try coordinator.exitCode() == 0, "\(coordinator.errors)")
     #expect(try worker.exitCode() == 0)

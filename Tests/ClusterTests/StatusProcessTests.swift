@@ -1,6 +1,7 @@
 import Cluster
 import Coordination
 import Foundation
+import Terminal
 import TestKit
 import Testing
 
@@ -34,6 +35,23 @@ import Testing
     #expect(!end.isRunning && end.isComplete && end.workers.isEmpty && end.secondsLeft == nil)
     #expect(end.trials.done == 3 && end.trials.diverged == 1 && end.trials.failed == 1)
     #expect(end.incidents.failuresRetried == 2 && end.incidents.trialsFailed == 1)
+  }
+
+  @Test func `status that a running coordinator no longer saves is stale`() throws {
+    let sweep = try FixtureSweep(["waits"])
+    let run = try sweep.start(workers: 1)
+    _ = try sweep.waitingProcess("t0")
+    try eventually("the worker is listed") { try !directoryStatus(sweep).workers.isEmpty }
+    var last = try directoryStatus(sweep)
+    run.signal(SIGINT)
+    #expect(try run.exitCode() == 130)
+    last.time -= 3600
+    last.secondsLeft = 13
+    try withExtendedLifetime(StudyStore.lock(sweep.directory)) {
+      try StudyStore(StoredStudy(directory: sweep.directory)).save(status: last.json())
+      let text = try directoryStatus(sweep).lines.joined(separator: "\n")
+      #expect(text.contains("(stale for 1 h") && text.contains("last seen 1 h") && !text.contains(" left"), "\(text)")
+    }
   }
 
   @Test func `incidents are counted across restarts`() throws {

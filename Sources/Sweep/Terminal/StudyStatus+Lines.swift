@@ -41,10 +41,13 @@ extension StudyStatus {
     return line.sanitized(maxLength: 1000)
   }
 
-  /// Lines that explain why the study is not running, and what to do about it.
+  /// Lines that explain why the study makes no progress, and what to do about it.
   private var adviceLines: [String] {
     var lines: [String] = []
     if state == .died, error == nil { lines.append("the coordinator died: it was killed, or its machine has failed") }
+    if staleSeconds != nil {
+      lines.append("the coordinator no longer saves its status; check that its disk has space, and its machine runs")
+    }
     if let error { lines.append("error: \(error)") }
     if state == .died || state == .stopped || error != nil, let resumeCommand {
       lines.append("to resume, run: \(resumeCommand)")
@@ -60,6 +63,7 @@ extension StudyStatus {
     if let elapsedSeconds { line += " after \(elapsedSeconds.formattedDuration)" }
     if let trialsPerHour { line += ", \(trialsPerHour.formattedRate) trials/h" }
     if let secondsLeft, !isComplete { line += ", \(secondsLeft.formattedDuration) left" }
+    if let staleSeconds { line += " (stale for \(staleSeconds.formattedDuration))" }
     return isRunning ? line : line + trials.failuresText
   }
 

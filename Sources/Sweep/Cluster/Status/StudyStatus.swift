@@ -49,6 +49,9 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The time of the status, in seconds since 1970.
   package var time: Double
 
+  /// The age of the status; `nil` unless a running coordinator has stopped saving it.
+  package var staleSeconds: Double?
+
   /// The run time of the coordinator, if it is known.
   package var elapsedSeconds: Double?
 
@@ -93,7 +96,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   private enum CodingKeys: CodingKey {
     case study, subset, state, error, resumeCommand, mayHaveWorkers, generation, time, elapsedSeconds, trialsPerHour
-    case secondsLeft, trials, workers, omittedWorkers, incidents, failures, omittedFailures, hosts, queue
+    case secondsLeft, trials, workers, omittedWorkers, incidents, failures, omittedFailures, hosts, queue, staleSeconds
   }
 
   package var isRunning: Bool { state == .running }

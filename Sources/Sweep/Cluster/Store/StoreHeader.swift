@@ -143,6 +143,7 @@ extension StudyStatus {
     }
     // The remaining values are known only to a running coordinator, which saves them.
     guard let last, last.generation == generation else { return }
+    let age = time - last.time
     time = last.time
     elapsedSeconds = last.elapsedSeconds
     trialsPerHour = last.trialsPerHour
@@ -150,5 +151,19 @@ extension StudyStatus {
     workers = last.workers
     omittedWorkers = last.omittedWorkers
     hosts = last.hosts
+    // No status is saved while the report is written.
+    if age >= Self.maxAge, !isComplete { markStale(age: age.rounded()) }
+  }
+
+  /// The age in seconds from which a status is stale. It is saved every second, but the clocks of machines may differ.
+  private static let maxAge = 20.0
+
+  private mutating func markStale(age: Double) {
+    staleSeconds = age
+    trialsPerHour = nil
+    secondsLeft = nil
+    for index in workers.indices {
+      workers[index].secondsSinceLastSeen += age
+    }
   }
 }
