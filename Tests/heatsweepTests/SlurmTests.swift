@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 import TestKit
 import Testing
 
@@ -173,6 +174,7 @@ extension EndToEndTests {
     private static let quick = SmallStudy.text(arms: ["{name: a}"], trials: 1)
     private static let endless = SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1)
     private static let arguments = ["small.yaml", "--output", "output", "--device", "cpu", "--slurm", "1"]
+    private static let hook = ["--on-finish", "echo $HEATSWEEP_OUTCOME >> outcomes"]
 
     init() throws {
       cluster = try SlurmCluster(in: StudySandbox())
@@ -324,7 +326,8 @@ extension EndToEndTests {
 
     @Test func `workers outlast a requeue of the coordinator, but not its failure`() throws {
       try sandbox.write(Self.endless, to: "small.yaml")
-      let study = try cluster.submit(Self.arguments + ["--prologue", "set -eu", "--prologue", "test ! -e refuse"])
+      let study = try cluster.submit(
+        Self.arguments + Self.hook + ["--prologue", "set -eu", "--prologue", "test ! -e refuse"])
       try sandbox.waitForTraining(of: "size-endless-00")
       try sandbox.write(Self.endless.replacing("epochs: 10000", with: "epochs: 1"), to: "small.yaml")
       try cluster.run("scontrol", "requeue", study.coordinator)
@@ -338,13 +341,35 @@ extension EndToEndTests {
       #expect(try study.field("JobState", ofJob: study.job(1)) == "CANCELLED")
       let status = try cluster.status()
       #expect(status.hasPrefix("small: failed, "), "\(status)")
+      #expect(sandbox.text("outcomes") == "failed\n")
       #expect(status.contains("exit code 1: --prologue: 'test ! -e refuse' has failed; see "), "\(status)")
       #expect(try cluster.run(SlurmCluster.program, "logs", "output").contains("'test ! -e refuse' has failed; see "))
     }
 
+    @Test func `coordinator waits for a lock that is still held, and its death runs the command`() throws {
+      try sandbox.write(Self.endless, to: "small.yaml")
+      try cluster.setPartition(isUp: false)
+      let study = try cluster.submit(Self.arguments + Self.hook)
+      let path = sandbox.file("study.lock").path
+      // This process stands for a coordinator on a node that Slurm has marked as down.
+      try FileLock.withLock(path) {
+        try cluster.setPartition(isUp: true)
+        try eventually("the job waits: \(study.coordinatorLog)") { study.coordinatorLog.contains("holds the lock") }
+        try eventually("the worker has started") { study.workerLog(1).contains("process=") }
+      }
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let coordinator = try #require(FileLock.holder(path))
+      try #require(coordinator > 0)
+      kill(coordinator, SIGKILL)
+      try study.waitForJobs()
+      #expect(try cluster.status().hasPrefix("small: died, "))
+      #expect(sandbox.text("outcomes") == "died\n", "\(study.coordinatorLog)")
+    }
+
     @Test func `study fails if the jobs of all its workers do`() throws {
       try sandbox.write(Self.quick, to: "small.yaml")
-      try cluster.submit(Self.arguments + ["--prologue", #"test -z "$SLURM_ARRAY_JOB_ID""#]).waitForJobs()
+      try cluster.submit(Self.arguments + Self.hook + ["--prologue", #"test -z "$SLURM_ARRAY_JOB_ID""#]).waitForJobs()
+      #expect(sandbox.text("outcomes") == "failed\n")
       #expect(try cluster.status().contains("error: all jobs of the workers have ended; see their logs in "))
     }
 

@@ -39,6 +39,10 @@ extension EndToEndTests {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 1))
       try sandbox.succeed(SmallStudy.run + ["--on-finish", Self.hook])
 
+      // A complete study does not end again.
+      try sandbox.succeed("run", "output")
+      #expect(sandbox.text("outcomes") == "complete\n")
+
       func expectRefusal(_ directory: String, showing hook: String = Self.hook, environment: [String: String] = [:])
         throws
       {
@@ -63,7 +67,7 @@ extension EndToEndTests {
       let moved = sandbox.root.appending(path: "moved")
       try FileManager.default.moveItem(at: sandbox.output, to: moved)
       let resumed = try ProgramRun(
-        ["-C", "copy", ProgramRun.program.path, "run", moved.path], in: sandbox.root,
+        ["-C", "copy", ProgramRun.program.path, "run", moved.path, "--retry", "0"], in: sandbox.root,
         program: URL(filePath: "/usr/bin/env"))
       #expect(try resumed.waitForExit() == 0, "\(resumed.errors)")
       #expect(sandbox.text("outcomes") == "complete\ncomplete\n")

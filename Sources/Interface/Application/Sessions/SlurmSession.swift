@@ -15,6 +15,14 @@ package struct SlurmSession {
 
   /// Runs a stored study as the coordinator's job.
   package static func runJob(in directory: URL, launch: LaunchConfiguration, allowsMixedTrainingVersions: Bool) throws {
+    let jobs = SlurmJobs(directory: directory)
+    if let reason = ProcessInfo.processInfo.environment[SlurmJobs.failureVariable] {
+      // Jobs that the command of `--on-finish` submits must not inherit the variable.
+      unsetenv(SlurmJobs.failureVariable)
+      return try reportFailure(of: jobs, reason: reason, settings: launch.settings)
+    }
+    waitForLock(of: directory)
+    guard !jobs.hasEnded else { return Logger.console.info("the previous coordinator has ended the study") }
     let outcome: StudyOutcome
     do {
       let studyRun = try StudyRun(resuming: directory, datasets: launch.options.cache.makeDatasetStore())
@@ -22,14 +30,49 @@ package struct SlurmSession {
         studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: allowsMixedTrainingVersions)
       // The program may have been upgraded while the job was queued, to a version that trains differently.
       try session.checkTrainingVersion()
-      outcome = try CoordinatorSession(session: session).run()
+      outcome = try run(CoordinatorSession(session: session), of: jobs)
     } catch let error where !(error is ExitRequest) {
       // Jobs start unattended, so `--on-finish` also gets these errors, unless another coordinator runs the study.
       guard !StudyStore.isLocked(directory), let status = try? StudyDirectory.status(of: directory) else { throw error }
+      jobs.markEnded()
       outcome = StudyOutcome(directory: directory, status: status, result: .failure(error))
     }
     outcome.logAndRunHook(of: launch.settings)
     try outcome.requireComplete()
+  }
+
+  /// Runs the coordinator. Unless its job is to be requeued, the end is recorded before the directory is unlocked.
+  private static func run(_ coordinator: CoordinatorSession, of jobs: SlurmJobs) throws -> StudyOutcome {
+    defer { withExtendedLifetime(coordinator) {} }
+    do {
+      let outcome = try coordinator.run()
+      jobs.markEnded()
+      return outcome
+    } catch let exit as ExitRequest where exit.code != EX_TEMPFAIL {
+      jobs.markEnded()
+      throw exit
+    }
+  }
+
+  /// Waits for the previous coordinator, which may still be running if Slurm has only lost contact with its node.
+  private static func waitForLock(of directory: URL) {
+    guard StudyStore.isLocked(directory) else { return }
+    let message = "another process still holds the lock of the study; the coordinator's job waits until it has ended"
+    Logger.console.info("\(message)")
+    StudyLogs(of: directory).appendToStudy(message)
+    while StudyStore.isLocked(directory) {
+      sleep(1)
+    }
+  }
+
+  /// Runs `--on-finish` for a job whose coordinator could not: it was killed, has crashed, or was never started.
+  private static func reportFailure(of jobs: SlurmJobs, reason: String, settings: LaunchSettings) throws {
+    guard !jobs.hasEnded, !StudyStore.isLocked(jobs.directory) else { return }
+    jobs.markEnded()
+    let status = try StudyDirectory.status(of: jobs.directory)
+    var outcome = StudyOutcome(directory: jobs.directory, status: status, result: .failure(HeatsweepError(reason)))
+    outcome.hasDied = status.state == .died
+    outcome.runHook(of: settings)
   }
 
   static func requireSbatch() throws {

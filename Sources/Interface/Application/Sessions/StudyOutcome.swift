@@ -5,7 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// The outcome of a run of a study: complete, incomplete (trials were cancelled), stopped or failed.
+/// The outcome of a run of a study: complete, incomplete (trials were cancelled), stopped, failed or died.
 struct StudyOutcome {
   let directory: URL
   let status: StudyStatus
@@ -16,8 +16,11 @@ struct StudyOutcome {
   /// The stored trials, for the reasons of their failures.
   var trials: [StoredTrial] = []
 
-  private var state: StudyState {
-    if case .failure = result { .failed } else { StudyState(endedWith: status.trials) }
+  /// Whether the error is the death of the coordinator.
+  var hasDied = false
+
+  var state: StudyState {
+    if case .failure = result { hasDied ? .died : .failed } else { StudyState(endedWith: status.trials) }
   }
 
   private var findingOrError: String {
@@ -36,6 +39,11 @@ struct StudyOutcome {
   /// - Precondition: the directory is not locked, so that the hook can run the study again.
   func logAndRunHook(of settings: LaunchSettings) {
     StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(findingOrError)")
+    runHook(of: settings)
+  }
+
+  /// Runs the command of `--on-finish`, if there is one.
+  func runHook(of settings: LaunchSettings) {
     guard let hook = settings[.onFinish], let command = hook.values.last else { return }
     // A failure of the command is only a warning, since the results are stored.
     do {

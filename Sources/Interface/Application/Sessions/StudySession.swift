@@ -47,8 +47,11 @@ package struct StudySession {
     switch settings.backend {
     case .local, .hosts, .externalWorkers:
       try prepareNextRun(retrying: retry)
+      // The coordinator reports the error of a store that cannot be read.
+      let wasComplete = (try? studyRun.isComplete()) == true
       let outcome = try CoordinatorSession(session: self).run()
-      outcome.logAndRunHook(of: settings)
+      // Running a complete study only writes its report again, which is not another ending.
+      if !wasComplete || outcome.state != .complete { outcome.logAndRunHook(of: settings) }
       try outcome.requireComplete()
     case .slurm:
       try SlurmSession.requireSbatch()

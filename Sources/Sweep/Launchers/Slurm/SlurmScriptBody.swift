@@ -32,7 +32,7 @@ let slurmScriptBody = #"""
 
   # The coordinator's exit trap. Workers keep their jobs only if the coordinator is requeued.
   heatsweep_finish_coordinator() {
-    local code=$? state reason
+    local code=$? state reason=''
     set +eu  # A prologue that has failed may have left these options set.
     trap '' TERM
     state=$(heatsweep_state)
@@ -46,6 +46,8 @@ let slurmScriptBody = #"""
       echo "$(date '+%F %T') $reason" >>"$heatsweep_study_log"
     fi
     heatsweep_cancel_workers
+    # The program then runs only --on-finish, unless it has done so already.
+    [[ -z $reason ]] || \#(SlurmJobs.failureVariable)=$reason "${heatsweep_program[@]}"
   }
 
   # The coordinator's job cannot cancel the workers if it is cancelled before its start, or if its node fails.
