@@ -48,6 +48,46 @@ struct CancellationTests {
     #expect(lab.machine.isComplete)
   }
 
+  @Test func `requeued coordinator continues the times of the study and of its trials`() {
+    let limits = TimeLimits(trial: .seconds(10), study: .seconds(15))
+    var first = CoordinatorLab(trials: 2) { $0.timeLimits = limits }
+    first.join("a")
+    first.wait(6, heartbeats: ["a"])
+    var lab = CoordinatorLab(trials: 2) {
+      $0.timeLimits = limits
+      $0.usedTime = first.machine.usedTime
+    }
+    lab.join("a")
+    lab.wait(3, heartbeats: ["a"])
+    #expect(states(lab) == [.running, .pending])
+    lab.wait(1, heartbeats: ["a"])
+    #expect(states(lab) == [.cancelled, .pending])
+    lab.wait(4, heartbeats: [])
+    #expect(!lab.machine.isComplete)
+    lab.wait(1, heartbeats: [])
+    #expect(lab.machine.isComplete)
+  }
+
+  @Test func `idle workers are dismissed, except one per running trial, if possible on another host`() throws {
+    var lab = CoordinatorLab(trials: 2) { $0.dismissesIdleWorkers = true }
+    let names = ["a", "b", "c", "d", "e"]
+    for name in names {
+      lab.join(name, host: name == "e" ? "other" : "h")
+    }
+
+    func dismissed() -> Set<String> {
+      let drain = CoordinatorMessage.drain(Reason(CoordinatorStateMachine.dismissalReason))
+      return Set(lab.wait(1, heartbeats: names).messages.filter { $0.message == drain }.map(\.recipient.description))
+    }
+
+    #expect(dismissed() == ["d"])
+    try lab.finish("b")
+    // The message to a worker that is still there is repeated.
+    #expect(dismissed() == ["b", "c", "d"])
+    _ = lab.machine.step(.workerExited(PeerIdentity("a"), crash: nil), at: lab.now)
+    #expect(lab.attempt("e")?.trialNumber == 0)
+  }
+
   @Test func `trials are assigned in the given order`() throws {
     var lab = CoordinatorLab(trials: 4) { $0.order = [2, 0, 3, 1] }
     lab.join("a")

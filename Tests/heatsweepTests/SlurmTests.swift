@@ -1,3 +1,4 @@
+import Coordination
 import Foundation
 import Processes
 import TestKit
@@ -364,6 +365,30 @@ extension EndToEndTests {
       try study.waitForJobs()
       #expect(try cluster.status().hasPrefix("small: died, "))
       #expect(sandbox.text("outcomes") == "died\n", "\(study.coordinatorLog)")
+    }
+
+    @Test func `idle worker leaves, and the time limit outlasts a requeue but not a new run`() throws {
+      try sandbox.write(Self.endless + "max_time: {study: 8 h}\n", to: "small.yaml")
+      let study = try cluster.submit(Array(Self.arguments.dropLast()) + ["3"] + Self.hook)
+      try eventually("one of the two idle workers has left: \(study.coordinatorLog)") {
+        try (1...3).count { try study.field("JobState", ofJob: study.job($0)) == "COMPLETED" } == 1
+      }
+      try cluster.setPartition(isUp: false)
+      try cluster.run("scancel", "--signal=TERM", study.coordinator)
+      try eventually("the coordinator is requeued") {
+        try study.field("JobState", ofJob: study.coordinator) == "PENDING"
+      }
+      let file = sandbox.file("slurm-jobs/used-time.json")
+      var used = try JSONDecoder().decode(UsedTime.self, from: Data(contentsOf: file))
+      used.study = try #require(used.study) + .seconds(8 * 3600)
+      try JSONEncoder().encode(used).write(to: file)
+      try cluster.setPartition(isUp: true)
+      try study.waitForJobs()
+      #expect(sandbox.text("outcomes") == "incomplete\n", "\(study.coordinatorLog)")
+
+      try cluster.setPartition(isUp: false)
+      _ = try cluster.submit(["output"])
+      #expect(!sandbox.exists("slurm-jobs/used-time.json"))
     }
 
     @Test func `study fails if the jobs of all its workers do`() throws {

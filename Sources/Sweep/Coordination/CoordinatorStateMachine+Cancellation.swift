@@ -1,5 +1,15 @@
 /// Ends trials on request, and when they reach a time limit.
 extension CoordinatorStateMachine {
+  /// The time that has counted toward the limits up to the last step.
+  package var usedTime: UsedTime {
+    var used = UsedTime()
+    used.study = firstLeaseTime.map { now - $0 }
+    for number in trials.indices where trials[number].heldTime > .zero && !trials[number].state.isFinal {
+      used.trials[number] = trials[number].heldTime
+    }
+    return used
+  }
+
   /// Cancels a trial unless it is finished. The trial keeps its checkpoints, in case it is retried.
   mutating func cancel(_ number: Int, because cause: CancellationCause) {
     guard trials.find(number)?.state.isFinal == false else { return }

@@ -15,7 +15,7 @@ extension CoordinatorStateMachine {
     guard let attempt = status.attempt else {
       guard let held else {
         let isQuarantined = workers.isQuarantined(worker.domain)
-        workers.update(identity) { $0.isWaiting = !isQuarantined }
+        workers.update(identity) { $0.isWaiting = !isQuarantined && !$0.isDismissed }
         return
       }
       // The worker had not received the assignment when it sent this status. The assignment may be lost.

@@ -1,6 +1,7 @@
 /// Registration, heartbeats and loss of workers.
 extension CoordinatorStateMachine {
   package static let maxWorkersPerKey = 1024
+  package static let dismissalReason = "no trial is left for this worker"
 
   /// An identity is bound to its key. Other workers with this key cannot guess it, because it is random.
   package func rejectionReason(for identity: PeerIdentity, keyName: String) -> String? {
@@ -135,6 +136,26 @@ extension CoordinatorStateMachine {
     emit(.left(Event.Worker(worker)))
   }
 
+  /// Once all unfinished trials are running, keeps an idle worker to retry each, and tells the others to exit.
+  mutating func dismissIdleWorkers() {
+    guard configuration.dismissesIdleWorkers, drainReason == nil, workers.isAnyWaiting,
+      order[finishedPrefixLength...].allSatisfy({ trials[$0].state.isFinal || trials[$0].state == .running })
+    else { return }
+    var surplus = workers.filter(\.isWaiting)
+    for owner in workers where owner.trialNumber != nil && !surplus.isEmpty {
+      // A retry needs the same kind of device, and the owner's host may be what fails.
+      let matching = surplus.indices.filter { surplus[$0].device == owner.device }
+      surplus.remove(at: matching.first { surplus[$0].domain != owner.domain } ?? matching.first ?? 0)
+    }
+    for worker in surplus {
+      workers.update(worker.identity) {
+        $0.isWaiting = false
+        $0.isDismissed = true
+      }
+      send(.drain(Reason(Self.dismissalReason)), to: worker.identity)
+    }
+  }
+
   /// Checks all workers for timeouts, and sends heartbeats.
   mutating func checkWorkers() {
     let nextHeartbeat = now + timing.heartbeatInterval
@@ -168,8 +189,8 @@ extension CoordinatorStateMachine {
       if now >= worker.nextHeartbeat {
         workers.update(worker.identity) { $0.nextHeartbeat = nextHeartbeat }
         // A drain request may be lost, so it is repeated.
-        if let drainReason {
-          send(.drain(Reason(drainReason)), to: worker.identity)
+        if let reason = drainReason ?? (worker.isDismissed ? Self.dismissalReason : nil) {
+          send(.drain(Reason(reason)), to: worker.identity)
         } else {
           send(.heartbeat, to: worker.identity)
         }

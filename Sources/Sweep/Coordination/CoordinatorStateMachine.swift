@@ -63,7 +63,11 @@ package struct CoordinatorStateMachine: Sendable {
 
     package var deviceMatching = DeviceMatching()
     package var timeLimits = TimeLimits()
+    package var usedTime = UsedTime()
     package var fileSharing: FileSharing?
+
+    /// Whether workers that are no longer needed exit before the study ends, since they occupy an allocation.
+    package var dismissesIdleWorkers = false
 
     /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
     package var order: [Int]?
@@ -107,7 +111,7 @@ package struct CoordinatorStateMachine: Sendable {
 
   private var hasAnnouncedCompletion = false
 
-  /// The time at which the first trial was leased; `nil` until a trial is leased.
+  /// The time at which the first trial was leased, as if no time had passed between coordinators; `nil` until then.
   private(set) var firstLeaseTime: Duration?
 
   /// The time at which `ScheduledTrial.heldTime` was last updated.
@@ -168,6 +172,7 @@ package struct CoordinatorStateMachine: Sendable {
       checkWorkers()
       checkTrials()
       checkUploads()
+      dismissIdleWorkers()
     case .message(.hello(let hello), let identity, let keyName): register(hello, from: identity, keyName: keyName)
     case .message(let message, let identity, _): receive(message, from: identity)
     case .uploadOpened(let upload, let identity, let offset): didOpen(upload, from: identity, offset: offset)
@@ -201,6 +206,10 @@ package struct CoordinatorStateMachine: Sendable {
   }
 
   private mutating func recover() {
+    firstLeaseTime = configuration.usedTime.study.map { now - $0 }
+    for (number, time) in configuration.usedTime.trials where trials.indices.contains(number) {
+      trials[number].heldTime = time
+    }
     for (number, device) in configuration.deviceMatching.usedDevices {
       matchDevice(of: number, to: device)
     }

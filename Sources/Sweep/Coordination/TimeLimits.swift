@@ -1,5 +1,5 @@
-/// The times after which trials are cancelled, in whole seconds; `nil` for no limit. They count while one coordinator
-/// is running.
+/// The times after which trials are cancelled, in whole seconds; `nil` for no limit. They count while a coordinator
+/// is running, from the `UsedTime` with which it has started.
 package struct TimeLimits: Sendable, Equatable {
   /// The time during which workers hold a trial, over all its attempts.
   package var trial: Duration?

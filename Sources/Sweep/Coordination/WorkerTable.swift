@@ -52,6 +52,9 @@ package struct WorkerEntry: Sendable {
 
   package internal(set) var isWaiting = false
 
+  /// Whether the worker was told to exit because it is no longer needed. It gets no further trial.
+  var isDismissed = false
+
   /// The time at which the worker finished its last trial. It is reset to `nil` after `Timing.suspectTimeout`.
   var lastFinished: Duration?
 

@@ -14,6 +14,9 @@ struct CancellationsHaveCauses: HistoryInvariant {
   private var firstLeaseTimes: [Int: Duration] = [:]
   private var runningSince: Duration = .zero
 
+  /// The times since the first lease of each trial, when a coordinator last saved its used time.
+  private var savedTimes: [Int: Duration] = [:]
+
   init(_ limits: TimeLimits) {
     self.limits = limits
   }
@@ -26,7 +29,8 @@ struct CancellationsHaveCauses: HistoryInvariant {
     switch event {
     case .coordinatorStarted:
       requested = []
-      firstLeaseTimes = [:]
+      firstLeaseTimes = savedTimes.mapValues { time - $0 }
+    case .usedTimeSaved: savedTimes = firstLeaseTimes.mapValues { time - $0 }
     case .coordinatorResumed: runningSince = time
     case .cancellationRequested(let trial): requested.insert(trial)
     case .leasedToAttacker(let trial): firstLeaseTimes[trial] = firstLeaseTimes[trial] ?? time

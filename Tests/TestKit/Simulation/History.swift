@@ -19,6 +19,9 @@ package enum HistoryEvent: Sendable, Equatable {
   case coordinatorStarted(generation: Int)
   case coordinatorKilled
 
+  /// The next coordinator will continue the time limits from this moment.
+  case usedTimeSaved
+
   /// The process continued after a pause.
   case coordinatorResumed
 
@@ -134,6 +137,7 @@ extension HistoryEvent {
   fileprivate var text: (String, String) {
     switch self {
     case .coordinatorStarted(let generation): ("coordinator", "started, generation \(generation)")
+    case .usedTimeSaved: ("coordinator", "stored: the used time")
     case .coordinatorKilled: ("coordinator", "killed")
     case .coordinatorResumed: ("coordinator", "resumed")
     case .messageReceived(let worker): ("coordinator", "received a message from \(worker)")

@@ -51,6 +51,7 @@ package struct SimulatedCluster {
   package var acceptsAnyToken = false
 
   var timeLimits = TimeLimits()
+  var isOnSlurm = false
   var order: [Int]?
 
   /// Whether messages are encoded and decoded. Slower.

@@ -18,6 +18,8 @@ extension SimulatedCluster {
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: "b")
     configuration.token = token
     configuration.timeLimits = timeLimits
+    configuration.usedTime = store.usedTime
+    configuration.dismissesIdleWorkers = isOnSlurm
     configuration.order = order
     configuration.formerOwners = store.owners.filter { store.trials[$0.key].state == .leased }
     configuration.fileSharing = FileSharing(isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max)
@@ -51,6 +53,10 @@ extension SimulatedCluster {
         return
       }
       try step(.tick)
+      if isOnSlurm, timeLimits != TimeLimits(), now >= store.fullUntil, let used = coordinator?.usedTime {
+        store.usedTime = used
+        record(.usedTimeSaved)
+      }
     case .toCoordinator(let message, let identity):
       if let process = processes[identity] { record(.messageReceived(process)) }
       try step(.message(message, from: identity, keyName: keyName(of: identity)))

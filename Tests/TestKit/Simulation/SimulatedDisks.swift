@@ -23,6 +23,7 @@ struct SimulatedStore: Sendable {
   /// By trial number, the worker of the latest lease.
   private(set) var owners: [Int: String] = [:]
 
+  var usedTime = UsedTime()
   var generation = 0
   var fullUntil: Duration = .zero
 

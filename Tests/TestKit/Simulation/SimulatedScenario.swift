@@ -16,6 +16,9 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
   package var timing: Timing
   package var timeLimits = TimeLimits()
 
+  /// Whether the time limits continue after a restart of the coordinator, and idle workers leave.
+  package var isOnSlurm = false
+
   /// By trial, the second at which a user cancels it.
   package var cancellations: [Int: Double] = [:]
 
@@ -31,6 +34,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
     hosts = Int.random(in: 1...workers, using: &random)
     faults = SimulatedFaults.random(using: &random)
     timing = Self.timing
+    isOnSlurm = seed % 4 == 2
     if random.happens(0.5) { order = trials.indices.shuffled(using: &random) }
     if random.happens(0.2) { timeLimits.trial = .seconds(random.integer(in: 5...60)) }
     if random.happens(0.1) { timeLimits.study = .seconds(random.integer(in: 10...200)) }
@@ -72,7 +76,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
       "  trial \($0): \($1.behavior), \($1.seconds) s, \($1.sharedFileCount) shared files"
     }
     let title = "seed \(seed): \(workers) workers on \(hosts) hosts, \(faults)"
-    return ([title, "  \(timeLimits)"] + behaviors).joined(separator: "\n")
+    return ([title, "  \(timeLimits), on Slurm: \(isOnSlurm)"] + behaviors).joined(separator: "\n")
   }
 
   /// The cluster in its initial state.
@@ -81,6 +85,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
       seed: seed, trials: trials, workers: workers, hosts: hosts, faults: faults, timing: timing)
     cluster.timeLimits = timeLimits
     cluster.order = order
+    cluster.isOnSlurm = isOnSlurm
     for (trial, seconds) in cancellations.sorted(by: { $0.key < $1.key }) {
       cluster.schedule.add(.cancels(trial: trial), at: .seconds(seconds))
     }

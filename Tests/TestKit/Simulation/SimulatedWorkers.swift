@@ -201,6 +201,9 @@ extension SimulatedCluster {
         case .drained, .fault: record(.workerExited(process, hasDelivered: true))
         case .rejected, .coordinatorLost: record(.workerExited(process, hasDelivered: false))
         }
+        // A dismissed worker's job ends. It has to return only if malicious workers may have displaced all others.
+        let isDismissed = reason == .drained(reason: CoordinatorStateMachine.dismissalReason)
+        if isDismissed, faults.dishonesty == 0, faults.forgery == 0 { return }
         // A supervisor restarts workers until the sweep is complete.
         if coordinator?.isComplete != true { schedule.add(.workerStarts(slot: slot), at: now + restartDelay()) }
         return

@@ -25,6 +25,8 @@ extension StudySession {
     options.advertisedAddresses = launch.advertisedAddresses
     options.reservation = workers.reservation
     options.keyDirectory = slurmJobs?.keys ?? launch.options.keyDirectory
+    options.usedTimeFile = slurmJobs?.usedTimeFile
+    options.dismissesIdleWorkers = slurmJobs != nil
     try studyRun.configure(&options)
     if !settings.contains(.noSharedFeatures) {
       options.fileSharing = studyRun.featureSharing(maxBytes: launch.options.cache.maxFeatureBytes)

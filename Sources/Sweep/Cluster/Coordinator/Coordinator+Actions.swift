@@ -95,12 +95,20 @@ extension Coordinator {
     status.advance(to: time)
     let json = try status.json()
     _ = try waitingForSpace { try store.save(status: json) }
+    saveUsedTime()
+  }
+
+  /// Errors are ignored, since the next call tries again, and the store reports a disk that fails.
+  private func saveUsedTime() {
+    guard let file = options.usedTimeFile, options.timeLimits != TimeLimits() else { return }
+    try? DurableFile.write(JSONEncoder().encode(stateMachine.usedTime), to: file.path)
   }
 
   func publishEnd(_ error: HeatsweepError? = nil) throws {
     status.advance(to: time)
     status.end(error: error?.description)
     saveFinalStatus()
+    saveUsedTime()
     pendingActions.events.append(.ended(seconds: now / .seconds(1), error: error?.description))
     try applyActions()
   }

@@ -156,6 +156,11 @@ package final class Coordinator {
     configuration.maxFileSize = { options.workload.maxFileSize($1, ofTrial: $0) }
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
+    if let file = options.usedTimeFile {
+      let used = try JSONDecoder().decodeIfPresent(UsedTime.self, at: file, fix: "run the study again")
+      configuration.usedTime = used ?? UsedTime()
+    }
+    configuration.dismissesIdleWorkers = options.dismissesIdleWorkers
     configuration.order = options.order
     configuration.formerOwners = try store.owners()
     // The workers of one machine share their files without the coordinator.

@@ -1,4 +1,5 @@
 import Coordination
+import Foundation
 import ZeroMQ
 
 /// The settings of a coordinator.
@@ -28,6 +29,12 @@ package struct CoordinatorOptions: Sendable {
   package var deviceMatching = DeviceMatching()
   package var timing = Timing()
   package var timeLimits = TimeLimits()
+
+  /// The file through which a requeued coordinator gets the `UsedTime`; `nil` if the limits start anew.
+  package var usedTimeFile: URL?
+
+  /// Whether workers that are no longer needed exit before the study ends.
+  package var dismissesIdleWorkers = false
 
   /// The settings for sharing files, which have no effect unless workers can connect through a network.
   package var fileSharing: FileSharing?

@@ -33,6 +33,9 @@ package struct SlurmJobs: BatchJobs {
     if descriptor >= 0 { close(descriptor) }
   }
 
+  /// The file with the time that has counted toward `max_time`. Each submission starts without it.
+  package var usedTimeFile: URL { folder.appending(path: "used-time.json") }
+
   /// The user who has submitted the jobs.
   private var user: uid_t { folder.fileStatus?.st_uid ?? geteuid() }
 
