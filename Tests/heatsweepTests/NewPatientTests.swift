@@ -288,6 +288,26 @@ extension EndToEndTests {
       #expect(names == ["test/images.csv", "b/test/images.csv"])
     }
 
+    @Test func `test set replaces an earlier one with mostly the same images`() throws {
+      let scans = GeneratedScans()
+      try runStudy(scans, count: 24)
+      try scans.write(100..<112, to: url("hospital"), hasMasks: false)
+      try sandbox.succeed("test", "output", "hospital/images.csv")
+      // The set has moved, has lost and gained two images, and has other labels.
+      try GeneratedScans(classes: ["malignant", "benign"]).write(102..<114, to: url("archive"), hasMasks: false)
+      let errors = try sandbox.succeed("test", "output", "archive/images.csv").errors
+      #expect(errors.contains("replaces the test set 'hospital/images.csv'"), "\(errors)")
+      try scans.write(102..<106, to: url("ward"), hasMasks: false)
+      try sandbox.succeed("test", "output", "ward/images.csv")
+      #expect(
+        try StudyDirectory(sandbox.output).externalTests.map(\.name) == ["archive/images.csv", "ward/images.csv"])
+
+      try sandbox.runStudy(
+        data: "table: scans/images.csv", arms: "{name: plain}",
+        settings: "\(Self.frozen)\nexternal: [hospital/images.csv, archive/images.csv]")
+      #expect(try StudyDirectory(sandbox.output).externalTests.count == 3)
+    }
+
     @Test func `folder names its study by its path`() throws {
       let sites = ["a": ["benign", "malignant"], "b": ["cyst", "stone"]]
       for (site, classes) in sites.sorted(by: { $0.key < $1.key }) {

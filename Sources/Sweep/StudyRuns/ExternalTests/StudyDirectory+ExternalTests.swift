@@ -54,6 +54,10 @@ extension StudyDirectory {
         try DurableFile.rename(testsFile.path, to: backup)
         warn("\(testsFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
+      for earlier in others where replaces(earlier, with: test) {
+        others.removeAll { $0.name == earlier.name }
+        warn("\(test.name): replaces the test set '\(earlier.name)', since most of their images are the same")
+      }
       var test = test
       test.name = Self.name(of: test, among: others)
       let tests = others.filter { $0.name != test.name } + [test]
@@ -61,26 +65,41 @@ extension StudyDirectory {
     }
   }
 
+  /// Returns whether a test set is a new version of an earlier one at another location, which would otherwise count
+  /// twice. A study file may list both, for example with the labels of two readers.
+  private func replaces(_ earlier: ExternalTest, with test: ExternalTest) -> Bool {
+    let areListed = [earlier, test].allSatisfy { study.external.contains(where: $0.dataset.hasSameImages) }
+    return !areListed && !earlier.dataset.hasSameImages(as: test.dataset) && test.sharesMostImages(with: earlier)
+  }
+
   /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
-  /// is not taken. A folder that was moved, with the same images and labels, replaces its old results.
+  /// is not taken.
   private static func name(of test: ExternalTest, among tests: [ExternalTest]) -> String {
     let dataset = test.dataset
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
     let filePattern = dataset.selection.map { " \($0.text)" }.joined()
-    let kept = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) || !$0.hasSameContents(as: test) }
     // CSV files of different datasets often have the same name, so the name of their folder is added.
     let minLength = location.hasDirectoryPath ? 1 : 2
     let maxLength = max(location.pathComponents.count - 1, 1)  // The first component is "/".
     for length in stride(from: minLength, through: maxLength, by: 1) {
       let name = location.pathComponents.suffix(length).joined(separator: "/") + filePattern
-      if !kept.contains(where: { $0.name == name }) { return name }
+      if !tests.contains(where: { $0.name == name }) { return name }
     }
     return location.path + filePattern
   }
 }
 
 extension ExternalTest {
+  /// Returns whether more than half of the images of each test are in the other one, whatever their paths and labels.
+  fileprivate func sharesMostImages(with other: ExternalTest) -> Bool {
+    predictions.keys.contains { experiment in
+      // Blank images have the fingerprint 0.
+      let sets = [self, other].map { Set($0.predictions[experiment]?.fingerprints ?? []).subtracting([0]) }
+      return 2 * sets[0].intersection(sets[1]).count > max(sets[0].count, sets[1].count)
+    }
+  }
+
   /// Returns whether both tests have the same images and labels, whatever their paths.
   func hasSameContents(as other: ExternalTest) -> Bool {
     guard imageCounts == other.imageCounts else { return false }
