@@ -9,7 +9,10 @@ package final class WeightsCache: Sendable {
   private struct Key: Equatable {
     let file: WeightsFile
     let model: ModelKind
-    let channels: Int
+    let inputSizes: [Int]
+
+    /// The classifier of an ONNX file is kept only if it has this number of classes.
+    let classCount: Int
   }
 
   private struct Contents {
@@ -41,7 +44,8 @@ package final class WeightsCache: Sendable {
   private func contents(for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws -> Contents? {
     guard let file = trial.arm.weights else { return nil }
     let network = trial.baseNetwork
-    let key = Key(file: file, model: trial.arm.model, channels: network.imageChannels)
+    let key = Key(
+      file: file, model: trial.arm.model, inputSizes: network.inputShape.sizes, classCount: network.classCount)
     if let contents = latest.withLock({ $0?.key == key ? $0?.contents : nil }) { return contents }
     let contents: Contents
     do {
