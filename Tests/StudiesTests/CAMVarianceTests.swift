@@ -22,7 +22,6 @@ import Testing
   private struct Model: UntrainedModel {
     let network: Network
     let trainingImages: BatchedImages
-    let testImages: ImageDataset
     let isPretrained = true
     let imageSeed: UInt64 = 1
     var penalties: [QuadraticPenalty] = []
@@ -53,10 +52,9 @@ import Testing
       let classes = (0..<36).map { $0 % golden.classCount }
       let format = ImageFormat(
         height: 4, width: 4, channels: 3, classes: (0..<golden.classCount).map { "\($0)" }, segments: [])
-      let sets = [golden.pixels, golden.pixels.map { $0 / 3 }].map {
-        ImageDataset(
-          format: format, intensities: .uint8($0), masks: Array(repeating: 0, count: 36 * 16), classIndices: classes)
-      }
+      let images = ImageDataset(
+        format: format, intensities: .uint8(golden.pixels), masks: Array(repeating: 0, count: 36 * 16),
+        classIndices: classes)
       var backbone = Network(name: "pixels", inputShape: [4, 4, 3])
       try backbone.add("cells", Convolution(filters: 3, window: Window(1)))
       try backbone.add("pooled", AveragePool.global)
@@ -66,10 +64,10 @@ import Testing
       settings.weight = golden.weight
       var model = Model(
         network: settings.implementation.replacingHead(of: backbone, for: format),
-        trainingImages: BatchedImages(sets[0]), testImages: sets[1])
+        trainingImages: BatchedImages(images))
       try settings.implementation.willBeginTraining(&model)
       let regression = LogisticRegression(
-        inputs: try ImageBatch(sets[0], 0..<36).output(of: model.network.headInputIndex, in: model.fitted),
+        inputs: try ImageBatch(images, 0..<36).output(of: model.network.headInputIndex, in: model.fitted),
         classes: classes, classWeights: format.classes.map { _ in 1 }, independentCount: 36,
         kernelPenalties: model.penalties)
       #expect(relativeError(regression.kernel.array, golden.kernel) < 5e-3, "weight \(golden.weight)")

@@ -132,8 +132,7 @@ extension EndToEndTests {
       try writePatients(0..<32, to: "scans")
       try runStudy(arms: ["region_pooling", "second_pass"])
       let original = try localizers(in: "output")
-      // A second pass stores the localizers of both halves of the folds.
-      #expect(original.map(\.count) == [1, 2])
+      #expect(original.map(\.count) == [1, 1])
       let patients = try tested(by: "discs-plain-01", in: "output")
       try writePatients(0..<32, to: "scans", misplacedMasks: patients)
       try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")

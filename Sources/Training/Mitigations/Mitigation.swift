@@ -151,11 +151,8 @@ package protocol UntrainedModel {
 
   var isPretrained: Bool { get }
 
-  /// The test images, after the steps so far. They may only serve to choose a localizer that has not seen them.
-  var testImages: ImageDataset { get }
-
   /// Returns a localizer on the initial layers of the network, which is fitted to the images after the steps so far.
-  /// On pretrained layers, all folds and arms share it.
+  /// It has seen no test image. On pretrained layers, all arms and half of the folds share it.
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
   func localizer(maskFraction: Double) throws -> RegionLocalizer
 

@@ -78,7 +78,7 @@ package struct MitigationMasks: Sendable {
     self.cache = cache
     imageSeed = seed
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
-    shuffledSources = Self.shuffledSources(count: images.count, seed: self.seed)
+    shuffledSources = Self.shuffledSources(of: images, seed: self.seed)
     let maps = predicted.map { regions in positions.map { regions[$0] } } ?? []
     predictedMaps = maps
     regionDigest = predicted?.digest ?? ""
@@ -115,13 +115,14 @@ package struct MitigationMasks: Sendable {
   /// Whether masks divide images into a relevant and an irrelevant region.
   var dividesImages: Bool { hasMasks && kind != .whole }
 
-  /// Assigns each image the mask of the next one in a random cycle, so that no image gets its own.
-  private static func shuffledSources(count: Int, seed: UInt64) -> [Int] {
+  /// Assigns each image the mask of the next one in a random cycle through its fold, so that no image gets its own.
+  private static func shuffledSources(of images: ImageDataset, seed: UInt64) -> [Int] {
     var generator = RandomGenerator(seed: seed)
-    let cycle = generator.permutation(of: count)
-    var sources = [Int](repeating: 0, count: count)
-    for (position, image) in cycle.enumerated() {
-      sources[image] = cycle[(position + 1) % count]
+    var sources = [Int](repeating: 0, count: images.count)
+    for cycle in Dictionary(grouping: generator.permutation(of: images.count), by: images.fold(of:)).values {
+      for (position, image) in cycle.enumerated() {
+        sources[image] = cycle[(position + 1) % cycle.count]
+      }
     }
     return sources
   }

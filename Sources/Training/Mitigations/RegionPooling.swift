@@ -30,10 +30,9 @@ struct RegionPooling: Mitigation {
       Dictionary(uniqueKeysWithValues: Network.localizerParameterNames.map { ($0, parameters[$0]) }))
   }
 
-  /// Returns the network of the model's localizer that has not seen the masks of the test images.
+  /// Returns the network of the model's localizer.
   func localizer(of model: some UntrainedModel) throws -> FittedNetwork {
-    let localizer = try model.localizer(maskFraction: settings.maskFraction)
-    return localizer.networks[localizer.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]]
+    try model.localizer(maskFraction: settings.maskFraction).networks[0]
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {

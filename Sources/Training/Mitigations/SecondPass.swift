@@ -22,8 +22,7 @@ extension MitigationKind {
     name: "second_pass", title: "second pass", mechanism: .regionCropping,
     definition: """
       no extra loss term: a linear layer on the last feature map of the pretrained network learns from the masks \
-      where the region is, and the classifier sees only the predicted region, enlarged; in a cross-validation, each \
-      half of the folds is cropped by a layer that was fitted to the other half, and a new image by the mean of both
+      where the region is, and the classifier sees only the predicted region, enlarged
       """
   ) { SecondPass(settings: $0) }
 }

@@ -40,7 +40,7 @@ struct ModelPreparation {
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)
-    return try features.cache.shared("regions \(localizerKey(maskFraction: maskFraction))") {
+    return try features.cache.shared("regions \(localizerKey(maskFraction: maskFraction)) \(positions)") {
       try PredictedRegions(of: positions, by: localizer) { try features.batch(at: $0, of: sets, after: steps) }
     }
   }
@@ -52,13 +52,10 @@ struct ModelPreparation {
   private func localizerKey(maskFraction: Double) -> String {
     let backbone = trial.baseNetwork
     let sets = trialImages.sets
-    let isSharedByFolds =
-      sets.training.format.segments.isEmpty
-      || sets.crossFittingHalves(maskFraction: maskFraction, seed: trial.imageSeed) != nil
     let parts = [
       features.cache.key(ofLayer: backbone.layers.count - 1, in: backbone), "\(backbone.featureLayerIndex)",
-      trial.arm.weights?.digest ?? "", (isSharedByFolds ? sets.original : sets).digest,
-      "\(trial.imageSeed) \(maskFraction)",
+      trial.arm.weights?.digest ?? "", sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
+      "\(sets.positionsOfOtherHalf ?? sets.positions(of: .training))",
     ]
     return parts.joined(separator: " ")
   }
@@ -107,7 +104,6 @@ struct ModelPreparation {
 extension ModelPreparation: UntrainedModel {
   var network: Network { trial.networkForTraining }
   var isPretrained: Bool { trial.arm.isPretrained }
-  var testImages: ImageDataset { trialImages.test }
   var trainingImages: BatchedImages { features.batches(.training, of: trialImages.sets, after: steps) }
   var imageSeed: UInt64 { trial.imageSeed }
 
@@ -118,7 +114,7 @@ extension ModelPreparation: UntrainedModel {
 
     guard isPretrained else { return try fit().localizer() }
     return try features.cache.shared("localizer \(localizerKey(maskFraction: maskFraction))") {
-      try fit().crossFittedLocalizer()
+      try fit().localizer(learningFrom: trialImages.sets.positionsOfOtherHalf)
     }
   }
 

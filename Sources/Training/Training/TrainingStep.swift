@@ -238,7 +238,8 @@ extension TrainingStep {
   /// an arm, and so include all images in a cross-validation.
   ///
   /// The images are sorted by their contents before they are changed, so that labels and the order of the dataset do
-  /// not affect the random choices. The split or the folds do: they say which images may be mixed.
+  /// not affect the random choices. The split or the folds do: they say which images may be mixed. The folds follow
+  /// each other, so that the contents of the test fold do not affect the choices in another one.
   static func changedImages(
     for trial: Trial, network: Network, images: TrialImages
   ) -> (source: FeatureSource, indices: [Int]) {
@@ -246,7 +247,9 @@ extension TrainingStep {
     var sharedTrial = trial
     sharedTrial.seed = trial.imageSeed
     let ownPositions = sets.positions(of: .training)
-    let positions = trial.fold == nil ? ownPositions : DatasetSplit.allCases.flatMap(sets.original.positions(of:))
+    // Mitigations act differently if no image has a mask, which the masks of the test fold must not change.
+    let isShared = trial.fold != nil && (sets.training.format.segments.isEmpty || sets.training.hasMask.contains(true))
+    let positions = isShared ? DatasetSplit.allCases.flatMap(sets.original.positions(of:)) : ownPositions
     let sorted = positions.map { (position: $0, key: contentKey(ofImageAt: $0, in: sets)) }.sorted { $0.key < $1.key }
     let sources = images.replacingSets(by: sets.training(on: sorted.map(\.position)))
     // The step is safe to share: features are computed by one thread at a time.
@@ -281,11 +284,11 @@ extension TrainingStep {
     return (source, (0..<versions).flatMap { version in ownIndices.map { $0 + version * training.count } })
   }
 
-  /// Returns a text that identifies all that mitigations use of an image: its pixels, its mask and its fold.
+  /// Returns a text that identifies all that mitigations use of an image: its fold, its pixels and its mask.
   private static func contentKey(ofImageAt position: Int, in sets: ImageSets) -> String {
     let image = sets.image(at: position)
     let mask = blake2b(Data(image.mask(of: 0)))
-    return "\(sets.distinctImages.indices[position]) \(image.hasMask[0]) \(mask) \(image.fold(of: 0))"
+    return "\(image.fold(of: 0)) \(image.fingerprint(of: 0)) \(image.hasMask[0]) \(mask)"
   }
 }
 

@@ -1,62 +1,73 @@
 import Images
 import Randomness
 
-/// Which images have a mask that mitigations use, and which need a localizer.
+/// Which images have a mask that mitigations use, and which need a localizer. No test image affects the answer for
+/// another split.
 extension ImageSets {
-  /// Returns whether the mask at each position of the dataset is used.
+  /// Returns a property of the image at each position of the dataset; empty if the images lack it.
+  private func byPosition<Value>(_ property: (ImageDataset) -> [Value]) -> [Value] {
+    DatasetSplit.allCases.flatMap { property(original[$0]) }
+  }
+
+  /// The positions of the images in each fold or, without a cross-validation, in each split.
+  private var positionsByFold: [[Int]] {
+    let folds = byPosition(\.foldIndices)
+    guard !folds.isEmpty else { return DatasetSplit.allCases.map(original.positions(of:)) }
+    return Dictionary(grouping: folds.indices) { folds[$0] }.sorted { $0.key < $1.key }.map(\.value)
+  }
+
+  /// Returns whether the mask at each position of the dataset is used. Each fold has a sample of its own.
   /// - Parameter fraction: see `MitigationSettings.maskFraction`.
   func usedMasks(fraction: Double, seed: UInt64) -> [Bool] {
-    DatasetSplit.allCases.flatMap { split -> [Bool] in
-      let images = original[split]
-      let isMasked = images.sampledMasks(fraction: fraction, seed: seed)
+    let hasMask = byPosition(\.hasMask)
+    let patients = byPosition(\.patientIndices)
+    var isUsed = hasMask.map { _ in false }
+    guard fraction > 0 else { return isUsed }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
+    for positions in positionsByFold {
+      let masked = random.permutation(of: positions.count).map { positions[$0] }.filter { hasMask[$0] }
+      var used = masked.prefix(max(Int((fraction * Double(masked.count)).rounded()), 1))
       // The other slices of a volume with a mask show where the region is not.
-      let patients = images.patientIndices
-      let maskedPatients = Set(zip(patients, isMasked).filter(\.1).map(\.0))
-      return (0..<images.count).map { image in
-        let isEmptySlice = images.format.hasVolumes && !patients.isEmpty && !images.hasMask[image]
-        return isMasked[image] || (isEmptySlice && maskedPatients.contains(patients[image]))
+      if training.format.hasVolumes, patients.count == hasMask.count {
+        let maskedPatients = Set(used.map { patients[$0] })
+        used += positions.filter { !hasMask[$0] && maskedPatients.contains(patients[$0]) }
+      }
+      for position in used {
+        isUsed[position] = true
       }
     }
+    return isUsed
   }
 
-  /// Returns the positions of the images in the even and in the odd folds; `nil` unless both have masks that are used.
-  package func crossFittingHalves(maskFraction: Double, seed: UInt64) -> [[Int]]? {
-    let isUsed = usedMasks(fraction: maskFraction, seed: seed)
-    let folds = DatasetSplit.allCases.flatMap { original[$0].foldIndices }
-    let halves = [0, 1].map { half in folds.indices.filter { folds[$0] % 2 == half } }
-    return halves.allSatisfy { $0.contains { isUsed[$0] } } ? halves : nil
+  /// The positions of the images in the odd folds if an even one is tested, and the reverse. A localizer that
+  /// learns from these serves half of the folds, which then share their crops.
+  ///
+  /// It is `nil` without a cross-validation, and if the dataset has masks but these images have none.
+  package var positionsOfOtherHalf: [Int]? {
+    let folds = byPosition(\.foldIndices)
+    let hasMask = byPosition(\.hasMask)
+    let positions = folds.indices.filter { folds[$0] % 2 != test.fold(of: 0) % 2 }
+    return positions.contains { hasMask[$0] || training.format.segments.isEmpty } ? positions : nil
   }
 
-  /// Returns the positions of the images that may be trained on, and whose region is to be predicted. It is empty if
-  /// masks mark artifacts, or if the dataset has masks but none of these images uses one.
+  /// Returns the positions of the images whose region is to be predicted, among those that any fold trains on. It is
+  /// empty if masks mark artifacts, or if the dataset has masks but only those of test images are used.
   /// - Parameter fraction: see `MitigationSettings.maskFraction`.
   package func positionsWithoutRegion(maskFraction fraction: Double, seed: UInt64) -> [Int] {
     let format = training.format
     guard !format.masksMarkIrrelevantRegion, fraction > 0 else { return [] }
-    let splits = training.foldIndices.isEmpty ? [.training] : DatasetSplit.allCases
-    let positions = splits.flatMap(original.positions(of:))
+    let folds = byPosition(\.foldIndices)
+    let positions = folds.isEmpty ? original.positions(of: .training) : Array(folds.indices)
     guard !format.segments.isEmpty else { return positions }
     let isUsed = usedMasks(fraction: fraction, seed: seed)
-    let hasMask = splits.flatMap { original[$0].hasMask }
-    let classes = splits.flatMap { original[$0].classIndices }
-    guard positions.contains(where: { isUsed[$0] && hasMask[$0] }) else { return [] }
+    let hasMask = byPosition(\.hasMask)
+    let classes = byPosition(\.classIndices)
+    let untested = positions.filter { folds.isEmpty || folds[$0] != test.fold(of: 0) }
+    let masked = untested.filter { hasMask[$0] }
+    guard masked.contains(where: { isUsed[$0] }) else { return [] }
     // If most images of the other classes have a mask, a class without any shows no region, as the healthy do.
-    let maskedClasses = Set(zip(classes, hasMask).filter(\.1).map(\.0))
-    let areMostMasked = 2 * hasMask.count { $0 } > classes.count(where: maskedClasses.contains)
+    let maskedClasses = Set(masked.map { classes[$0] })
+    let areMostMasked = 2 * masked.count > untested.count { maskedClasses.contains(classes[$0]) }
     return positions.filter { !isUsed[$0] && (!areMostMasked || maskedClasses.contains(classes[$0])) }
-  }
-}
-
-extension ImageDataset {
-  /// Returns whether each image has a mask that is among a random fraction of all masks.
-  fileprivate func sampledMasks(fraction: Double, seed: UInt64) -> [Bool] {
-    var isUsed = hasMask
-    guard fraction < 1 else { return isUsed }
-    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
-    let order = random.permutation(of: isUsed.count).filter { hasMask[$0] }
-    for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
-      isUsed[image] = false
-    }
-    return isUsed
   }
 }

@@ -60,22 +60,13 @@ package struct LocalizerFit {
     isUsed = sets.usedMasks(fraction: maskFraction, seed: seed)
   }
 
-  /// Returns the localizer that is fitted to the training images.
+  /// Returns the localizer that is fitted to some images.
+  /// - Parameter positions: the positions of these images; `nil` for the training images.
   /// - Throws: `HeatsweepError` if none of them has a mask, unless the attention can replace masks.
-  package func localizer() throws -> RegionLocalizer {
+  package func localizer(learningFrom positions: [Int]? = nil) throws -> RegionLocalizer {
     let learnsFromAttention = sets.training.format.segments.isEmpty && network.network.hasAttentionOverFeatureMap
-    return RegionLocalizer(network, learning: try learnsFromAttention ? attentionExamples() : maskExamples())
-  }
-
-  /// Returns the localizer that all folds of a cross-validation share, or `localizer()` without folds or masks.
-  package func crossFittedLocalizer() throws -> RegionLocalizer {
-    guard let halves = sets.crossFittingHalves(maskFraction: maskFraction, seed: seed) else { return try localizer() }
-    let members = try halves.map { positions in
-      RegionLocalizer.Member(
-        network: try maskExamples(at: positions).fitting(network),
-        seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted())
-    }
-    return RegionLocalizer(members: members)
+    let examples = try learnsFromAttention ? attentionExamples(at: positions) : maskExamples(at: positions)
+    return RegionLocalizer(network, learning: examples)
   }
 
   /// The training images, and the other slices of their volumes.
@@ -90,14 +81,11 @@ package struct LocalizerFit {
     return training + others
   }
 
-  /// Returns cells of the training images with what their masks and boxes show.
+  /// Returns cells of some images with what their masks and boxes show.
+  /// - Parameter positions: the positions of these images; `nil` for the training images.
   /// - Throws: `HeatsweepError` if none of them has a mask.
-  package func maskExamples() throws -> CellExamples {
-    try maskExamples(at: trainingPositions)
-  }
-
-  private func maskExamples(at positions: [Int]) throws -> CellExamples {
-    let candidates = positions.filter { isUsed[$0] }
+  package func maskExamples(at positions: [Int]? = nil) throws -> CellExamples {
+    let candidates = (positions ?? trainingPositions).filter { isUsed[$0] }
     guard !candidates.isEmpty else {
       throw HeatsweepError("no training image has a mask to learn the region from; add masks, or use more images")
     }
@@ -118,13 +106,12 @@ package struct LocalizerFit {
     }
   }
 
-  /// Returns the cells that get the most and the least attention in some training images. A transformer attends to the
+  /// Returns the cells that get the most and the least attention in a few images. A transformer attends to the
   /// object in coarse spots, which a localizer completes to whole objects.
-  ///
-  /// All folds of a cross-validation get the same cells, since attention knows neither classes nor masks.
+  /// - Parameter positions: the positions of the images to sample from; `nil` for the training images.
   /// - Precondition: the network `hasAttentionOverFeatureMap`.
-  package func attentionExamples() throws -> CellExamples {
-    let candidates = sets.original.positions(of: .training)
+  package func attentionExamples(at positions: [Int]? = nil) throws -> CellExamples {
+    let candidates = positions?.filter { sets.image(at: $0).isUsed(0, for: .training) } ?? sets.positions(of: .training)
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "locator"))
     let chosen = random.permutation(of: candidates.count).prefix(Self.attendedImageCount).map { candidates[$0] }
     let cellCount = Double(geometry.cellCount)

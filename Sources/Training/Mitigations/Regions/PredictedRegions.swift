@@ -1,10 +1,11 @@
+import Files
 import Models
 
 /// The regions that mitigations use in place of missing masks.
 package struct PredictedRegions: Sendable {
   package let localizer: RegionLocalizer
 
-  /// Identifies the localizer.
+  /// Identifies the localizer and the images that get its regions.
   package let digest: String
 
   /// The maps by the positions of their images; see `ImageSets.positions(of:)`.
@@ -17,7 +18,7 @@ package struct PredictedRegions: Sendable {
     }
     self.localizer = localizer
     self.maps = Dictionary(zip(positions, maps)) { first, _ in first }
-    digest = localizer.digest
+    digest = sha256("\(localizer.digest) \(positions)".utf8)
   }
 
   /// The map of the image at a position; `nil` if the image keeps its mask, or shows no region.

@@ -4,7 +4,7 @@ import Networks
 
 /// Predicts where the regions of the masks are: the mean of one or more networks that end with `Network.regionLayer`.
 ///
-/// In a cross-validation, all folds share two networks, each of which was fitted to the masks of half of the folds. An
+/// Only the models of heatsweep 1.0 have two networks, each of which was fitted to the masks of half of the folds. An
 /// image of the study is then located by the one that has not seen its mask, and a new image by both.
 package struct RegionLocalizer: Codable, Sendable {
   /// A network, and the images that it has learned from.
@@ -86,7 +86,7 @@ package struct RegionLocalizer: Codable, Sendable {
   }
 
   /// Returns the indices of the members that have not seen an image, or of all if the dataset has it twice.
-  package func unseenMembers(for fingerprint: UInt64) -> [Int] {
+  private func unseenMembers(for fingerprint: UInt64) -> [Int] {
     let unseen = members.indices.filter { !members[$0].hasSeen(fingerprint) }
     return unseen.isEmpty ? Array(members.indices) : unseen
   }

@@ -72,7 +72,7 @@ package struct TrialWork {
     let key = Self.featureKey(of: trial, network)
     if arm.trainableLayers != .all { addFeatures(of: trial, key: key) }
     if trial.experiment.learnsRegionsFromAttention(arm) {
-      stored[key + ["attention"]] = min(counts.training, LocalizerFit.attendedImageCount)
+      stored[key + ["attention", trial.halfOfFolds]] = min(counts.training, LocalizerFit.attendedImageCount)
     }
     addEditedImages(of: trial, classCount: classCount, key: key)
   }
@@ -87,10 +87,11 @@ package struct TrialWork {
     let counts = trial.experiment.images
     let total = counts.training + counts.validation + counts.test
     stored[key] = total
-    if trial.hasStep { stored[key + ["step"]] = total }
+    if trial.hasStep { stored[key + ["step", trial.halfOfFolds]] = total }
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
-    stored[key + ["arm", trial.arm.name]] = count * TrainingStep.storedVersionCount(imageCount: count)
+    let regions = trial.experiment.learnsRegionsFromAttention(trial.arm) ? trial.halfOfFolds : ""
+    stored[key + ["arm", trial.arm.name, regions]] = count * TrainingStep.storedVersionCount(imageCount: count)
   }
 
   private mutating func addEditedImages(of trial: Trial, classCount: Int, key: [String]) {
@@ -125,4 +126,7 @@ package struct TrialWork {
 
 extension Trial {
   var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
+
+  /// A text that is equal for the folds that share a localizer.
+  fileprivate var halfOfFolds: String { "\((fold ?? 0) % 2)" }
 }

@@ -29,7 +29,7 @@ struct EditedImageClassifier {
       let chunk = indices[first...].prefix(chunkSize)
       let originals = chunk.map { images.subset([$0]) }
       let edited = chunk.map(edit)
-      let features = shared?.features(of: edited, originals: originals, position: (first, indices.count))
+      let features = shared?.features(of: edited, position: (first, indices.count))
       for range in ImageBatch.ranges(edited.count) {
         if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let stored = features?.outputs(of: range)

@@ -34,10 +34,8 @@ final class SharedEvaluation {
   }
 
   /// - Parameter position: the number of edited images before these, and of all, for reports of the progress.
-  func features(
-    of edited: [ImageDataset], originals: [ImageDataset], position: (first: Int, total: Int)
-  ) -> EditedFeatures {
-    EditedFeatures(of: edited, originals: originals) { [self] source, network in
+  func features(of edited: [ImageDataset], position: (first: Int, total: Int)) -> EditedFeatures {
+    EditedFeatures(of: edited) { [self] source, network in
       let start = ContinuousClock.now
       defer { featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
       return try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in

@@ -12,19 +12,15 @@ final class EditedFeatures {
   /// Datasets of one image each.
   private let images: [ImageDataset]
 
-  /// The image that each was made from, by which a cross-fitted localizer chooses its network.
-  private let originals: [ImageDataset]
-
   private let name: String
   private let load: Loader
   private var known: [(step: String?, network: FittedNetwork, set: FeatureSet)] = []
 
-  init(of images: [ImageDataset], originals: [ImageDataset], load: @escaping Loader) {
+  init(of images: [ImageDataset], load: @escaping Loader) {
     self.images = images
-    self.originals = originals
     self.load = load
     let hash = BLAKE2b()
-    for image in images + originals {
+    for image in images {
       image.pixelDigest(of: 0).withUnsafeBytes { hash.update($0) }
     }
     name = "edited \(hash.hexDigest)"
@@ -68,11 +64,11 @@ final class EditedFeatures {
   private func source(for network: Network, after step: any ImageStep) throws -> FeatureSource {
     // The features that the step needs are loaded first, since a worker claims only one file at a time.
     let inputs = try step.networks.map { (network: $0, set: try set(by: $0, after: nil)) }
-    return FeatureSource(name: "\(name) \(step.identity)", imageCount: images.count) { [images, originals] indices in
+    return FeatureSource(name: "\(name) \(step.identity)", imageCount: images.count) { [images] indices in
       let stored = Selection(indices: indices, step: nil) { fitted, earlierStep in
         earlierStep == nil ? inputs.first { $0.network.sharesFeatures(with: fitted) }?.set : nil
       }
-      let batch = ImageBatch(indices.map { images[$0] }, originals: indices.map { originals[$0] }, stored: stored)
+      let batch = ImageBatch(indices.map { images[$0] }, stored: stored)
       return try withExtendedLifetime(batch) { try batch.applying(step).pixels(for: network) }
     }
   }

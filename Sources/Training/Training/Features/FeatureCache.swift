@@ -44,8 +44,8 @@ package final class FeatureCache: Sendable {
   }
 
   private struct State {
-    /// The entries, with the latest last. There are two if a second pass needs the features of both the images and
-    /// their crops.
+    /// The entries, with the latest last. There are three if a second pass needs the features of the images, and of
+    /// their crops for each half of the folds.
     var entries: [Entry] = []
 
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
@@ -55,7 +55,7 @@ package final class FeatureCache: Sendable {
     var layerDigests: [Network.Description: String] = [:]
 
     /// The latest results of `shared`: a localizer, the images after a step, a localizer on these, and predicted
-    /// regions.
+    /// regions, for each half of the folds.
     var shared: [(key: String, value: any Sendable)] = []
 
     var exchange: (any FileExchange)?
@@ -148,7 +148,7 @@ package final class FeatureCache: Sendable {
     let key = "\(key) \(DefaultDevice.current != nil)"
     if let known = state.withLock({ $0.shared.first { $0.key == key }?.value }) as? Value { return known }
     let value = try make()
-    state.withLock { $0.shared = $0.shared.suffix(3) + [(key, value)] }
+    state.withLock { $0.shared = $0.shared.suffix(7) + [(key, value)] }
     return value
   }
 
@@ -245,7 +245,7 @@ package final class FeatureCache: Sendable {
     let source = "\(key(ofLayer: network.featureLayerIndex, in: network)) \(images.digest) \(weightDigest)"
     return state.withLock { state in
       let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
-      state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 1 : 0) + [entry]
+      state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 2 : 0) + [entry]
       return entry
     }
   }
