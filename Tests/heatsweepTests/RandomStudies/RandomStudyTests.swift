@@ -13,7 +13,7 @@ import Testing
 /// `RANDOM_STUDY_SEEDS=7 scripts/test --filter RandomStudyTests` repeats one, and `100-199` runs a range. The files of
 /// a study that fails are kept in `.build/`.
 @Suite struct RandomStudyTests {
-  private static let chosenSeeds = ProcessInfo.processInfo.environment["RANDOM_STUDY_SEEDS"].map { text in
+  static let chosenSeeds = ProcessInfo.processInfo.environment["RANDOM_STUDY_SEEDS"].map { text in
     let bounds = text.split(separator: "-").compactMap { Int($0) }
     return Array((bounds.min() ?? 0)...(bounds.max() ?? 0))
   }
