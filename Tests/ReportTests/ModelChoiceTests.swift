@@ -16,7 +16,7 @@ import TrialResults
       let report = study.report(isTestedExternally: false)
       let choice = try #require(report.conclusions[0].choice)
       #expect(!study.brokenArms.contains(choice.arm), "seed \(seed): \(report.title)")
-      let reason = choice.reason == .better ? "It beats the default" : "It is the reference, and no arm"
+      let reason = choice.reason == .better ? "It beats “" : "It is the reference, and no arm"
       #expect(report.summary().contains { $0.hasPrefix(reason) }, "seed \(seed)")
       guard choice.reason == .better else { continue }
       replacedCount += 1

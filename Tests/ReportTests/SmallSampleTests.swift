@@ -91,6 +91,6 @@ import TrialResults
     let report = study.report()
     #expect(report.title.hasPrefix("Balanced accuracy falls from 87 % on validation images to ") == isFound)
     #expect(report.conclusions[0].nextSteps == [isFound ? .compareSplits : .checkImages])
-    #expect(report.summary().contains { $0.hasPrefix("Balanced accuracy: 87 % on validation images, ") } == !isFound)
+    #expect(report.summary().contains { $0.hasPrefix("Balanced accuracy: 87.0 % on validation images, ") } == !isFound)
   }
 }

@@ -5,7 +5,7 @@ import Studies
 /// The score of an arm's model against that of the default arm, on the folds and in the tests that both have.
 ///
 /// A score is the mean of the balanced accuracy on the original test images and the lowest accuracy in a
-/// `ShortcutTest`. Without such a test, or if either model may be guessing, it is the balanced accuracy.
+/// `ShortcutTest`. Without such a test, or if the more robust model may be guessing, it is the balanced accuracy.
 package struct ScoreComparison: Codable, Sendable, Equatable {
   /// The results of one model, 0...1.
   package struct Side: Codable, Sendable, Equatable {
@@ -38,13 +38,15 @@ package struct ScoreComparison: Codable, Sendable, Equatable {
     let both = [challenger.on(defaultArm.folds), defaultArm.on(challenger.folds)]
     let original = both.compactMap(\.balancedAccuracy)
     guard original.count == 2 else { return nil }
-    // No shortcut can mislead a model that guesses, which is no reason to use it.
-    let haveLearned = original.allSatisfy { $0.exceeds(source.chanceAccuracy) }
-    let misled = both.map { haveLearned ? $0.misledAccuracies(in: source, columns: columns) : [] }
+    let misled = both.map { $0.misledAccuracies(in: source, columns: columns) }
     let common = Set(misled[0].map(\.0)).intersection(misled[1].map(\.0))
-    let lowest = misled.map { all in all.filter { common.contains($0.0) }.min { $0.1.value < $1.1.value } }
-    let scores = zip(original, lowest).map { original, lowest in lowest?.1.averaged(with: original) ?? original }
-    let hardestTest = lowest[1]?.0
+    let lowest = misled.compactMap { all in all.filter { common.contains($0.0) }.min { $0.1.value < $1.1.value } }
+    let means = zip(original, lowest).map { $0.averaged(with: $1.1) }
+    // No shortcut can mislead a model that guesses, which is no reason to use it.
+    let moreRobust = lowest.indices.max { lowest[$0].1.value < lowest[$1].1.value }
+    let countsTests = moreRobust.map { means[$0].exceeds(both[$0].scoreByGuessing(in: lowest[$0].0, source)) } ?? false
+    let scores = countsTests ? means : original
+    let hardestTest = countsTests ? lowest[1].0 : nil
     let sides = both.indices.map { index in
       Side(
         arm: both[index].arm.name, score: scores[index].value, balancedAccuracy: original[index].value,

@@ -58,7 +58,7 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
 
 extension ArmAnalysis {
   /// The class of each object in the swap test, over all folds.
-  fileprivate var swappedClasses: [Int] {
+  var swappedClasses: [Int] {
     Dictionary(grouping: included, by: \.trial.fold).values.compactMap { $0[0].result }.flatMap { result in
       result.swap?[.swapAccuracy]?.testedImages.map { result.trueClasses[$0] } ?? []
     }

@@ -37,6 +37,14 @@ struct Candidate {
       ?? MeasuredAccuracy(mean, imageCount: measured.testImageCount)
   }
 
+  /// Returns the score of a model that always predicts the most frequent class.
+  func scoreByGuessing(in test: ShortcutTest, _ source: ImageSource) -> Double {
+    // Only the swap test is no mean over the classes.
+    let classes = test == .swap ? arm.swappedClasses : []
+    let shares = Dictionary(grouping: classes, by: \.self).values.map { Double($0.count) / Double(classes.count) }
+    return (source.chanceAccuracy + (shares.max() ?? source.chanceAccuracy)) / 2
+  }
+
   /// Returns the accuracy in each test in which a shortcut misleads, of those that the models have.
   /// - Parameter columns: the columns that are known to be shortcuts.
   func misledAccuracies(in source: ImageSource, columns: [ScreenedColumn]) -> [(ShortcutTest, MeasuredAccuracy)] {

@@ -57,7 +57,7 @@ struct ConclusionText: Sendable {
       case .reference: "It is the reference"
       case .recommended: "It is the default method"
       case .validation: "It is the best in validation"
-      case .better: "It beats the default"
+      case .better: "It beats"
       }
     guard let comparison = choice.comparison else { return "\(role)." }
     let (challenger, own) = MetricUnit.fraction.texts(comparison.challenger.score, comparison.defaultArm.score)
@@ -73,7 +73,7 @@ struct ConclusionText: Sendable {
   /// The validation result beside that of the test; `nil` if the headline has them, or is about other images.
   private var accuracies: String? {
     guard let accuracies = conclusion.accuracies, !accuracies.hasFallen, conclusion.testSet == nil else { return nil }
-    let (validation, test) = MetricUnit.fraction.texts(accuracies.validation, accuracies.test)
+    let (validation, test) = (NumberText.percent(accuracies.validation), NumberText.percent(accuracies.test))
     let images = "test \(accuracies.testedUnits)"
     let chance = NumberText.shortPercent(accuracies.chance)
     return "Balanced accuracy: \(validation) on validation images, \(test) on \(images), \(chance) by chance."
