@@ -51,7 +51,8 @@ struct PromisedOutput {
     let corrected = ["lower", "upper", ".p", ".p_holm", "_variance"]
     var output = self
     for path in values.keys {
-      let (list, field) = (path.prefix { $0 != "[" }, path.drop { $0 != "]" }.dropFirst())
+      let list = path.prefix { $0 != "[" }
+      let field = path.drop { $0 != "]" }.dropFirst()
       let isConclusion = list == ".caveats" || (list == ".conclusions" && !kept.contains(where: field.hasPrefix))
       let isStatistic = [".arms", ".comparisons", ".verdicts"].contains(list) && !field.hasPrefix(".trials")
       let isCorrected = field.hasPrefix(".confusion_matrix") || corrected.contains(where: field.hasSuffix)

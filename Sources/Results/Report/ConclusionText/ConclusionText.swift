@@ -73,7 +73,8 @@ struct ConclusionText: Sendable {
   /// The validation result beside that of the test; `nil` if the headline has them, or is about other images.
   private var accuracies: String? {
     guard let accuracies = conclusion.accuracies, !accuracies.hasFallen, conclusion.testSet == nil else { return nil }
-    let (validation, test) = (NumberText.percent(accuracies.validation), NumberText.percent(accuracies.test))
+    let validation = NumberText.percent(accuracies.validation)
+    let test = NumberText.percent(accuracies.test)
     let images = "test \(accuracies.testedUnits)"
     let chance = NumberText.shortPercent(accuracies.chance)
     return "Balanced accuracy: \(validation) on validation images, \(test) on \(images), \(chance) by chance."

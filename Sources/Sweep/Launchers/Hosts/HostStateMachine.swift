@@ -181,7 +181,7 @@ package struct HostStateMachine {
     workers.haveConnectedOrFailed = true
   }
 
-  /// Handles the standard error of the current process so far, since ssh goes on if its tunnel is refused.
+  /// Handles the standard error of the current process so far, since ssh continues if its tunnel is refused.
   package mutating func handle(errors: String, at now: Duration) -> [HostAction] {
     guard let tunnel, errors.contains(tunnel.refusal) else { return [] }
     self.tunnel = nil
