@@ -162,6 +162,21 @@ extension EndToEndTests {
       #expect(trials["planned"] == 8 && trials["done"] == 8 && trials["pending"] == 0)
     }
 
+    @Test(arguments: ["json", "html"])
+    func `outdated page does not pass for current if only the tables were written`(format: String) throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      try sandbox.succeed("status", "output")
+      try sandbox.succeed("report", "output", "--format", "json")
+      #expect(sandbox.exists("report.html"))
+      try FileManager.default.removeItem(at: sandbox.file("summary.json"))
+      // A file in place of the folder keeps the page from being written.
+      try? FileManager.default.removeItem(at: sandbox.file("figures"))
+      try sandbox.write("", to: "output/figures")
+      #expect(try sandbox.run("report", "output", "--format", format).waitForExit() == (format == "json" ? 0 : 1))
+      let status = try sandbox.succeed("status", "output").output
+      #expect(status.contains("to write it, run: heatsweep report output"), "\(status)")
+    }
+
     @Test func `report recreates deleted result files`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let table = try Data(contentsOf: sandbox.file("results.csv"))
