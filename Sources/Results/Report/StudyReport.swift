@@ -118,11 +118,13 @@ package struct StudyReport: Sendable {
         return nil
       }
     }
-    guard let document = try parts.compactMap({ try $0.get() }).first else {
-      return directory.appending(path: "summary.json")
-    }
-    try document.writeFigures(to: directory)
-    return try directory.writeFile("report.html", text: page(document))
+    let document = try parts.compactMap { try $0.get() }.first
+    try document?.writeFigures(to: directory)
+    let file = try document.map { try directory.writeFile("report.html", text: page($0)) }
+    // The summary comes last, since its digest says that the other files are current.
+    let summary = directory.appending(path: "summary.json")
+    try DurableFile.write(summaryJSON(), to: summary.path)
+    return file ?? summary
   }
 
   private func writeTables(to directory: URL) throws {
@@ -138,7 +140,6 @@ package struct StudyReport: Sendable {
         try images.forEachPart { try append(Data($0.utf8)) }
       }
     }
-    try DurableFile.write(summaryJSON(), to: directory.appending(path: "summary.json").path)
   }
 
   package func summaryJSON() throws -> Data {

@@ -35,13 +35,16 @@ extension StudyDirectory {
       ? ModelExamples(records: records, study: study, models: models, externalTests: inputs.externalTests)
       : ModelExamples()
     let report = makeReport(from: inputs, examples: examples)
+    // Beside the new summary, an outdated page would pass for current.
+    if format == .json, reportedConclusions == nil { unlink(OutputEntry.report.url(in: url).path) }
     return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
   }
 
   /// Writes the report if the study has ended, and the report is missing or outdated.
   package func updateReport() throws {
     let hasEnded = !stored.isRunning && !records.contains { $0.state == .pending }
-    if hasEnded, reportedConclusions == nil { _ = try writeReport() }
+    let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
+    if hasEnded, !hasPage || reportedConclusions == nil { _ = try writeReport() }
   }
 
   /// The conclusions of the written report; `nil` if it is missing or outdated.
