@@ -118,20 +118,23 @@ extension EndToEndTests {
     @Test func `trial over its time limit is named, and runs again only if the limit changes`() throws {
       let arms = [SmallStudy.endlessArm]
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 1 s}"))
-      let run = try sandbox.runIncomplete()
+      let run = try sandbox.runIncomplete("--on-finish", "echo ended >> endings")
       #expect(
         run.errors.contains("1 trial without a result (exceeded the `max_time` of a trial, 1 s): size-endless-00"))
       try sandbox.runIncomplete()
       #expect(try sandbox.column("attempts") == ["size-endless-00": "1"])
+      #expect(sandbox.text("endings") == "ended\n")
       try sandbox.write(SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 2 s}"), to: "small.yaml")
       try sandbox.runIncomplete()
       #expect(try sandbox.column("attempts") == ["size-endless-00": "2"])
+      #expect(sandbox.text("endings") == "ended\nended\n")
     }
 
     @Test func `study ends with a report at its time limit, and the next run continues it`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"))
       for attempts in ["1", "2"] {
-        try sandbox.runIncomplete()
+        try sandbox.runIncomplete("--on-finish", "echo \(attempts) > ending")
+        #expect(sandbox.text("ending") == "\(attempts)\n")
         #expect(try sandbox.column("attempts") == ["size-endless-00": attempts, "size-endless-01": "0"])
       }
       #expect(sandbox.text("output/report.html").contains("of the study, 1 s): size-endless-00, size-endless-01."))
