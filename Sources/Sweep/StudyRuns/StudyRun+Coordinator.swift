@@ -3,13 +3,24 @@ import Coordination
 import TrialResults
 
 extension StudyRun {
+  var timeLimits: TimeLimits {
+    TimeLimits(trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
+  }
+
+  /// Returns whether this run leaves an unfinished trial to another shard.
+  func leavesToOtherShard(_ number: Int, stored: StoredTrial?) -> Bool {
+    switch origin {
+    case .studyFile(_, let excludedTrials): excludedTrials.contains(number)
+    case .outputDirectory: stored?.state == .otherShard
+    }
+  }
+
   /// Sets the options that depend on the study.
   package func configure(_ options: inout CoordinatorOptions) throws {
     options.subset = study.subset?.description
     options.workload = try StudyWorkload(self)
     options.deviceMatching = deviceMatching
-    options.timeLimits = TimeLimits(
-      trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
+    options.timeLimits = timeLimits
     options.order = trials.trainingOrder
     if case .studyFile(_, let excludedTrials) = origin { options.otherShards = excludedTrials }
   }

@@ -52,8 +52,8 @@ final class KubernetesSession {
   /// Submits the study unless it is running, monitors it, and writes its report.
   /// - Throws: an `ExitRequest` with the exit code for the study's state, if it ends without being complete.
   func run() throws {
-    // A complete study may still await `--on-finish`, since the commands that only fetch its results do not run it.
-    let hadEnded = try session.studyRun.isComplete() && (jobs.hasEnded || !jobs.isSubmitted)
+    // An ended study may still await `--on-finish`, since the commands that only fetch its results do not run it.
+    let hadEnded = try session.studyRun.hasEnded() && (jobs.hasEnded || !jobs.isSubmitted)
     // A closed output, as in `heatsweep run | head`, must not kill the process that fetches the results.
     signal(SIGPIPE, SIG_IGN)
     let outcome: StudyOutcome
@@ -63,8 +63,8 @@ final class KubernetesSession {
     case .failed(let failure): outcome = failure
     }
     if isPrimaryMonitor {
-      if outcome.state == .complete { jobs.markEnded() }
-      if !hadEnded || outcome.state != .complete { outcome.logAndRunHook(of: session.settings) }
+      if outcome.state != .failed { jobs.markEnded() }
+      if !hadEnded || outcome.state == .failed { outcome.logAndRunHook(of: session.settings) }
     }
     try outcome.requireComplete()
   }
@@ -100,9 +100,9 @@ final class KubernetesSession {
       try session.storeLaunch()
       return false
     }
-    // A complete study needs no request, and thus no cluster. Others check the cluster before the directory is changed.
-    let isComplete = try session.studyRun.isComplete()
-    let request = isComplete ? nil : try session.makeKubernetesRequest(checkCancellation: signals.check)
+    // An ended study needs no request, and thus no cluster. Others check the cluster before the directory is changed.
+    let hasEnded = try session.studyRun.hasEnded()
+    let request = hasEnded ? nil : try session.makeKubernetesRequest(checkCancellation: signals.check)
     try session.applyStudyEdits()
     try directory.makeDirectory()
     try session.submit(to: jobs) {

@@ -84,10 +84,10 @@ package struct SlurmSession {
 
   /// Submits the study's jobs, without waiting for them.
   func submit() throws {
-    guard try !session.studyRun.isComplete() else {
+    guard try !session.studyRun.hasEnded() else {
       let path = session.directory.relativePath.shellWord
       Logger.console.info(
-        "the study is complete, so nothing was submitted; for its results, run: heatsweep status \(path)")
+        "no trial is left to train, so nothing was submitted; for its results, run: heatsweep status \(path)")
       return
     }
     try session.applyStudyEdits()

@@ -48,10 +48,10 @@ package struct StudySession {
     case .local, .hosts, .externalWorkers:
       try prepareNextRun(retrying: retry)
       // The coordinator reports the error of a store that cannot be read.
-      let wasComplete = (try? studyRun.isComplete()) == true
+      let hadEnded = (try? studyRun.hasEnded()) == true
       let outcome = try CoordinatorSession(session: self).run()
-      // Running a complete study only writes its report again, which is not another ending.
-      if !wasComplete || outcome.state != .complete { outcome.logAndRunHook(of: settings) }
+      // Running a study that has ended only writes its report again, which is not another ending.
+      if !hadEnded || outcome.state == .failed { outcome.logAndRunHook(of: settings) }
       try outcome.requireComplete()
     case .slurm:
       try SlurmSession.requireSbatch()

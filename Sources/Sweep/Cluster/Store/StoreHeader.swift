@@ -38,6 +38,9 @@ package struct StoreHeader: Sendable {
   /// of files, it survives copying the directory.
   package var lastRunTime: Double? { lastStatus?.time }
 
+  /// The state in which the last run has left the study; `nil` if there was none.
+  package var lastRunState: StudyState? { lastStatus?.state }
+
   /// Throws `HeatsweepError` if the directory contains no study, or if what is read of it is damaged.
   package init(directory: URL) throws {
     self = try Self.read(directory, StudyStore.fileName, in: .current) { header, _ in header }

@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Files
 import Studies
 
@@ -22,11 +23,18 @@ extension StudyRun {
   /// Whether the stored study is identical to this one.
   package var isStored: Bool { (try? StoreHeader(directory: directory)).map { !differs(from: $0) } ?? false }
 
-  /// Whether the stored study is identical to this one, and has the results of all trials, in all shards.
-  package func isComplete() throws -> Bool {
+  /// Whether the stored study is identical to this one, has run to its end, and leaves this run nothing to train.
+  package func hasEnded() throws -> Bool {
     guard isStored else { return false }
     let status = try StudyDirectory.status(of: directory)
-    return status.state == .complete && status.trials.otherShards == 0
+    // Cancelling the last trials of a stopped study does not end it. The next run does.
+    let lastState = try StoreHeader(directory: directory).lastRunState
+    guard status.state == .complete || (status.state == .incomplete && lastState == .incomplete) else { return false }
+    let lastingReasons: [String?] = timeLimits.lastingCauses.map(\.description)
+    return try StoredStudy(directory: directory).trials.allSatisfy { trial in
+      trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
+        || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))
+    }
   }
 
   private func differs(from old: StoreHeader) -> Bool {

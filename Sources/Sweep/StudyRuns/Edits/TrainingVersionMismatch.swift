@@ -59,11 +59,7 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
   /// - Parameter stored: `nil` for a trial that is new or retried.
   private static func action(for trial: Trial, stored: StoredTrial?, in run: StudyRun) -> Action {
     if let stored, stored.state == .done { return action(forFinished: stored, as: trial) }
-    let isInOtherShard =
-      switch run.origin {
-      case .studyFile(_, let excludedTrials): excludedTrials.contains(trial.number)
-      case .outputDirectory: stored?.state == .otherShard
-      }
+    let isInOtherShard = run.leavesToOtherShard(trial.number, stored: stored)
     if isInOtherShard || stored?.isCancelledByUser == true { return .skip }
     guard let stored, stored.attempts > 0 else { return .train }
     let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: run.directory))
