@@ -216,6 +216,21 @@ import Testing
     }
   }
 
+  @Test(arguments: ["", "masks: masks", "masks: masks\nrelevant: [1]", "masks: masks\nirrelevant: [1]"])
+  func `new images get the boxes too`(fields: String) throws {
+    try inTemporaryDirectory { url in
+      try AnnotatedFolder(url).writeMask(object, to: "masks/image2.npy")
+      let data = try settings("table: images.csv\nirrelevant_boxes: [0, 0, 10, 6]\n\(fields)", in: url)
+      let prepared = try data.prepare(seed: 1)
+      let format = prepared.training.format
+      let model = Preprocessing(data, format: format, fingerprint: prepared.summary.fingerprint)
+      let new = try model.images(
+        files: [url.appending(path: "image2.npy")], masks: [url.appending(path: "masks/image2.npy")])
+      let expected = AnnotatedFolder.mask([(object, format.masksMarkIrrelevantRegion ? 1 : 0), (ignored, 1)])
+      #expect(new.mask(of: .marker, image: 0) == expected.map { $0 == 1 })
+    }
+  }
+
   @Test func `box outside of images is reported`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
