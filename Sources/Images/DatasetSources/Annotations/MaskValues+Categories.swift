@@ -70,7 +70,11 @@ extension MaskValues {
   /// `marksIrrelevantRegion`, so that everything outside the boxes is relevant.
   mutating func reserveValueForIrrelevantBoxes(hasMasks: Bool) {
     if configuredValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }
-    // The value 255 is avoided, since it is the most common one in mask files.
-    irrelevantBoxValue = (1...254).last { !configuredValues.contains($0) && name(of: $0) == nil }
+    irrelevantBoxValue = unusedValue
+  }
+
+  /// The highest value that is neither listed nor named, except 255, which is the most common one in mask files.
+  package var unusedValue: UInt8? {
+    (1...254).last { !configuredValues.contains($0) && name(of: $0) == nil }
   }
 }

@@ -16,7 +16,7 @@ struct MaskProfile: Codable, Sendable, Equatable {
     guard settings.annotations == nil, images.maskEncoding == .labels, hasNames || !settings.explicitMaskValues.isEmpty
     else { return nil }
     maskValues = settings.maskValues
-    // Boxes are drawn on the images of the dataset only.
+    // The value of the boxes is not one of the files. `TargetFormat` chooses it again.
     maskValues.irrelevantBoxValue = nil
     values = images.masks.presentValues
     // All unlisted colors share 255. As a part of the background, they stay distinct from the white of a new mask.

@@ -43,6 +43,9 @@ struct TargetFormat: Sendable {
     let profile = preprocessing.fingerprint?.masks
     let drawn = profile == nil ? marked.flatMap { Self.drawnMaskValues(format, settings, marked: $0) } : nil
     settings.maskValues = profile?.maskValues ?? drawn ?? settings.maskValues
+    if !settings.irrelevantBoxes.isEmpty {
+      settings.maskValues.irrelevantBoxValue = (profile?.maskValues ?? preprocessing.settings.maskValues).unusedValue
+    }
     let known = Set(profile?.values ?? format.segments.map(\.value)).union([0])
     trainingValues = (0...UInt8.max).map { value in
       if drawn != nil, let marked { return value == 0 ? 0 : marked }

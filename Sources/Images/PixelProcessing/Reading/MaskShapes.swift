@@ -100,12 +100,13 @@ package func markingIgnoredBoxes(
         left: Double(box.left), top: Double(box.top), right: Double(box.right), bottom: Double(box.bottom)))
   }
   // A mask file may use `irrelevantBoxValue` for another region. These pixels get the nearest other value of the same
-  // region, which is also the most similar weight.
+  // region, which is also the most similar weight. They keep their value if the region has no other.
   var valuesInFiles = settings.maskValues
   valuesInFiles.irrelevantBoxValue = nil
   let regions = valuesInFiles.regionByValue
   let candidates = (0...255).filter { $0 != irrelevantBoxValue && regions[$0] == regions[Int(irrelevantBoxValue)] }
-  let equivalent = UInt8(candidates.min { abs($0 - Int(irrelevantBoxValue)) < abs($1 - Int(irrelevantBoxValue)) } ?? 0)
+  let nearest = candidates.min { abs($0 - Int(irrelevantBoxValue)) < abs($1 - Int(irrelevantBoxValue)) }
+  let equivalent = nearest.map { UInt8($0) } ?? irrelevantBoxValue
   return masks.map { mask in
     var mask = mask.map { $0 == irrelevantBoxValue ? equivalent : $0 }
     draw(shapes, on: &mask, size, imageSize: imageSize)
