@@ -204,6 +204,16 @@ import Testing
     }
   }
 
+  @Test func `files that cannot be resampled for lack of a spacing are counted`() throws {
+    try withSeries { folder in
+      let yaml = "images: '{label}/{patient}/*'\nspacing: 0.5\nsize: [32, 32]"
+      #expect(try !folder.prepare(yaml).hasWarning("`spacing`"))
+      let pixels = (0..<32 * 32).map { UInt8($0 % 251) }
+      try folder.write(PNGWriter.encode(pixels, width: 32, height: 32, as: .gray), to: "a/p6/export.png")
+      #expect(try folder.prepare(yaml).hasWarning("`spacing` has no effect on 1 of 7 images or volumes"))
+    }
+  }
+
   @Test func `file without a position or a spacing is reoriented by its directions`() throws {
     try withSeries { folder in
       let model = try ModelOfFiles("images: '{label}/{patient}/*'\nslices: all", in: folder)
