@@ -189,9 +189,7 @@ import Testing
     let warnings = try settings("acdc: acdc\nsize: [32, 32]").prepare(seed: 1).summary.warnings.map(\.text)
     #expect(warnings.contains("1 volume has no region to select slices by: models learn from the middle slice."))
     let table = try settings("table: table/images.csv\nspacing: 1\nrelevant: [3]").prepare(seed: 1).summary
-    #expect(
-      table.warnings.map(\.text).contains(
-        "`spacing` has no effect: the dataset has no NIfTI or DICOM files with positions."))
+    #expect(table.warnings.contains { $0.text.hasPrefix("`spacing` has no effect on ") })
   }
 
   @Test func `images of excluded classes are counted`() throws {

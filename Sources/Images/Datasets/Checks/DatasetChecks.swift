@@ -72,8 +72,11 @@ extension DatasetChecks {
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
       warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
     }
-    if settings.spacing != nil, images.files.allSatisfy({ $0.stack.spacing == nil }) {
-      warn("`spacing` has no effect: the dataset has no NIfTI or DICOM files with positions.")
+    let skippedCount = images.files.count { $0.stack.spacing == nil }
+    if settings.spacing != nil, skippedCount > 0 {
+      warn(
+        "`spacing` has no effect on \(skippedCount) of \(images.files.count) images or volumes: only NIfTI files, and "
+          + "DICOM files with positions, are resampled.")
     }
   }
 
