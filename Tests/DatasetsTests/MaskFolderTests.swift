@@ -72,7 +72,7 @@ import Testing
 
       // A study of 1.0 is resumed only if it gets the masks with which it began.
       var earlier = try settings("table: images.csv\nmasks: masks", in: url)
-      earlier.splitsByPatientsAlone = true
+      earlier.followsVersion1 = true
       let thresholded: [UInt8] = expected.indices.map { pixels[3 * $0] < 128 ? 0 : 255 }
       #expect(try earlier.prepare(seed: 1).mask("image3") == thresholded)
     }

@@ -20,7 +20,7 @@ import Testing
     let layout = DatasetLayout(root: folder.path, images: [try WildcardPattern("{label}_{patient}.png")])
     let settings = DatasetSettings(source: .files(layout))
     var earlier = settings
-    earlier.splitsByPatientsAlone = true
+    earlier.followsVersion1 = true
     let begun = try DatasetStore().dataset(earlier, seed: 1) { _ in }
     let counts = ImageCounts(training: begun.training.count, validation: begun.validation.count, test: begun.test.count)
     let stored = CustomDataset(

@@ -75,10 +75,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
 
-  /// Whether random splits may divide patients who share a duplicate; `nil` for no. It is not a field of study files,
-  /// and is only set to restore the splits of a study that heatsweep 1.0 has begun. In those, blank slices are
-  /// duplicates too.
-  package var splitsByPatientsAlone: Bool?
+  /// Whether the images are prepared as by heatsweep 1.0, to resume a study that it has begun; `nil` for no. It is not
+  /// a field of study files. Random splits may then divide patients who share a duplicate, blank slices are duplicates
+  /// too, and compressed color masks have a fixed threshold.
+  package var followsVersion1: Bool?
 
   package var balance = ClassBalance.none
 

@@ -68,7 +68,7 @@ struct DatasetWriter {
         + manifest.notes(ofKinds: .mergedPatients)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
-    if settings.splitsByPatientsAlone != true,
+    if settings.followsVersion1 != true,
       let linked = LinkedPatients(
         unsplit, splitByPatients: images.samples, groups: related.groups, areFoldsSites: settings.folds == .sites)
     {

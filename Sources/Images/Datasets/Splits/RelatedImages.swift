@@ -30,7 +30,7 @@ struct RelatedImages {
     var originals = pixels.originals(of: samples)
     // The outer slices of unrelated volumes are often blank. Studies of heatsweep 1.0 keep their splits.
     for (index, sample) in samples.enumerated() where originals[index] != nil && sample.file.stack.isVolume {
-      if settings.splitsByPatientsAlone != true, pixels.isBlank(sample) { originals[index] = nil }
+      if settings.followsVersion1 != true, pixels.isBlank(sample) { originals[index] = nil }
     }
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first

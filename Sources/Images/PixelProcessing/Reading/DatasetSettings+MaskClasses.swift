@@ -35,7 +35,7 @@ extension DatasetSettings {
   /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
   private func labeledSlices(of entry: ManifestEntry, _ maskClass: MaskLabelRule) throws -> [ManifestEntry] {
     // The image is not reduced, since a small mark could vanish from its mask.
-    let stack = try StackReader.read(entry, maskValues: maskValues)
+    let stack = try StackReader.read(entry, settings: self)
     try stack.checkSlice(of: entry)
     var masks = stack.masks ?? []
     var histogram = MaskHistogram()

@@ -32,8 +32,7 @@ extension PixelStack {
 
   /// Reads the mask of an image, or the masks of a volume's slices.
   /// - Parameter location: the location of the image, for errors.
-  mutating func readMasks(_ source: MaskSource, _ maskValues: MaskValues, location: String) throws {
-    let colors = MaskColors(maskValues)
+  mutating func readMasks(_ source: MaskSource, _ colors: MaskColors, location: String) throws {
     switch source {
     case .pixels(let pixels): masks = try readMasks(pixels, colors, location)
     case .files(let files):

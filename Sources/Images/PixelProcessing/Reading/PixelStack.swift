@@ -110,12 +110,12 @@ package enum StackReader {
   /// it is larger than `target`.
   /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
   package static func read(
-    _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, maskValues: MaskValues = MaskValues()
+    _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, settings: DatasetSettings? = nil
   ) throws -> PixelStack {
     var stack = try pixels(entry, reducingTo: target)
     if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
     do {
-      if let mask = entry.mask { try stack.readMasks(mask, maskValues, location: entry.location) }
+      if let mask = entry.mask { try stack.readMasks(mask, MaskColors(settings), location: entry.location) }
     } catch let error as DatasetError {
       throw error.defect.map { error.caused(by: $0.forMask) } ?? error
     }
@@ -249,7 +249,7 @@ package enum StackReader {
     // The size of a crop is in pixels of the file, and percentiles would differ in a smaller image.
     var target = settings.crop == nil ? settings.size : nil
     if case .percentiles? = settings.intensities { target = nil }
-    return try read(entry, reducingTo: target, maskValues: settings.maskValues)
+    return try read(entry, reducingTo: target, settings: settings)
   }
 }
 

@@ -78,7 +78,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     var resolved = settings
     if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }
     resolved.hashedPositiveClass = hashedPositiveClass
-    if isFromVersion1 { resolved.splitsByPatientsAlone = true }
+    if isFromVersion1 { resolved.followsVersion1 = true }
     return resolved
   }
 
