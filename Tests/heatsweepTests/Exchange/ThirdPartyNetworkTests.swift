@@ -188,6 +188,13 @@ extension EndToEndTests {
       #expect(output.contains("logits for a softmax (`classification_loss`)"), "\(output)")
     }
 
+    @Test(arguments: ["test", "predict"]) func `slash after a folder is not doubled`(command: String) throws {
+      try writeDarkAndBright(["dark", "light"])
+      try sandbox.write("no image", to: "photos/dark/text.png")
+      let errors = try sandbox.run(command, "mine.onnx", "photos/").errors
+      #expect(errors.contains("text.png") && !errors.contains("photos//"), "\(errors)")
+    }
+
     @Test func `audit of a folder keeps the dot in its name`() throws {
       try writePhotos(["cat", "dog"]) { classIndex, _, _ in [classIndex == 0 ? 40 : 230, 40, 90] }
       try writeNetwork(kernel: kernel([1]), threshold: 0.2)
