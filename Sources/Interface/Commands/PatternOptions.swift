@@ -20,7 +20,8 @@ struct PatternOptions: ParsableArguments {
     if images == nil, masks != nil { throw ValidationError("--masks needs --images") }
   }
 
-  func dataset(at path: String) -> ExternalDataset {
+  func dataset(at argument: String) -> ExternalDataset {
+    let path = argument.withoutTrailingSlash
     var dataset = ExternalDataset(path: path)
     dataset.layout = images.map { DatasetLayout(root: path, images: [$0], masks: masks) }
     dataset.patients = patients.rule

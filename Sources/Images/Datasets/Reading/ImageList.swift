@@ -89,7 +89,7 @@ package struct ImageList {
       if !files.isEmpty {
         add(try ImageListing(files: files).manifest(patientPatterns: patterns, patientRule: patients))
       } else if PathKind(of: path) == .directory {
-        add(try Self.manifest(ofFolder: path, patients, preprocessing), in: path)
+        add(try Self.manifest(ofFolder: path.withoutTrailingSlash, patients, preprocessing), in: path)
       } else {
         var layout = preprocessing.layout(ofTable: path)
         layout.followsLinks = true
