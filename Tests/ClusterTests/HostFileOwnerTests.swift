@@ -87,7 +87,7 @@ import Testing
     try expectRefusal(by: &file, since: "can be written by its group")
   }
 
-  @Test func `unchanged contents count whoever may write them`() throws {
+  @Test func `unchanged contents count even if others may write them`() throws {
     try write(Self.original, mode: 0o666)
     var file = try HostFile(path: path, previousText: Self.original) { Issue.record("\($0)") }
     try write(Self.original, mode: 0o666)

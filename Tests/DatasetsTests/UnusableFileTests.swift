@@ -137,7 +137,7 @@ import Testing
     }
   }
 
-  @Test func `reading goes on after any number of unusable files`() throws {
+  @Test func `reading continues after any number of unusable files`() throws {
     try inTemporaryDirectory { url in
       let table = try SquareTable(url, count: 130)
       for number in 5..<125 {

@@ -20,7 +20,8 @@ struct KubernetesFaultTests {
 
   /// By default, `run` gets one sampled call per fault that the other tests lack. A failure names its case.
   @Test(arguments: isThorough ? Scenario.allCases : [.run])
-  func `study goes on after any fault at any call, or status names the command that helps`(scenario: Scenario) throws {
+  func `study continues after any fault at any call, or status names the command that helps`(scenario: Scenario) throws
+  {
     let undisturbed = try SimulatedCluster()
     let command = try scenario.prepare(undisturbed)
     try undisturbed.user.inject(.fail, at: "no such call")
@@ -122,7 +123,7 @@ struct KubernetesFaultTests {
     #expect(messages.contains("kubectl is not on the PATH") && !messages.contains("retrying"), "\(messages)")
   }
 
-  @Test(arguments: [false, true]) func `command of on-finish runs once, whoever has fetched`(isFetched: Bool) throws {
+  @Test(arguments: [false, true]) func `command of on-finish runs once, also after a fetch`(isFetched: Bool) throws {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: true)
     if isFetched { try cluster.user.run("heatsweep logs output") }

@@ -291,7 +291,7 @@ extension EndToEndTests {
       #expect(extended.workerLog(1).contains("starting size-a-01"))
     }
 
-    @Test func `trials that crash every worker fail, and the worker's job goes on`() throws {
+    @Test func `trials that crash every worker fail, and the worker's job continues`() throws {
       let endless = ["b", "c"].map { SmallStudy.endlessArm.replacing("endless", with: $0) }
       try sandbox.write(SmallStudy.text(arms: ["{name: a}"] + endless, trials: 1), to: "small.yaml")
       let study = try cluster.submit(Self.arguments)

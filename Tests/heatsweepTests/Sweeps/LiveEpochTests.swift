@@ -64,7 +64,7 @@ extension EndToEndTests {
         sandbox.checkpoints(Self.trial).contains { Int($0.filter(\.isNumber)) ?? 0 >= 50 }
       }
       run.signal(SIGCONT)
-      try eventually("the epochs arrive, and the trial goes on") { loggedEpochs.count > 50 }
+      try eventually("the epochs arrive, and the trial continues") { loggedEpochs.count > 50 }
       try stop(run)
       #expect(loggedEpochs.starts(with: 1...51))
     }

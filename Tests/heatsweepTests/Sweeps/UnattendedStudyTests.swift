@@ -13,7 +13,7 @@ extension EndToEndTests {
       try StudyStatus(directory: sandbox.root.appending(path: directory)) { _ in nil }
     }
 
-    @Test func `study goes on after a hangup, and ends with a report when its endless trial is cancelled`() throws {
+    @Test func `study continues after a hangup, and ends with a report when its endless trial is cancelled`() throws {
       let sandbox = try StudySandbox(study: Self.endless)
       let run = try sandbox.start(SmallStudy.run)
       try sandbox.waitForTraining(of: "size-endless-00")
