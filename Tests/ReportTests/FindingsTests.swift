@@ -108,6 +108,16 @@ import Testing
     #expect(try text(study).contains("points (−"))
   }
 
+  @Test(arguments: [(20, "undecided"), (100, "equivalent")])
+  func `seeds that agree show equivalence only on enough test images`(imageCount: Int, outcome: String) throws {
+    let values = Self.fractions(6, around: 0.3, seed: 1)
+    var study = Self.study(values, values)
+    study.study.experiments[0].images.test = imageCount
+    let row = try study.report().mainVerdict().arms[0]
+    #expect(row.outcome == outcome && row.lower == nil && row.upper == nil)
+    #expect(row.needs == (imageCount < 100 ? "a test set of about 100 images" : nil))
+  }
+
   @Test func `effect that depends on exclusions is not significant`() throws {
     // The remaining models of the guided arm are far better, but half of its trials diverged.
     let control = Self.fractions(16, around: 0.37, seed: 5)
