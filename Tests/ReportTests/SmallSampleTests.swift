@@ -44,6 +44,25 @@ import TrialResults
     }
   }
 
+  @Test func `worst class of a cross-validation is that of all folds together`() throws {
+    var study = PatientStudy(.init(foldCount: 3, trials: 3, patientCount: 12, hasMasks: false))
+    // Each fold misses a whole class: the first class once, and the second one twice.
+    for index in study.records.indices {
+      let predicted = study.records[index].trial.fold == 0 ? 1 : 0
+      study.records[index].result?.predictions = Array(repeating: predicted, count: 4)
+      for (number, name) in ["benign", "malignant"].enumerated() {
+        study.records[index].result?.testByClass[name] = Evaluation(
+          imageCount: 2, accuracy: number == predicted ? 1 : 0, loss: 1, mapMetrics: [:])
+      }
+    }
+    let arm = try #require(study.report().comparisons.first).arm
+    let metric = Metric(.worstClassAccuracy)
+    for value in [arm.mean(of: metric), arm.scores(of: metric).mean()?.value] {
+      #expect(abs(try #require(value) - 1.0 / 3) < 1e-9)
+    }
+    #expect(!arm.hasScatter(in: metric))
+  }
+
   @Test(arguments: [(300, nil, false), (270, 0.5, false), (3, 0.05, true)] as [(Int, Double?, Bool)])
   func `empty heatmaps win nothing on the user's images`(emptyCount: Int, ofOthers: Double?, isBetter: Bool) throws {
     var study = ShortcutFindingTests.study(
