@@ -19,11 +19,10 @@ extension StudyReport {
     sentences += sentencesByArm { arm, _ in
       arm.clause("the head was trained again after its validation, on all images outside the test fold", if: \.refit)
     }
-    let rounded = Set(
-      analysis.records.map(\.trial).filter(\.experiment.usesBFloat16).map { [$0.experiment.name, $0.arm.name] })
     sentences += sentencesByArm { arm, experiment in
-      guard rounded.contains([experiment.name, arm.name]) else { return nil }
-      return "the matrix products of frozen layers took their operands in bfloat16"
+      arm.clause("the matrix products of frozen layers took their operands in bfloat16") {
+        experiment.usesBFloat16 && experiment.gainsFromBFloat16($0)
+      }
     }
     return sentences
   }
@@ -80,8 +79,8 @@ extension StudyReport {
 
   var lossSentences: [String] {
     var sentences = sentencesByArm { arm, _ in
-      let losses = arm.alternatives.map {
-        $0.classificationLoss.title + ($0.classWeights == .equal ? "" : " with class weights")
+      let losses = arm.alternatives.map { arm in
+        arm.classificationLoss.title + (arm.classWeights.title.map { " with class weights (\($0))" } ?? "")
       }
       return "the classification loss was \(losses.uniqued().list("or"))"
     }
@@ -156,7 +155,7 @@ extension Arm {
   fileprivate var mitigationClause: String? {
     guard mayHaveMitigation else { return nil }
     // The arm holds only a placeholder for a number that its trials sample.
-    let hasRange = dimensions(within: "mitigation").contains { $0.distribution.bounds != nil }
+    let hasRange = stages.flatMap { $0.dimensions(within: "mitigation") }.contains { $0.distribution.bounds != nil }
     let texts = alternatives.map { arm in
       arm.mitigations.isEmpty ? "none" : arm.mitigations.map { hasRange ? $0.type.title : $0.phrase }.list("and")
     }

@@ -33,7 +33,7 @@ enum ArmLabel {
       other.weight = term.weight
       return other == term
     }
-    if Set(sameExceptWeight.map(\.weight)).count > 1 { details.append("weight \(NumberText.significant(term.weight))") }
+    if Set(sameExceptWeight.map(\.weight)).count > 1 { details.append("weight \(NumberText.setting(term.weight))") }
     return term.type.title + (details.isEmpty ? "" : " (\(details.joined(separator: ", ")))")
   }
 }
@@ -50,7 +50,7 @@ extension TrainableLayers {
 
 extension [LearningRateMultiplier] {
   /// The multipliers as text, such as "all × 0.1, the head × 1".
-  var title: String { map { "\($0.layers.title) × \(NumberText.significant($0.factor))" }.joined(separator: ", ") }
+  var title: String { map { "\($0.layers.title) × \(NumberText.setting($0.factor))" }.joined(separator: ", ") }
 }
 
 extension OptimizerKind {

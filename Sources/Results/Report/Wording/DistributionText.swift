@@ -36,7 +36,7 @@ extension Arm {
       return "\(dimension.categoryLabels.joined(separator: " or ")) (\(method))"
     }
     let ends = [bounds.lowerBound, bounds.upperBound].map {
-      dimension.name == "learning_rate" ? NumberText.scientific($0) : NumberText.significant($0)
+      NumberText.setting($0, isScientific: dimension.name == "learning_rate")
     }
     return "\(ends[0]) to \(ends[1]) (\(method))"
   }

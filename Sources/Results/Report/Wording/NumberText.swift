@@ -75,17 +75,31 @@ package enum NumberText {
 
   /// Two significant digits, or all digits before the decimal point if there are more.
   static func significant(_ value: Double) -> String {
+    significant(value, digits: 2)
+  }
+
+  /// Formats a setting with all its digits, up to six, so that a reader can repeat the training.
+  static func setting(_ value: Double, isScientific: Bool = false) -> String {
+    let digits = (2...5).first { Double(String(format: "%.\($0)g", value)) == value } ?? 6
+    return isScientific ? scientific(value, digits: digits) : significant(value, digits: digits)
+  }
+
+  private static func significant(_ value: Double, digits: Int) -> String {
     guard value.isFinite else { return nonFinite(value) }
     guard value != 0 else { return "0" }
     let exponent = Int(log10(abs(value)).rounded(.down))
-    guard (-4...4).contains(exponent) else { return scientific(value) }
-    return trimmingTrailingZeros(fixed(value, max(0, 1 - exponent)))
+    guard (-4...4).contains(exponent) else { return scientific(value, digits: digits) }
+    return trimmingTrailingZeros(fixed(value, max(0, digits - 1 - exponent)))
   }
 
   static func scientific(_ value: Double) -> String {
+    scientific(value, digits: 2)
+  }
+
+  private static func scientific(_ value: Double, digits: Int) -> String {
     guard value.isFinite else { return nonFinite(value) }
     guard value != 0 else { return "0" }
-    let parts = String(format: "%.1e", value).split(separator: "e")
+    let parts = String(format: "%.\(digits - 1)e", value).split(separator: "e")
     guard parts.count == 2, let exponent = Int(parts[1]) else { return "\(value)" }
     return "\(parts[0].replacingOccurrences(of: "-", with: "−"))\u{A0}×\u{A0}\(powerOfTen(exponent))"
   }

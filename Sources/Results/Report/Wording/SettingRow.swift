@@ -98,9 +98,21 @@ extension Arm {
 
   /// A setting that is not sampled may still depend on a choice, through its default.
   fileprivate func text(of setting: ArmSetting) -> String? {
-    if let text = distributionText(within: setting.name) { return text }
+    if let text = distributionText(within: setting.name) {
+      return ([text] + fixedParts(of: setting)).joined(separator: ", ")
+    }
     let texts = alternatives.filter { $0.uses(setting) }.map { $0.fixedText(of: setting) }.uniqued()
     return texts.count > 1 ? texts.map { $0 ?? "none" }.joined(separator: " or ") : texts.first ?? nil
+  }
+
+  /// Returns the nested fields that are set beside the sampled ones, such as "decay cosine".
+  private func fixedParts(of setting: ArmSetting) -> [String] {
+    let sampled = stages.flatMap { $0.dimensions(within: setting.name) }.map(\.name)
+    guard !sampled.contains(setting.name) else { return [] }
+    return setting.columns.filter { !sampled.contains($0.field) }.compactMap { column in
+      guard let value = column.valueInArm(self), !value.isOff else { return nil }
+      return "\(column.field.dropFirst(setting.name.count + 1)) \(value)"
+    }
   }
 
   /// Settings without a wording of their own are shown as in study files.
@@ -115,7 +127,7 @@ extension Arm {
     case \Arm.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
     case \Arm.batchNorm: return batchNorm == .frozen ? "frozen" : nil
     case \Arm.optimizer: return optimizer.title
-    case \Arm.learningRate: return NumberText.scientific(learningRate)
+    case \Arm.learningRate: return NumberText.setting(learningRate, isScientific: true)
     case \Arm.learningRateMultipliers: return learningRateMultipliers.isEmpty ? nil : learningRateMultipliers.title
     case \Arm.learningRateSchedule: return learningRateSchedule.title
     case \Arm.patience: return patience?.counted("epoch")
@@ -123,7 +135,7 @@ extension Arm {
     // The texts of the distributions name it.
     case \Arm.sampler: return nil
     default:
-      let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { $0 != .number(0) && $0 != .text("none") }
+      let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { !$0.isOff }
       return values.isEmpty ? nil : values.map(\.description).joined(separator: ", ")
     }
   }
@@ -136,18 +148,23 @@ extension Arm {
   /// The network, its initial weights and its input as phrases.
   var modelDescriptions: [String] {
     let networks = alternatives.map { arm in arm.model.title + (arm.weights.map { " with weights \($0.title)" } ?? "") }
-    let augmentation = distributionText(within: "augmentation").map { "augmentation \($0)" } ?? text(of: \.augmentation)
+    let label = distributionText(within: "augmentation") == nil ? "" : "augmentation "
+    let augmentation = text(of: \.augmentation).map { label + $0 }
     return [networks.uniqued().joined(separator: " or "), text(of: \.inputNormalization), augmentation]
       .compactMap(\.self)
   }
 }
 
+extension SettingValue {
+  fileprivate var isOff: Bool { self == .number(0) || self == .text("none") }
+}
+
 extension ClassWeights {
-  fileprivate var title: String? {
+  var title: String? {
     switch self {
     case .equal: nil
     case .balanced: "balanced"
-    case .values(let values): values.map(NumberText.significant).joined(separator: ", ")
+    case .values(let values): values.map { NumberText.setting($0) }.joined(separator: ", ")
     }
   }
 }

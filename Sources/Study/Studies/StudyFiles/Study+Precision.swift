@@ -24,7 +24,7 @@ extension Study {
 
 extension Experiment {
   /// Returns whether an arm may have frozen layers that bfloat16 would speed up. Other arms ignore the precision.
-  func gainsFromBFloat16(_ arm: Arm) -> Bool {
+  package func gainsFromBFloat16(_ arm: Arm) -> Bool {
     guard source.format.isResolved else { return false }
     return arm.alternatives.contains { arm in
       arm.isPretrained && arm.trainableLayers != .all
