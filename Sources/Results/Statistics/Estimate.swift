@@ -24,3 +24,8 @@ package struct Estimate: Codable, Sendable, Hashable {
     self.interval = interval
   }
 }
+
+extension ConfidenceInterval {
+  /// Whether the ends differ by more than rounding.
+  package var hasWidth: Bool { upper - lower > 1e-9 * abs(upper + lower) }
+}

@@ -23,10 +23,16 @@ package struct ArmComparison: Sendable {
 
   /// The result of the test. The values of the arms themselves are `armMean` and `referenceMean`.
   package struct Effect: Sendable {
-    /// The difference of the means of the models that are compared. It has no interval if there are too few models.
-    package let difference: Estimate
+    /// The difference of the means of the models that are compared, as the test has computed it. It has no interval if
+    /// there are too few models, and one without a width if all seeds agree.
+    package let estimate: Estimate
 
     package let p: Double
+
+    /// The `estimate` for files and figures. An interval without a width is left out, since it would claim certainty.
+    package var difference: Estimate {
+      estimate.interval?.hasWidth == true ? estimate : Estimate(value: estimate.value)
+    }
   }
 
   /// The test of the means. Its interval is the one that reports show, so that the two agree.
@@ -261,8 +267,8 @@ extension ArmComparison.Test {
       // the most extreme ranking of the same number of models.
       let minP = ranks.smallestPossibleP ?? 0
       let interval = minP < GroupComparison.significanceLevel ? means.interval : nil
-      return .init(difference: Estimate(value: means.difference.value, interval: interval), p: max(means.p, minP))
-    case .pooled(let means): return .init(difference: means.difference, p: means.p)
+      return .init(estimate: Estimate(value: means.difference.value, interval: interval), p: max(means.p, minP))
+    case .pooled(let means): return .init(estimate: means.difference, p: means.p)
     }
   }
 }

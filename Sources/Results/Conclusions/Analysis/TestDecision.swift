@@ -52,7 +52,9 @@ extension ArmComparison {
       guard isAhead else { return .worse }
       return dependsOnExclusions ? .undecided(need: .fewerExclusions) : .better
     }
-    if let interval = effect?.difference.interval, describesArms, -margin < interval.lower, interval.upper < margin {
+    if let interval = effect?.estimate.interval, describesArms, -margin < interval.lower, interval.upper < margin {
+      let count = Self.minTestImageCount(margin: margin)
+      if pooled == nil, experiment.images.test < count { return .undecided(need: .testPatients(count: count)) }
       // The models that are left say nothing about those that were lost.
       return arm.hasLostManyMoreModels(than: reference) ? .undecided(need: .fewerExclusions) : .equivalent
     }
@@ -64,6 +66,14 @@ extension ArmComparison {
       }
     if case .modelsPerArm = needed, (arm.winner ?? reference.winner) != nil { return .undecided(need: .studyOfWinner) }
     return .undecided(need: needed)
+  }
+
+  /// Returns the number of test images on which a test over the models alone can show equivalence.
+  ///
+  /// All seeds share these images. If none of n images tells two arms apart, up to 3 in n others still may (the rule of
+  /// three). The interval of a test over the patients allows for that by itself.
+  package static func minTestImageCount(margin: Double) -> Int {
+    Int((3 / margin).rounded())
   }
 
   private static let z = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2)

@@ -30,10 +30,9 @@ struct VerdictTable {
       difference: verdict.rows.isEmpty ? unit.text(estimate?.interval) ?? "–" : "", outcome: nil, need: nil)
     let others = verdict.rows.map { row -> Row in
       let arm = row.comparison.arm
-      let difference = row.comparison.effect?.difference
       return Row(
         arm: arm, value: unit.text(row.comparison.armMean),
-        difference: NumberText.difference(difference?.value, difference?.interval, unit).text, outcome: row.outcome,
+        difference: row.comparison.difference.text, outcome: row.outcome,
         qualification: row.qualification, need: row.needText)
     }
     rows = [first] + others

@@ -102,8 +102,10 @@ extension StudyReport {
       """
       By heatsweep’s own rule for few models, no p-value is smaller than the smallest one that an exact rank test \
       (Wilcoxon, 1945; Mann and Whitney, 1947) can reach with as many models. The mean of an arm has a t interval over \
-      its models. These intervals leave out the sampling of the test images, and have no width if all seeds give the \
-      same result. To account for excluded trials (diverged, below the accuracy threshold, or failed), these \
+      its models. These intervals leave out the sampling of the test images, and are not given if all seeds have the \
+      same result. By the rule of three, equivalence also required at least \
+      \(ArmComparison.minTestImageCount(margin: study.equivalenceMargin)) test images. \
+      To account for excluded trials (diverged, below the accuracy threshold, or failed), these \
       comparisons were repeated by Mann–Whitney U tests, with such trials ranked worst (Lachin, 1999).
       """)
     return sentences

@@ -9,7 +9,7 @@ extension ArmComparison {
   var title: String { metric.title(in: experiment.source) + (testSet.map { " on \($0.inQuotes)" } ?? "") }
 
   var difference: NumberText.Difference {
-    NumberText.difference(effect?.difference.value, effect?.difference.interval, metric.quantity.unit)
+    NumberText.difference(effect?.estimate.value, effect?.estimate.interval, metric.quantity.unit)
   }
 
   /// The reason why the comparison has no result, as a sentence; `nil` if it has one.
@@ -85,6 +85,7 @@ extension TestSetVerdict.Row {
     case .fewerExclusions: "due to excluded models"
     case .externalTest: "since it is optimistic"
     case .fewerEmptyHeatmaps: "due to empty heatmaps"
+    case .testPatients where comparison.pooled == nil: "due to few test images"
     default: nil
     }
   }

@@ -195,7 +195,7 @@ extension NumberText {
     let intervalText = interval.map { interval -> String in
       guard text(numbers[1]) == text(numbers[2]) else { return "\(text(numbers[1])) to \(text(numbers[2]))" }
       let halfWidth = (interval.upper - interval.lower) / 2
-      return halfWidth <= 1e-9 * abs(value) ? "same for all seeds" : "±\(significant(halfWidth * factor))"
+      return interval.hasWidth ? "±\(significant(halfWidth * factor))" : "same for all seeds"
     }
     return Difference(value: text(numbers[0]) + (unit == .fraction ? "\u{A0}points" : ""), interval: intervalText)
   }
