@@ -4,6 +4,7 @@ import Logging
 import Statistics
 import Studies
 import Terminal
+import TrialResults
 
 /// Compares groups of rows in a CSV file by rank tests.
 package struct TableComparison {
@@ -129,7 +130,7 @@ private struct ResultsTableRules {
 
   /// Returns whether every fold's row repeats one value of the metric. A test would treat these as independent samples.
   func isPooledOverFolds(_ metric: String) -> Bool {
-    metric == Metric(.worstGroupAccuracy).name && ["trial_id", "fold"].allSatisfy(columns.contains)
+    Metric.pooledOverFolds.map(\.name).contains(metric) && ["trial_id", "fold"].allSatisfy(columns.contains)
   }
 
   private func isDefaultActive(for column: String) -> Bool {

@@ -8,7 +8,17 @@ extension Metric {
 
   /// Returns whether a model's result does not contain the metric, which `TestSets.completing(_:)` then adds.
   package func needsTestSets(in source: ImageSource) -> Bool {
-    !scope.isEmpty || (quantity == .worstGroupAccuracy && source.customDataset != nil)
+    !scope.isEmpty || isPooled(in: source)
+  }
+
+  /// The metrics that are a minimum over parts of the test images. The folds of a cross-validation share one value,
+  /// since the mean of their own minima can be far below the accuracy on every part.
+  package static let pooledOverFolds = [Metric(.worstClassAccuracy), Metric(.worstGroupAccuracy)]
+
+  /// Returns whether the value comes from `PooledPredictions`. Even without folds, only these know the small groups.
+  func isPooled(in source: ImageSource) -> Bool {
+    (quantity == .worstClassAccuracy && source.foldCount != nil)
+      || (quantity == .worstGroupAccuracy && source.customDataset != nil)
   }
 
   package func value(of result: TrialResult) -> Double? {

@@ -44,7 +44,7 @@ struct PromisedOutput {
     }
   }
 
-  /// Returns the promises of a summary or a status without those that the changelog of 2.0 has withdrawn. The chosen
+  /// Returns the promises of an output without those that the changelog of 2.0 has withdrawn. The chosen
   /// models and the means remain, except in a search, which its winner now represents.
   func withoutCorrectedStatistics(hasSearch: Bool) -> PromisedOutput {
     let kept = [".experiment", ".reference"] + (hasSearch ? [] : [".choice.arm", ".choice.trials"])
@@ -60,6 +60,9 @@ struct PromisedOutput {
       if isConclusion || (isStatistic && isCorrected && hasSearch) {
         output.values[path] = nil
       } else if list == ".rankings" || (isStatistic && (isCorrected || hasSearch)) {
+        output.pathsOfAnyValue.insert(path)
+      } else if list == "worst_class_accuracy", values["fold\(path.dropFirst(list.count))"]?.isEmpty == false {
+        // The folds now share their worst class.
         output.pathsOfAnyValue.insert(path)
       }
     }

@@ -84,9 +84,9 @@ package struct ArmAnalysis: Sendable {
     }
   }
 
-  /// Returns whether several models have values of their own. The folds of a cross-validation share their worst group.
+  /// Returns whether several models have values of their own.
   package func hasScatter(in metric: Metric) -> Bool {
-    values(of: metric).count > 1 && (source.foldCount == nil || metric.quantity != .worstGroupAccuracy)
+    values(of: metric).count > 1 && (source.foldCount == nil || !Metric.pooledOverFolds.contains(metric))
   }
 
   /// Returns the number of included models without a value for the metric.

@@ -69,6 +69,11 @@ package struct PooledPredictions: Sendable {
       .filter { patientCount(of: $0) >= Metric.Quantity.minPatientsPerSubgroup }
   }
 
+  private var imagesByClass: [[Int]] { Dictionary(grouping: classes.indices) { classes[$0] }.valuesInKeyOrder }
+
+  /// The images of the class on which the models are least accurate; `nil` without images.
+  var worstClass: [Int]? { imagesByClass.min { accuracy(on: $0) < accuracy(on: $1) } }
+
   /// The images of the large cell of class and group on which the models are least accurate; `nil` without such cells.
   var worstGroup: [Int]? {
     let groups = folds.flatMap(\.groups)
@@ -79,7 +84,7 @@ package struct PooledPredictions: Sendable {
 
   /// The mean accuracy over the classes, to which folds with a single class also contribute; `nil` without images.
   package var balancedAccuracy: ModelScores? {
-    classes.isEmpty ? nil : scores(balancedOver: Dictionary(grouping: classes.indices) { classes[$0] }.valuesInKeyOrder)
+    classes.isEmpty ? nil : scores(balancedOver: imagesByClass)
   }
 
   /// Returns the mean over the classes of the accuracy on their worst large cell; `nil` without such cells.

@@ -165,9 +165,11 @@ package struct TestSets: Sendable {
     }
     let ofOwnImages = completed.indices.filter { records[$0].trial.experiment.source.customDataset != nil }
     for indices in Dictionary(grouping: ofOwnImages, by: { Round(of: records[$0]) }).values {
-      let accuracy = worstGroup(of: indices.map { records[$0] }).map { $0.pooled.accuracy(on: $0.images) }
-      for index in indices where records[index].result?.test != nil {
-        completed[index].scopedMetrics[Metric(.worstGroupAccuracy)] = accuracy
+      for metric in Metric.pooledOverFolds {
+        let accuracy = worstImages(of: indices.map { records[$0] }, by: metric).map { $0.accuracy(on: $1) }
+        for index in indices where records[index].result?.test != nil {
+          completed[index].scopedMetrics[metric] = accuracy
+        }
       }
     }
     // If the images of a patient differ in their classes, no patient gets a class, not even in other folds.
@@ -181,11 +183,13 @@ package struct TestSets: Sendable {
     return completed
   }
 
-  /// Returns the worst group of the models of a round; `nil` if there is none.
-  private func worstGroup(of round: [TrialRecord]) -> (pooled: PooledPredictions, images: [Int])? {
-    guard let first = round.first, datasets.testImages(of: first.trial)?.groups.isEmpty == false else { return nil }
+  /// Returns the worst class or group of the models of a round; `nil` if there is none, or the metric is not pooled.
+  private func worstImages(of round: [TrialRecord], by metric: Metric) -> (pooled: PooledPredictions, images: [Int])? {
+    guard let trial = round.first?.trial, metric.isPooled(in: trial.experiment.source) else { return nil }
+    let isOfClasses = metric.quantity == .worstClassAccuracy
+    guard isOfClasses || datasets.testImages(of: trial)?.groups.isEmpty == false else { return nil }
     let pooled = PooledPredictions(round, in: self)
-    return pooled.worstGroup.map { (pooled, $0) }
+    return (isOfClasses ? pooled.worstClass : pooled.worstGroup).map { (pooled, $0) }
   }
 
   private func scopedMetrics(of record: TrialRecord) -> [Metric: Double] {
@@ -214,11 +218,11 @@ extension TestSets {
   /// - Parameter records: results of `completing(_:)`.
   package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = scores(of: records, by: metric, value: metric.value)
-    guard metric.quantity == .worstGroupAccuracy else { return scores }
+    guard let source = records.first?.trial.experiment.source, metric.isPooled(in: source) else { return scores }
     var patientCounts: [Int] = []
     // The models of a round have one value, which hides how their folds differ.
     for round in Dictionary(grouping: records, by: Round.init).values {
-      guard let (pooled, images) = worstGroup(of: round) else { continue }
+      guard let (pooled, images) = worstImages(of: round, by: metric) else { continue }
       scores.byReplicate.merge(pooled.scores(balancedOver: [images]).byReplicate) { $1 }
       patientCounts.append(pooled.patientCount(of: images))
     }

@@ -69,7 +69,7 @@ extension Quantity {
 
   package static let worstClassAccuracy = Quantity(
     "worst_class_accuracy", title: "Worst-class accuracy",
-    definition: "worst-class accuracy, the lowest of the accuracies on each class")
+    definition: "worst-class accuracy, the lowest of the accuracies on each class, pooled over any folds")
 
   /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
   /// smaller one is mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
