@@ -163,16 +163,17 @@ extension EndToEndTests {
     }
 
     @Test(arguments: ["json", "html"])
-    func `outdated page does not pass for current if only the tables were written`(format: String) throws {
+    func `outdated page is written again, or does not pass for current`(format: String) throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
-      try sandbox.succeed("status", "output")
-      try sandbox.succeed("report", "output", "--format", "json")
-      #expect(sandbox.exists("report.html"))
+      try FileManager.default.removeItem(at: sandbox.file("summary.json"))
+      try sandbox.write("outdated", to: "output/report.html")
+      try sandbox.succeed("report", "output", "--format", format)
+      #expect(sandbox.text("output/report.html").contains("<html"))
       try FileManager.default.removeItem(at: sandbox.file("summary.json"))
       // A file in place of the folder keeps the page from being written.
       try? FileManager.default.removeItem(at: sandbox.file("figures"))
       try sandbox.write("", to: "output/figures")
-      #expect(try sandbox.run("report", "output", "--format", format).waitForExit() == (format == "json" ? 0 : 1))
+      #expect(try sandbox.run("report", "output", "--format", format).waitForExit() == 1)
       let status = try sandbox.succeed("status", "output").output
       #expect(status.contains("to write it, run: heatsweep report output"), "\(status)")
     }

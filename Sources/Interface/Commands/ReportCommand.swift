@@ -17,7 +17,7 @@ struct ReportCommand: ParsableCommand {
 
   @OptionGroup var results: ResultsArgument
 
-  @Option(help: .value("format", "html (report.html), or json (summary.json only, no figures)."))
+  @Option(help: .value("format", "html (report.html), or json (summary.json; also updates an existing report.html)."))
   var format: StudyReport.Format = .html
 
   func run() throws {

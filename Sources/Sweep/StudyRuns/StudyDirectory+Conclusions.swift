@@ -28,6 +28,9 @@ extension StudyDirectory {
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
+    let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
+    // Beside the new summary, an outdated page would pass for current.
+    if format == .json, hasPage, reportedConclusions == nil { _ = try writeReport(format: .html) }
     let inputs = readAnalysisInputs()
     let models = OutputEntry.models.url(in: url)
     let examples =
@@ -35,16 +38,13 @@ extension StudyDirectory {
       ? ModelExamples(records: records, study: study, models: models, externalTests: inputs.externalTests)
       : ModelExamples()
     let report = makeReport(from: inputs, examples: examples)
-    // Beside the new summary, an outdated page would pass for current.
-    if format == .json, reportedConclusions == nil { unlink(OutputEntry.report.url(in: url).path) }
     return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
   }
 
   /// Writes the report if the study has ended, and the report is missing or outdated.
   package func updateReport() throws {
     let hasEnded = !stored.isRunning && !records.contains { $0.state == .pending }
-    let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
-    if hasEnded, !hasPage || reportedConclusions == nil { _ = try writeReport() }
+    if hasEnded, reportedConclusions == nil { _ = try writeReport() }
   }
 
   /// The conclusions of the written report; `nil` if it is missing or outdated.
