@@ -73,7 +73,7 @@ extension ArmComparison {
   /// All seeds share these images. If none of n images tells two arms apart, up to 3 in n others still may (the rule of
   /// three). The interval of a test over the patients allows for that by itself.
   package static func minTestImageCount(margin: Double) -> Int {
-    Int((3 / margin).rounded())
+    Int(exactly: (3 / margin).rounded()) ?? .max
   }
 
   private static let z = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2)
