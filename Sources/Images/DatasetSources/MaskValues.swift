@@ -56,14 +56,19 @@ package struct MaskValues: Codable, Sendable, Equatable {
   package var allowsThresholding: Bool { configuredValues.allSatisfy { $0 == 255 } }
 
   /// The region of each of the 256 mask values; `nil` for values without a region, such as the background.
-  package var regionByValue: [Region?] { (0...UInt8.max).map(region(of:)) }
-
-  /// Returns the region of a value by the first rule that applies.
-  private func region(of value: UInt8) -> Region? {
-    if value == irrelevantBoxValue { return .marker }
-    if let custom = customRegions.last(where: { $0.values.contains(value) }) { return .named(custom.name) }
-    if irrelevant.contains(value) { return .marker }
-    return isRelevant(value) ? .inside : nil
+  package var regionByValue: [Region?] {
+    var regions: [Region?] = (0...UInt8.max).map { isRelevant($0) ? .inside : nil }
+    // Later rules take precedence.
+    for value in irrelevant {
+      regions[Int(value)] = .marker
+    }
+    for (name, values) in customRegions {
+      for value in values {
+        regions[Int(value)] = .named(name)
+      }
+    }
+    if let irrelevantBoxValue { regions[Int(irrelevantBoxValue)] = .marker }
+    return regions
   }
 
   /// Whether a value that no other region lists belongs to the relevant region.

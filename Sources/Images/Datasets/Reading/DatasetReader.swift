@@ -104,12 +104,14 @@ struct DatasetReader {
     return images
   }
 
+  private static let totalMemory = AvailableMemory().total
+
   /// The number of files to read at once: about two seconds of work, so that progress is reported, and at first fewer,
   /// since the first files can be unusual.
   private static func batchSize(after files: [SourceFile], _ duration: Duration) -> Int {
     // A quarter of the memory may be used. Each thread needs about four copies of a file's pixels.
     let pixelBytes = files.map(\.pixelBytes).max() ?? 1
-    let maxThreads = AvailableMemory().total / 4 / (4 * pixelBytes)
+    let maxThreads = totalMemory / 4 / (4 * pixelBytes)
     guard maxThreads >= AvailableCores.count else { return max(maxThreads, 1) }
     return max(AvailableCores.count, Int(Double(files.count) * min(1, Duration.seconds(2) / duration)))
   }

@@ -60,7 +60,8 @@ struct UnusedLabelFiles {
   }
 
   private static func mayHoldLabels(_ path: String) -> Bool {
-    let name = NSString(string: path).lastPathComponent.lowercased().replacing(/\.(?:bz2|gz|xz|zip)$/, with: "")
+    var name = NSString(string: path).lastPathComponent.lowercased()
+    if let suffix = [".bz2", ".gz", ".xz", ".zip"].first(where: name.hasSuffix) { name.removeLast(suffix.count) }
     guard ![".", "citation", "labelmap", "licen", "readme", "requirements", "thumbs"].contains(where: name.hasPrefix)
     else {
       return false

@@ -36,7 +36,9 @@ extension Quantity {
 
   package static let all = catalog.map(\.quantity) + heatmapQuantities
 
-  private var test: Test? { Self.catalog.first { $0.quantity == self }?.test }
+  private static let testsByName = Dictionary(uniqueKeysWithValues: catalog.map { ($0.quantity.rawValue, $0.test) })
+
+  private var test: Test? { Self.testsByName[rawValue] }
 
   /// The counterfactual version of the test images on which the quantity is measured, if any.
   package var variant: ImageVariant? { if case .variant(let variant, _) = test { variant } else { nil } }

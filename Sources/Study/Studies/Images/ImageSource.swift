@@ -8,8 +8,8 @@ package enum ImageSource: Codable, Sendable, Equatable {
   /// A built-in dataset, synthetic or real, into which a known shortcut is inserted: the field `scenario`.
   case generated(StoredGenerator)
 
-  /// The user's own images: the field `data`.
-  case custom(CustomDataset)
+  /// The user's own images: the field `data`. It is indirect since it is large, and part of every trial.
+  indirect case custom(CustomDataset)
 
   /// The user's own dataset; `nil` for a built-in one.
   package var customDataset: CustomDataset? {
