@@ -58,7 +58,7 @@ import Testing
   }
 
   @Test func `without an effect, each claim is made in at most 7 percent, and no position wins too often`() throws {
-    let all = try outcomes(of: .nothing, count: isThorough ? 2_000 : 1_000)
+    let all = try outcomes(of: .nothing, count: isThorough ? 2_000 : 500)
     let compared = all.filter { [.namedArms, .list].contains($0.study.variation) }
     let better = rate(among: compared) { !$0.claims.betterArms.isEmpty || $0.claims.replacesDefault }
     let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
@@ -77,7 +77,7 @@ import Testing
 
   @Test(arguments: RandomStudy.Effect.allCases)
   func `every display names the model that predict loads`(effect: RandomStudy.Effect) throws {
-    for (study, claims) in try outcomes(of: effect, count: 20) {
+    for (study, claims) in try outcomes(of: effect, count: isThorough ? 20 : 8) {
       let loaded = claims.conclusions[0].models(among: study.records).map(\.trial)
       guard let first = loaded.first else { continue }
       let report = study.report

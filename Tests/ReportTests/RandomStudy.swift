@@ -180,7 +180,7 @@ struct RandomStudy {
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
     for number in records.indices {
-      let trial = try assigned(records[number].trial, in: directory)
+      let trial = try assigned(planned[number], among: planned, in: directory)
       let isFragile = hasFragileRate && trial.arm.learningRate == Self.rates[2] && trial.fold == 0
       if random.uniform() < (isFragile ? 0.8 : lossRate) {
         records[number].state = isFragile ? .failed : random.element(of: [.failed, .diverged, .cancelled])
@@ -193,8 +193,8 @@ struct RandomStudy {
     }
   }
 
-  private func assigned(_ trial: Trial, in directory: URL) throws -> Trial {
-    let service = try SearchService(study, trials: study.trials(), directory: directory) { [records] in records }
+  private func assigned(_ trial: Trial, among planned: [Trial], in directory: URL) throws -> Trial {
+    let service = try SearchService(study, trials: planned, directory: directory) { [records] in records }
     let answer = try service?.answer(to: SearchQuery.trial.text(trialID: trial.id), for: trial.id)
     return try answer.map { try JSONDecoder().decode(Trial.self, from: $0) } ?? trial
   }

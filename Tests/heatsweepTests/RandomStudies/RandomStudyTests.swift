@@ -27,7 +27,9 @@ import Testing
     features += ["keep", "ema_decay"].map { field in { $0.hasLargeCheckpoints(with: field) } }
     features += [{ $0.dataset?.sliceCount != nil }, { $0.dataset?.classCount ?? 0 > 4 }, { $0.dataset == nil }]
     let files = thoroughSeeds.lazy.map { RandomStudyFile(seed: RandomStudyRun.fileSeed(of: $0, attempt: 0)) }
-    return features.compactMap { files.firstIndex(where: $0) }.uniqued()
+    // A study with hundreds of classes takes longer than the rest of the sample together.
+    return features.compactMap { feature in files.firstIndex { feature($0) && $0.dataset?.classCount ?? 0 < 100 } }
+      .uniqued()
   }
 
   @Test func `studies that check accepts keep the guarantees`() async {
