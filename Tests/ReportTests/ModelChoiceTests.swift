@@ -11,7 +11,9 @@ import TrialResults
   @Test(arguments: BrokenArmStudy.Defect.allCases)
   func `broken model is never chosen, whatever the plan and the external tests`(defect: BrokenArmStudy.Defect) throws {
     var replacedCount = 0
-    for seed in UInt64(1)...(isThorough ? 150 : 12) {
+    // With seed 21, the better arm is significantly less accurate on the original images.
+    let seeds: [UInt64] = isThorough ? Array(1...150) : Array(1...11) + [21]
+    for seed in seeds {
       let study = BrokenArmStudy(seed: seed, defect: defect)
       let report = study.report(isTestedExternally: false)
       let choice = try #require(report.conclusions[0].choice)
@@ -22,7 +24,7 @@ import TrialResults
       replacedCount += 1
       #expect(
         report.title.contains("\(choice.isOptimistic ? "of" : "Use") “\(choice.arm)”")
-          || report.conclusions[0].metric == .hirescamInside, "seed \(seed)")
+          || report.conclusions[0].metric == .hirescamInside, "seed \(seed): \(report.title)")
       #expect(study.report(isTestedExternally: true).conclusions[0].choice == choice, "seed \(seed)")
     }
     #expect(replacedCount > 0)

@@ -153,10 +153,10 @@ extension ConclusionText {
     }
     changes.append("by \(best.amount)")
     let arm = best.arm.inQuotes
-    if let cost { return changes.map { "\(arm) \(verb(best)) \($0), but \(verb(cost)) by \(cost.amount)" } }
+    let end = cost.map { ", but \(verb($0)) by \($0.amount)" } ?? ""
     // A heatmap on the relevant region is not by itself a reason to use a model.
     let subject = best.metric.method == nil && best.arm == conclusion.choice?.arm ? "Use \(arm): it" : arm
-    return changes.map { "\(subject) \(verb(best)) \($0)" }
+    return changes.map { "\(subject) \(verb(best)) \($0)\(end)" }
   }
 
   /// The end of a sentence, which names or counts the arms that are worse, except the chosen one.
