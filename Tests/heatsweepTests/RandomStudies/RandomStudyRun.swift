@@ -218,9 +218,9 @@ final class RandomStudyRun {
     for (found, expected) in pairs {
       // `predict` has no columns of the patient for an image without one.
       let hasPatient = withPatients && expected["patient"] != ""
-      // If no unit is active for an image, its classes are tied, and rounding decides too.
-      let own = probabilities.compactMap { expected[$0].flatMap(Double.init) }
-      let isTied = own.allSatisfy { abs($0 - 1 / Double(own.count)) < 1e-6 }
+      // Rounding also decides between two classes that are tied.
+      let own = probabilities.compactMap { expected[$0].flatMap(Double.init) }.sorted(by: >)
+      let isTied = own[0] - own[1] < tolerance
       for column in columns where hasPatient || !column.hasPrefix("patient_") {
         if isTied, column.hasSuffix("predicted") { continue }
         guard let text = expected[column], !text.isEmpty, found[column] != text else { continue }
