@@ -158,7 +158,8 @@ import Testing
     for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
       study.records[index].result?.test?.accuracy = 0.9 - 0.001 * Double(index)
     }
-    let sentence = /“heatmap” raises accuracy with a misleading shortcut .*, but lowers test accuracy by \d+ points\./
+    let sentence =
+      /Use “heatmap”: it raises accuracy with a misleading shortcut .*, but lowers test accuracy by \d+ points\./
     #expect(title(study).wholeMatch(of: sentence) != nil, "\(title(study))")
   }
 
