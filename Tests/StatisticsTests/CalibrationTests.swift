@@ -30,7 +30,7 @@ import Testing
   /// From SciPy's `minimize`. Without the offsets, the slope would be 2.11 instead of 1.70.
   @Test func `rule with offsets gives no credit for what the group says`() {
     let classes = (0..<80).map { $0.isMultiple(of: 4) ? 1 : 0 }
-    let groups = (0..<80).map { $0 % 20 < 4 ? 1 - classes[$0] : classes[$0] }
+    let groups = (0..<80).map { (index: Int) -> Int in index % 20 < 4 ? 1 - classes[index] : classes[index] }
     let logits = (0..<80).map { index -> [Float] in
       [0, sin(Float(index) * 1.7) + Float(classes[index] + groups[index])]
     }
