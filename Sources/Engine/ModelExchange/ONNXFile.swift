@@ -1,4 +1,5 @@
 import Autodiff
+import Files
 import Foundation
 import Kernels
 import Networks
@@ -266,7 +267,7 @@ extension ImportedNetwork {
     guard !file.contains("/"), file != "..", file != url.lastPathComponent else {
       throw NetworkError("\(url.path): the weights are stored in `\(file)`, which is not next to the file")
     }
-    let contents = try files[file] ?? read(url.deletingLastPathComponent().appending(path: file))
+    let contents = try files[file] ?? read(url.sibling(named: file))
     files[file] = contents
     let truncated = NetworkError("\(url.path): `\(file)` is truncated; export the model again")
     let offset = entries["offset"].flatMap { Int($0) } ?? 0

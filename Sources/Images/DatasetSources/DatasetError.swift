@@ -72,7 +72,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
     return error
   }
 
-  package var description: String { (["\(location): \(problem)"] + details).joined(separator: "\n") }
+  package var description: String { (["\(location.safeForLine): \(problem)"] + details).joined(separator: "\n") }
 
   package var errorDescription: String? { description }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Launchers
+import Terminal
 
 /// `heatsweep bundle`: lists the shared libraries to ship with the program, for `scripts/package`.
 struct BundleCommand: ParsableCommand {
@@ -10,9 +11,9 @@ struct BundleCommand: ParsableCommand {
 
   func run() throws {
     let bundle = try ProgramBundle.current(with: ["heatsweep-dicom"])
-    print("glibc \(bundle.requiredGlibcVersion)")
+    writeOutput("glibc \(bundle.requiredGlibcVersion)")
     for (path, file) in bundle.files.sorted(by: { $0.key < $1.key }) where path.hasPrefix("lib/") {
-      print("\(path) \(file.path)")
+      writeOutput("\(path) \(file.path)")
     }
   }
 }

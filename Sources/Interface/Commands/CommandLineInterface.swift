@@ -2,6 +2,7 @@ import Application
 import ArgumentParser
 import CProcessor
 import Cluster
+import Documents
 import Files
 import Foundation
 import Logging
@@ -55,7 +56,13 @@ package enum CommandLineInterface {
 
   /// Prints an error as the commands do, and exits with its code; with 0 for `nil`.
   package static func exit(withError error: (any Error)?) -> Never {
-    RootCommand.exit(withError: error.map(parserError))
+    guard let error = error.map(parserError) else { Foundation.exit(0) }
+    let code = RootCommand.exitCode(for: error)
+    // The help and the scripts for shell completion are errors with the code 0.
+    if code.isSuccess { RootCommand.exit(withError: error) }
+    let message = RootCommand.fullMessage(for: error)
+    if !message.isEmpty { writeToStandardError(message.safeForTerminal + "\n") }
+    Foundation.exit(code.rawValue)
   }
 }
 
@@ -92,5 +99,5 @@ extension ArgumentHelp {
 func printJSON(_ value: some Encodable, keyStrategy: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
   let encoder = JSONEncoder.pretty
   encoder.keyEncodingStrategy = keyStrategy
-  print(String(decoding: try encoder.encode(value), as: UTF8.self))
+  writeOutput(String(decoding: try encoder.encode(value), as: UTF8.self))
 }

@@ -4,6 +4,7 @@ import Conclusions
 import Documents
 import Foundation
 import Report
+import Terminal
 
 /// The table that `heatsweep compare` prints, with a row per comparison.
 struct ComparisonTable {
@@ -68,8 +69,8 @@ struct ComparisonTable {
     case .text:
       // `TextTable` drops empty columns, so the titles of columns without values are cleared.
       let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
-      print(TextTable([titles] + rows, textColumns: nameColumnCount))
-    case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
+      writeOutput(TextTable([titles] + rows, textColumns: nameColumnCount))
+    case .csv: writeOutput(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
     }
   }
 

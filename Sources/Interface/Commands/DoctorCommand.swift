@@ -3,6 +3,7 @@ import ArgumentParser
 import Documents
 import Foundation
 import StudyRuns
+import Terminal
 import ZeroMQ
 
 struct DoctorCommand: ParsableCommand {
@@ -36,9 +37,9 @@ struct DoctorCommand: ParsableCommand {
     if json {
       try printJSON(results)
     } else {
-      print(results.map(\.text).joined(separator: "\n"))
+      writeOutput(results.map(\.text).joined(separator: "\n"))
       let warningCount = results.count { $0.status == .warning }
-      print("\n\(errorCount.counted("error")), \(warningCount.counted("warning"))")
+      writeOutput("\n\(errorCount.counted("error")), \(warningCount.counted("warning"))")
     }
     if errorCount > 0 { throw ExitCode.failure }
   }

@@ -3,6 +3,7 @@ import ArgumentParser
 import Foundation
 import Logging
 import StudyRuns
+import Terminal
 
 struct ExportCommand: ParsableCommand {
   /// The cases of `ModelExport.Format`, and TensorBoard event files.
@@ -82,7 +83,7 @@ struct ExportCommand: ParsableCommand {
       try writer.write(record)
     }
     results.logSelection(of: "all of its trials")
-    print(writer.url.path)
+    writeOutput(writer.url.path)
   }
 
   private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
@@ -90,6 +91,6 @@ struct ExportCommand: ParsableCommand {
     let export = try ModelExport(ensemble, of: results)
     let file = try export.write(as: format ?? export.defaultFormat, to: output)
     selection.logSelection(ensemble, in: results)
-    print(file.path)
+    writeOutput(file.path)
   }
 }

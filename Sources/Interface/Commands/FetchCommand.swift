@@ -4,6 +4,7 @@ import Documents
 import Files
 import Foundation
 import Studies
+import Terminal
 
 struct FetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -61,10 +62,10 @@ struct FetchCommand: ParsableCommand {
       throw HeatsweepError("\(name): expected a repository of the Hugging Face Hub, such as timm/resnet18.a1_in1k")
     }
     guard !weights.isDownloaded else {
-      print("\(weights.repository) is already downloaded: \(weights.directory.path)")
+      writeOutput("\(weights.repository) is already downloaded: \(weights.directory.path)")
       return
     }
     try WeightsDownload.fetch(weights, from: from)
-    print("\(weights.repository): \(weights.directory.path)")
+    writeOutput("\(weights.repository): \(weights.directory.path)")
   }
 }

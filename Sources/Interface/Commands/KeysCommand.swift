@@ -35,7 +35,7 @@ struct KeysMakeCommand: ParsableCommand {
     // No key is replaced unless all names are valid.
     try names.forEach(KeyDirectory.validateName)
     for name in names {
-      print(try keys.directory.makeWorkerKey(name: name).path)
+      writeOutput(try keys.directory.makeWorkerKey(name: name).path)
     }
   }
 }
@@ -54,7 +54,7 @@ struct KeysListCommand: ParsableCommand {
     } else if accepted.isEmpty {
       Logger.console.info("no keys in \(keys.directory.url.path); create one with 'heatsweep keys make NAME'")
     } else {
-      print(TextTable(accepted.map { [$0.name, $0.publicKey] }, textColumns: .max))
+      writeOutput(TextTable(accepted.map { [$0.name, $0.publicKey] }, textColumns: .max))
     }
   }
 }

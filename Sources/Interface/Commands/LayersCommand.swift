@@ -5,6 +5,7 @@ import Files
 import Foundation
 import ModelExchange
 import Networks
+import Terminal
 
 struct LayersCommand: ParsableCommand {
   /// The size of the synthetic cardiac images.
@@ -39,7 +40,7 @@ struct LayersCommand: ParsableCommand {
   }
 
   func run() throws {
-    print(try loadNetwork().layerTable)
+    writeOutput(try loadNetwork().layerTable)
   }
 
   private func loadNetwork() throws -> Network {

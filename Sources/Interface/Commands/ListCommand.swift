@@ -18,11 +18,11 @@ struct ListCommand: ParsableCommand {
   func run() throws {
     let list = try StudyList()
     if json {
-      print(String(decoding: try list.entries.json(isPretty: true), as: UTF8.self))
+      writeOutput(String(decoding: try list.entries.json(isPretty: true), as: UTF8.self))
     } else if list.entries.isEmpty {
       Logger.console.info("no studies; start one with 'heatsweep run'")
     } else {
-      print(list.text)
+      writeOutput(list.text)
     }
   }
 }

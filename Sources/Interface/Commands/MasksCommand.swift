@@ -4,6 +4,7 @@ import Dashboard
 import Files
 import Kernels
 import Processes
+import Terminal
 
 struct MasksCommand: ParsableCommand {
   private static let defaultSize = 224
@@ -55,7 +56,7 @@ struct MasksCommand: ParsableCommand {
     let session = MaskSession(
       study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
       cache: cache.settings, command: commandLine)
-    print(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
+    writeOutput(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }
 
   /// The command line that repeats this command, without --web.

@@ -7,6 +7,7 @@ import Foundation
 import Kernels
 import Logging
 import Processes
+import Terminal
 
 struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -94,9 +95,9 @@ struct PredictCommand: ParsableCommand {
     let table = try classify()
     if let output {
       try DurableFile.write(outputExtension == "json" ? table.json() : Data(table.csv.utf8), to: output)
-      print("\(output): \(table.imageCount.counted("image"))")
+      writeOutput("\(output): \(table.imageCount.counted("image"))")
     } else if table.imageCount > 0 {
-      print(table.text)
+      writeOutput(table.text)
     }
     if let warning = table.warning { Logger.console.warning("\(warning)") }
   }

@@ -1,6 +1,8 @@
 import ArgumentParser
+import Documents
 import Foundation
 import Launchers
+import Terminal
 
 struct RemoveCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -19,9 +21,9 @@ struct RemoveCommand: ParsableCommand {
   func run() throws {
     let submission = try KubernetesSubmission.remove(study) { question in
       let end = isatty(STDIN_FILENO) == 1 ? " " : "\n"
-      try FileHandle.standardError.write(contentsOf: Data("\(question) [y/N]\(end)".utf8))
+      try FileHandle.standardError.write(contentsOf: Data("\(question.safeForLine) [y/N]\(end)".utf8))
       return ["y", "yes"].contains(readLine()?.trimmingCharacters(in: .whitespaces).lowercased())
     }
-    print("\(submission.name): removed from \(submission.kubectl)")
+    writeOutput("\(submission.name): removed from \(submission.kubectl)")
   }
 }

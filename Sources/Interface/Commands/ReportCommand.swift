@@ -4,6 +4,7 @@ import Foundation
 import Launchers
 import Report
 import StudyRuns
+import Terminal
 
 struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -25,7 +26,7 @@ struct ReportCommand: ParsableCommand {
     try KubernetesJobs(directory: results.url).fetchSnapshot()
     let study = try StudyDirectory.readShowingProgress(at: results.url)
     let (_, file) = try study.writeReportShowingProgress(format: format)
-    print(file.path)
+    writeOutput(file.path)
   }
 }
 

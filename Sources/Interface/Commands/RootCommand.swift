@@ -3,6 +3,7 @@ import Documents
 import Files
 import Foundation
 import Processes
+import Terminal
 
 struct RootCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -42,7 +43,7 @@ struct RootCommand: ParsableCommand {
   func run() throws {
     guard showsVersion else { throw CleanExit.helpRequest(self) }
     // A coordinator's error about a worker with a different build shows the same prefix of the ID.
-    print("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
+    writeOutput("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
   }
 
   /// Returns the message for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for

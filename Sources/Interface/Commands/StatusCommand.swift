@@ -55,9 +55,9 @@ struct StatusCommand: ParsableCommand {
     }
     let overview = overviewReader.overview(of: try statusReader.statusAfterFetchingResults())
     if json {
-      print(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
+      writeOutput(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
     } else {
-      print((overview.status.lines + overview.resultLines).joined(separator: "\n"))
+      writeOutput((overview.status.lines + overview.resultLines).joined(separator: "\n"))
     }
   }
 }

@@ -1,5 +1,6 @@
 import Application
 import ArgumentParser
+import Cluster
 import Documents
 import Foundation
 import Networks
@@ -95,4 +96,8 @@ struct ResultsArgument: ParsableArguments {
   @Argument(help: .value("directory", "Output directory of the study."), completion: .directory) var directory: String
 
   var url: URL { URL(filePath: directory) }
+
+  func validate() throws {
+    try OutputDirectory(url).check()
+  }
 }

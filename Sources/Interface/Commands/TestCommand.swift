@@ -9,6 +9,7 @@ import Models
 import Processes
 import Studies
 import StudyRuns
+import Terminal
 import ZeroMQ
 
 struct TestCommand: ParsableCommand {
@@ -68,8 +69,8 @@ struct TestCommand: ParsableCommand {
     let audit = try ModelAudit(pipeline, thirdParty: thirdParty, path: model.path, on: dataset)
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
     let (report, summary) = try audit.run(swapPolicy: swapTest, command: command)
-    print(summary.joined(separator: "\n"))
-    print("\nreport: \(try report.write(to: audit.directory).relativePath)")
+    writeOutput(summary.joined(separator: "\n"))
+    writeOutput("\nreport: \(try report.write(to: audit.directory).relativePath)")
   }
 
   private func testStudy(_ results: StudyDirectory) throws {

@@ -87,15 +87,18 @@ extension DocumentField {
 
   /// A name that can be part of the names of directories, files and columns.
   package func name() throws -> String {
-    let letters = Self.asciiLettersAndDigits
-    guard let name = node.text, (1...40).contains(name.utf8.count),
-      name.utf8.allSatisfy((letters + "._-").utf8.contains), let first = name.utf8.first, letters.utf8.contains(first)
-    else {
+    guard let name = node.text, name.utf8.count <= 40, Self.isName(name) else {
       throw error(
         expected: "a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit",
         suggestion: nameSuggestion)
     }
     return name
+  }
+
+  /// Returns whether a text has the characters of a `name()`, whatever its length.
+  package static func isName(_ text: String) -> Bool {
+    text.utf8.first.map(asciiLettersAndDigits.utf8.contains) == true
+      && text.utf8.allSatisfy((asciiLettersAndDigits + "._-").utf8.contains)
   }
 
   static let asciiLettersAndDigits = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"

@@ -5,6 +5,7 @@ package struct TextTable: CustomStringConvertible {
 
   /// - Parameter textColumns: the number of leading columns that are left-aligned.
   package init(_ rows: [[String]], textColumns: Int = 1) {
+    let rows = rows.map { $0.map(\.safeForLine) }
     let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
     lines = rows.map { row in
       let cells = row.indices.filter { widths[$0] > 0 }.map { column in

@@ -65,6 +65,7 @@ extension CoordinatorStateMachine {
   mutating func handle(_ report: EpochReport, from identity: PeerIdentity) {
     guard let worker = workers[identity], report.attempt == lease(of: identity)?.attempt else { return }
     let number = report.attempt.trialNumber
+    guard report.offset + report.epochs.count <= configuration.maxEpochCount(number) else { return }
     let repeatedCount = trials[number].stored.epochs.count - report.offset
     if report.epochs.indices.contains(repeatedCount) {
       let epochs = Array(report.epochs[repeatedCount...])

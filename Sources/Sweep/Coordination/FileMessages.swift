@@ -26,7 +26,7 @@ package struct TrialFile: Codable, Sendable, Hashable {
   /// The name once the result is accepted.
   package var publishedName: String { name.hasSuffix(".\(digest)") ? String(name.dropLast(digest.count + 1)) : name }
 
-  var isValid: Bool { name.isSafeFileName && digest.isDigest && (1...MessageLimits.fileSize).contains(size) }
+  package var isValid: Bool { name.isSafeFileName && digest.isDigest && (1...MessageLimits.fileSize).contains(size) }
 }
 
 /// Offers a file to the coordinator. Repeated until there is a receipt.

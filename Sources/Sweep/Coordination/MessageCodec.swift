@@ -163,7 +163,7 @@ extension String {
     utf8.count <= maxLength && unicodeScalars.allSatisfy(\.isPrintable)
   }
 
-  var isDigest: Bool { utf8.count == 64 && utf8.allSatisfy { Character(UnicodeScalar($0)).isHexDigit } }
+  package var isDigest: Bool { utf8.count == 64 && utf8.allSatisfy { Character(UnicodeScalar($0)).isHexDigit } }
 
   /// Whether the string can name a file without escaping its directory.
   package var isSafeFileName: Bool {

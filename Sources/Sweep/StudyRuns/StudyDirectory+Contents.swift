@@ -9,14 +9,15 @@ extension StudyDirectory {
   /// study.
   package static let contents = [
     FieldDefinition(.report, "The conclusion, figures and statistics, in a single file that works offline."),
-    FieldDefinition("results.csv", "A row per model, with its settings and metrics."),
-    FieldDefinition("classes.csv", "A row per model and class, with the metrics on the test images of that class."),
-    FieldDefinition("curves.csv", "A row per model and epoch, with its losses and accuracies; also while it trains."),
+    FieldDefinition(.results, "A row per model, with its settings and metrics."),
+    FieldDefinition(.classes, "A row per model and class, with the metrics on the test images of that class."),
+    FieldDefinition(.curves, "A row per model and epoch, with its losses and accuracies; also while it trains."),
     FieldDefinition(
-      "images.csv",
+      .images,
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition("summary.json", "The conclusions and all statistics."),
-    FieldDefinition("figures", "The figures of the report as SVG, each with its data as CSV."),
+    FieldDefinition(.names, "The patients and files that the report and `summary.json` refer to by row."),
+    FieldDefinition(.summary, "The conclusions and all statistics."),
+    FieldDefinition(.figures, "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
       .models,
       """
@@ -28,29 +29,28 @@ extension StudyDirectory {
     FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
-      StudyStore.fileName,
+      .store,
       """
       The study file, and the state and result of each trial. While the study runs, programs other than heatsweep \
       may open it only on the coordinator's machine.
       """),
-    FieldDefinition(SearchState.fileName, "The state of the Bayesian search and of pruning (early stopping)."),
-    FieldDefinition("data", "Images, pretrained weights and cached backbone features for workers on other machines."),
+    FieldDefinition(.search, "The state of the Bayesian search and of pruning (early stopping)."),
+    FieldDefinition(.data, "Images, pretrained weights and cached backbone features for workers on other machines."),
     FieldDefinition(.tests, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition(.lock, "Locked while a coordinator uses the directory."),
     FieldDefinition(.launchOptions, "How the study was last launched, for `heatsweep run DIRECTORY`."),
     FieldDefinition(
-      BatchSystem.slurm.folderName,
+      .slurmJobs,
       "The authentication keys of the last Slurm jobs, and the error message if the coordinator's job has failed."),
     FieldDefinition(
-      BatchSystem.kubernetes.folderName,
+      .kubernetesJobs,
       "The keys and error message of the last Kubernetes jobs and, until the results are fetched, the volume's name."),
     FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, to find them again."),
-    FieldDefinition(
-      StudyStore.activeHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
-    FieldDefinition(WebServerState.tokenName, "The token of the dashboard. Only its owner can read it."),
-    FieldDefinition(WebServerState.addressName, "The address at which the dashboard was served last."),
-    FieldDefinition(WebServerState.lockName, "Locked while the dashboard is served."),
+    FieldDefinition(.activeHosts, "The hosts on which workers may be running, for `heatsweep stop`."),
+    FieldDefinition(.webToken, "The token of the dashboard. Only its owner can read it."),
+    FieldDefinition(.webAddress, "The address at which the dashboard was served last."),
+    FieldDefinition(.webLock, "Locked while the dashboard is served."),
   ]
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.

@@ -18,13 +18,14 @@ package struct StudyDirectory: Sendable {
   /// - Throws: `HeatsweepError` if the directory contains no study, a damaged one, or one of a newer version.
   package init(_ url: URL) throws {
     self.url = url
+    try OutputDirectory(url).check()
     stored = try StoredStudy(directory: url)
     let unrelocated = try Self.study(of: stored.header, in: url)
     let relocation = FileRelocation(near: url)
     study = relocation.relocated(unrelocated)
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
     // The trials are not derived from the study, since the sampler may have changed after they were planned.
-    let planned = try stored.sweep.decodedTrials()
+    let planned = try stored.decodedTrials()
     let trials = study == unrelocated ? planned : parallelMap(planned.count) { relocation.relocated(planned[$0]) }
     // Results contain their sampled hyperparameters, so a damaged search state only affects unfinished trials.
     let search = try? SearchState(in: url)
@@ -52,6 +53,7 @@ package struct StudyDirectory: Sendable {
     if let model = study.experiments.flatMap(\.alternatives).map(\.model).first(where: \.isUnknown) {
       throw unreadableStudy(in: directory, reason: "unknown model \(model.name)")
     }
+    if let reason = study.storedValueError { throw HeatsweepError.invalidStoredValue(reason, in: directory) }
     if let reason = study.searchSpaceError { throw unreadableStudy(in: directory, reason: reason) }
     return study
   }

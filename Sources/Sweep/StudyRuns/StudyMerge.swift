@@ -101,18 +101,21 @@ package struct StudyMerge {
   }
 
   private func copyFiles(of trial: StoredTrial, from input: StudyDirectory, to output: URL) throws {
-    try copyIfPresent(
-      OutputEntry.modelDirectory(ofTrial: trial.id, in: input.url),
-      to: OutputEntry.modelDirectory(ofTrial: trial.id, in: output))
+    let source = OutputEntry.modelDirectory(ofTrial: trial.id, in: input.url)
+    let target = OutputEntry.modelDirectory(ofTrial: trial.id, in: output)
+    for name in source.fileStatus == nil ? [] : try FileManager.default.contentsOfDirectory(atPath: source.path) {
+      try copyIfPresent(source.appending(path: name), to: target.appending(path: name))
+    }
     try copyIfPresent(
       URL(filePath: StudyLogs(of: input.url).path(ofTrial: trial.id)),
       to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
   }
 
   private func copyIfPresent(_ source: URL, to target: URL) throws {
-    guard FileManager.default.fileExists(atPath: source.path) else { return }
+    guard source.fileStatus.map({ $0.st_mode & S_IFMT }) == S_IFREG else { return }
     try target.deletingLastPathComponent().makeDirectory()
-    try FileManager.default.copyItem(at: source, to: target)
+    // A link that stays in its directory may lead out of another one, so its target is copied.
+    try FileManager.default.copyItem(at: source.resolvingSymlinksInPath(), to: target)
   }
 
   /// Merges the external tests that all inputs have results of.

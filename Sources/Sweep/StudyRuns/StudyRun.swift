@@ -64,15 +64,14 @@ package struct StudyRun: Sendable {
     else { return try plan(study, trials: study.trials()) }
     let previousFile = try? StudyFile(text: header.studyText, name: header.name)
     let continued = try study.continuingSearches(of: (previous, previousFile), in: file) {
-      try StoredStudy(directory: directory).allTrials.filter { $0.result != nil }.map {
-        try Trial(payload: $0.plan.payload)
-      }
+      let stored = try StoredStudy(directory: directory)
+      return try stored.allTrials.filter { $0.result != nil }.map(stored.decodedTrial)
     }.keepingPrecision(of: previous)
     let fresh = try plan(continued, trials: continued.trials())
     // The stored trials take seconds to read, so they are read only if they differ from the freshly sampled ones.
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
     guard !isUnchanged, let stored = try? StoredStudy(directory: directory) else { return fresh }
-    let storedTrials = try stored.sweep.decodedTrials()
+    let storedTrials = try stored.decodedTrials()
     return try plan(continued, trials: continued.trials(reusingHyperparametersOf: storedTrials, of: previous))
   }
 
@@ -105,7 +104,7 @@ package struct StudyRun: Sendable {
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
-    trials = try sweep.decodedTrials()
+    trials = try stored.decodedTrials()
   }
 
   /// Stores the metadata of custom datasets, which reports need, in the existing output directory.

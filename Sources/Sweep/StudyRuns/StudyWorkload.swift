@@ -71,6 +71,10 @@ final class StudyWorkload: Workload {
     }
   }
 
+  func maxEpochCount(ofTrial number: Int) -> Int {
+    trial(number).arm.epochs
+  }
+
   func rejectionReason(of report: ResultReport, files directory: URL?) -> String? {
     // The reason is sanitized, since it may quote names from the files of an untrusted worker.
     validationError(of: report, files: directory)?.sanitized(maxLength: MessageLimits.longTextLength)

@@ -8,7 +8,7 @@ extension TrialRecord {
   /// - Parameter search: supplies the hyperparameters that an adaptive sampler has chosen for trials without a result.
   package init(_ trial: Trial, _ stored: StoredTrial, in study: Study, search: SearchState? = nil) {
     let latest = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
-    let result = stored.needsEvaluation ? nil : latest
+    let result = stored.needsEvaluation || latest?.valueError(in: trial.experiment) != nil ? nil : latest
     let stateWithoutResult: State =
       switch stored.state {
       case .done: .unreadable
@@ -20,6 +20,6 @@ extension TrialRecord {
     self.init(
       trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: result?.state ?? stateWithoutResult,
       result: result, failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
-    reportedEpochs = stored.epochs.validResults
+    reportedEpochs = Array(stored.epochs.validResults.prefix(self.trial.arm.epochs))
   }
 }

@@ -1,3 +1,4 @@
+import Documents
 import Logging
 
 extension Logger {
@@ -29,6 +30,6 @@ package struct ConsoleLogHandler: LogHandler {
       // ArgumentParser uses the same prefix for the errors that commands throw.
       case .error, .critical: "Error: "
       }
-    write("\(prefix)\(event.message)\n")
+    write("\(prefix)\(event.message)\n".safeForTerminal)
   }
 }

@@ -18,7 +18,7 @@ package final class PlainDisplay: StudyObserver {
   private var silence = 10.0
 
   /// - Parameter write: receives each line; by default, writes it to standard error.
-  package init(write: @escaping (String) -> Void = { writeToStandardError($0 + "\n") }) {
+  package init(write: @escaping (String) -> Void = { writeToStandardError($0.safeForTerminal + "\n") }) {
     self.write = write
   }
 

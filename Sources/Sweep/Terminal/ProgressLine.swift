@@ -80,7 +80,7 @@ package final class ProgressLine: Sendable {
         state.screen.draw([Screen.Line(text: line)])
       } else {
         let seconds = (time - state.lineStart).components.seconds
-        state.screen.write(state.isLogged ? "\(line) (+\(seconds) s)\n" : line + "\n")
+        state.screen.writeLine(state.isLogged ? "\(line) (+\(seconds) s)" : line)
         state.isLogged = true
         state.logInterval = min(state.logInterval * 2, Self.maxSilence)
       }
@@ -93,7 +93,7 @@ package final class ProgressLine: Sendable {
       if isLive {
         state.screen.draw([], above: [line])
       } else {
-        state.screen.write(line + "\n")
+        state.screen.writeLine(line)
       }
     }
   }

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 
 /// Terminal lines that are updated in place, with a single write.
@@ -34,17 +35,23 @@ struct Screen {
     let columns = size().columns
     // One cell stays empty, because some terminals wrap full lines.
     let lines = newLines.map { line in
-      line.isWrapped ? line : Line(text: String(line.text.prefix(max(1, columns - 1))), style: line.style)
+      let text = line.text.safeForLine
+      return Line(text: line.isWrapped ? text : String(text.prefix(max(1, columns - 1))), style: line.style)
     }
     let rows = Self.rowCount(ofWidths: drawnWidths, columns: columns)
     let rowsUp = endsWithNewline ? rows : rows - 1
     let moveUp = rowsUp > 0 ? "\u{1B}[\(rowsUp)A" : ""
     let erase = drawnWidths.isEmpty ? "" : "\r\(moveUp)\u{1B}[J"
-    let permanentText = above.map { $0 + "\n" }.joined()
+    let permanentText = above.map { $0.safeForTerminal + "\n" }.joined()
     let liveText = lines.map(styledText).joined(separator: "\n") + (endsWithNewline ? "\n" : "")
     // Between ?2026h and ?2026l, the terminal collects changes and shows them at once, without flicker.
     write("\u{1B}[?2026h\(erase)\(permanentText)\(liveText)\u{1B}[?2026l")
     drawnWidths = lines.map(\.text.count)
+  }
+
+  /// Writes a line without moving the cursor, as for a log.
+  func writeLine(_ line: String) {
+    write(line.safeForTerminal + "\n")
   }
 
   func rowCount(of lines: [Line]) -> Int {
@@ -77,6 +84,11 @@ package func terminalSize(of descriptor: Int32) -> (columns: Int, rows: Int) {
   var size = winsize()
   guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0, size.ws_row > 0 else { return (80, 24) }
   return (Int(size.ws_col), Int(size.ws_row))
+}
+
+/// Prints the result of a command at once. Unlike `print`, it escapes control characters.
+package func writeOutput(_ value: some CustomStringConvertible, terminator: String = "\n") {
+  try? FileHandle.standardOutput.write(contentsOf: Data((value.description.safeForTerminal + terminator).utf8))
 }
 
 /// Ignores errors: a closed pipe must not stop the program.

@@ -46,18 +46,18 @@ package struct StatusWatch {
     let status = watched.status
     switch mode {
     case .screen: draw(status, above: watched.resultLines)
-    case .json: screen.write(String(decoding: try watched.json(), as: UTF8.self) + "\n")
+    case .json: screen.writeLine(String(decoding: try watched.json(), as: UTF8.self))
     case .lines:
       // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
       let problems = "\(status.incidents) \(status.staleSeconds != nil) \(status.queue?.advice ?? "")"
       let state = "\(status.state) \(status.trials) \(workers) \(problems)"
       let lines = [status.summaryLine] + (status.queue?.advice == nil ? [] : status.queueLines.map(\.firstLine))
-      if state != lastState { screen.write(lines.joined(separator: "\n") + "\n") }
+      if state != lastState { screen.writeLine(lines.joined(separator: "\n")) }
       lastState = state
       let results = watched.resultLines
       for line in results where !status.isRunningOrQueued || !(line.hasPrefix(" ") || lastResultLines.contains(line)) {
-        screen.write(line + "\n")
+        screen.writeLine(line)
       }
       lastResultLines = results
     }

@@ -151,6 +151,7 @@ package struct MaskFiles {
 
   private func writePNG(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws
   {
+    try ConfinedDirectory(directory).check(path)
     let url = directory.appending(path: path)
     try url.deletingLastPathComponent().makeDirectory()
     try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType).write(to: url)

@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Logging
 import StudyRuns
+import Terminal
 
 /// Serves the dashboard of a study that another process runs, across its restarts, for `heatsweep status --web`.
 package struct DashboardService {
@@ -83,7 +84,6 @@ package struct DashboardService {
   }
 
   private func printLink(_ link: WebUILink) {
-    // Unlike `print`, this is not buffered.
-    try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.stdoutText)\n".utf8))
+    writeOutput("dashboard: \(link.stdoutText)")
   }
 }

@@ -2,6 +2,7 @@ import Cluster
 import Foundation
 import Launchers
 import StudyRuns
+import Terminal
 
 /// Downloads the results of a study that may be on Kubernetes, and forwards commands to its coordinator there.
 package struct KubernetesStudy {
@@ -23,7 +24,7 @@ package struct KubernetesStudy {
   func forwardIfRunning(_ command: String, _ arguments: [String]) throws -> Bool {
     try finalizeIfEnded()
     guard try jobs.activeSubmissionName != nil else { return false }
-    print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
+    writeOutput(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
     return true
   }
 

@@ -5,6 +5,7 @@ import Launchers
 import Logging
 import Studies
 import StudyRuns
+import Terminal
 
 /// Prints the log of a study or of one of its trials, wherever the study runs.
 package struct LogPrinter {
@@ -38,7 +39,7 @@ package struct LogPrinter {
   /// Prints the log as it is now.
   /// - Throws: `HeatsweepError` if there is none.
   package mutating func printCurrent() throws {
-    fetchAndPrintNewLines()
+    try fetchAndPrintNewLines()
     guard !hasFoundLog else { return }
     let path = directory.relativePath
     guard try KubernetesJobs(directory: directory).activeSubmissionName != nil else {
@@ -51,7 +52,7 @@ package struct LogPrinter {
   package mutating func follow() throws {
     var isFinished = false
     while !isFinished {
-      let remote = fetchAndPrintNewLines()
+      let remote = try fetchAndPrintNewLines()
       isFinished = try hasEnded() || remote?.hasTrialEnded == true
       Thread.sleep(forTimeInterval: remote == nil ? Self.localPollInterval : Self.remotePollInterval)
     }
@@ -60,12 +61,13 @@ package struct LogPrinter {
   }
 
   /// - Returns: the status from the coordinator's pod; `nil` unless the study has a reachable one on Kubernetes.
-  @discardableResult private mutating func fetchAndPrintNewLines() -> PodProgress? {
+  @discardableResult private mutating func fetchAndPrintNewLines() throws -> PodProgress? {
+    _ = try StudyLogs(of: directory).checked(log.path)
     // This appends the new lines of the pod's log to the local file. After an error, the next call catches up.
     let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)
     if let bytes = log.readNewBytes() {
       hasFoundLog = true
-      try? FileHandle.standardOutput.write(contentsOf: bytes)
+      writeOutput(String(decoding: bytes, as: UTF8.self), terminator: "")
     }
     return remote
   }

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Processes
 import StudyRuns
+import Terminal
 
 /// Reads the status of a study in a child process.
 ///
@@ -52,7 +53,7 @@ package final class StatusProbe {
   package static func printStatus(of directory: URL) throws {
     guard StudyDirectory.containsStudy(directory) else { return }
     let status = try StatusReader(directory: directory).status()
-    print(String(decoding: try status.json(), as: UTF8.self))
+    writeOutput(String(decoding: try status.json(), as: UTF8.self))
   }
 
   private init(_ directory: URL) throws {

@@ -28,7 +28,7 @@ package struct StudyStopper {
       usleep(50_000)
     }
     try BatchSystem.submittedJobs(of: directory)?.cancel()
-    print(try StudyDirectory.status(of: directory).summaryLine)
+    writeOutput(try StudyDirectory.status(of: directory).summaryLine)
   }
 
   /// Asks the coordinator to stop when the running trials are finished, and returns at once.
@@ -38,7 +38,7 @@ package struct StudyStopper {
     guard try StudyControl(directory: directory).send(.stopAfterRunningTrials) else {
       return try stopWithoutCoordinator()
     }
-    print("the study stops when the running trials are finished")
+    writeOutput("the study stops when the running trials are finished")
   }
 
   /// Stops what runs without a coordinator on this machine: the jobs of a cluster, and orphaned workers.
@@ -51,7 +51,7 @@ package struct StudyStopper {
         "\(directory.relativePath): the study is not running (\(status.state.rawValue)); see 'heatsweep list'")
     }
     let failures = try StudyStore.stopWithoutCoordinator(in: directory)
-    print(try StudyDirectory.status(of: directory).summaryLine)
+    writeOutput(try StudyDirectory.status(of: directory).summaryLine)
     guard failures.isEmpty else {
       throw HeatsweepError(
         "cannot stop the workers of \(failures.joined(separator: "; ")); try again, or let them exit within ten minutes"

@@ -3,6 +3,7 @@ import Coordination
 import Files
 import Foundation
 import StudyRuns
+import Terminal
 
 /// Unfinished trials that a user wants to cancel.
 package enum TrialCancellation {
@@ -29,7 +30,7 @@ package enum TrialCancellation {
       }
     }
     for trial in try StoredStudy(directory: directory).trials where ids.contains(trial.id) {
-      print("\(trial.id): \(trial.state == .cancelled ? "cancelled" : "has finished in the meantime")")
+      writeOutput("\(trial.id): \(trial.state == .cancelled ? "cancelled" : "has finished in the meantime")")
     }
   }
 

@@ -50,7 +50,8 @@ package enum WeightsDownload {
   /// Copies the files from a folder that contains them, or that is a copy of Hugging Face's cache.
   private static func importWeights(_ weights: HubWeights, from folder: URL) throws {
     let source = HubCache(directory: folder).snapshot(of: weights) ?? folder
-    try weights.fetch { file, target in try copyContents(of: source.appending(path: file), to: target) }
+    let weightsFile = source.appending(path: HubWeights.weightsFileName)
+    try weights.fetch { file, target in try copyContents(of: weightsFile.sibling(named: file), to: target) }
   }
 
   /// Copies the files that Hugging Face's cache on this machine has, and downloads the others.

@@ -15,6 +15,9 @@ struct StoredLaunch: Codable {
   private struct TrustRecord: Codable {
     let studyDigest: String
 
+    /// The digest of an edit of the study that the user has begun to apply; `nil` if there is none.
+    var editedStudyDigest: String?
+
     /// The inode of the directory, which tells a move within its file system from a copy.
     let inode: UInt64
   }
@@ -77,7 +80,14 @@ struct StoredLaunch: Codable {
   /// Returns whether this user has stored the options, in this directory and for the study that it contains.
   func isTrusted(in directory: URL) throws -> Bool {
     guard let record = record(for: directory) else { return false }
-    return try record.studyDigest == Self.studyDigest(in: directory)
+    return try [record.studyDigest, record.editedStudyDigest].contains(Self.studyDigest(in: directory))
+  }
+
+  /// Keeps trusted options trusted while the user's edit replaces the stored study, wherever that run may fail.
+  /// The directory must be locked.
+  static func extendTrust(to edited: Sweep, in directory: URL) throws {
+    guard let stored = try? read(in: directory), (try? stored.isTrusted(in: directory)) == true else { return }
+    try stored.writeRecord(for: directory, edited: edited)
   }
 
   /// Returns options as text, with the names of the hosts, so that the user can judge them.
@@ -87,8 +97,9 @@ struct StoredLaunch: Codable {
     return "\(options.text) (hosts: \(hosts.map(\.address).joined(separator: ", ")))"
   }
 
-  private func writeRecord(for directory: URL) throws {
-    let record = TrustRecord(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
+  private func writeRecord(for directory: URL, edited: Sweep? = nil) throws {
+    var record = TrustRecord(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
+    record.editedStudyDigest = edited.map { Self.digest(fingerprint: $0.fingerprint, resolvedStudy: $0.resolvedStudy) }
     do {
       try Self.recordFolder.makeDirectory(mode: 0o700)
       try SecretFile.write(String(decoding: JSONEncoder.stable.encode(record), as: UTF8.self), to: recordFile().path)
@@ -122,6 +133,10 @@ struct StoredLaunch: Codable {
   /// Returns the digest that ties trust to the study, since a modified one could send other files to the hosts.
   private static func studyDigest(in directory: URL) throws -> String {
     let header = try StoreHeader(directory: directory)
-    return sha256(Data(header.fingerprint.utf8) + header.resolvedStudy)
+    return digest(fingerprint: header.fingerprint, resolvedStudy: header.resolvedStudy)
+  }
+
+  private static func digest(fingerprint: String, resolvedStudy: Data) -> String {
+    sha256(Data(fingerprint.utf8) + resolvedStudy)
   }
 }

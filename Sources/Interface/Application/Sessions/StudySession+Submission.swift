@@ -38,7 +38,7 @@ extension StudySession {
   }
 
   func printKubernetesManifests() throws {
-    print(try manifests(uploading: studyRun.filesToUpload()).render().text)
+    writeOutput(try manifests(uploading: studyRun.filesToUpload()).render().text)
   }
 
   /// Checks the user's permissions on the cluster, and prepares the manifests and the files to upload.

@@ -29,6 +29,7 @@ package struct StudySession {
     studyRun: StudyRun, launch: LaunchConfiguration, archivesOldResults: Bool = false,
     allowsMixedTrainingVersions: Bool = false
   ) throws {
+    try OutputDirectory(studyRun.directory).check()
     device = try launch.options.device(for: studyRun.study.device)
     self.studyRun = studyRun
     self.launch = launch
@@ -109,6 +110,7 @@ package struct StudySession {
     guard StudyDirectory.containsStudy(directory) else { return }
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
+    try StoredLaunch.extendTrust(to: studyRun.sweep, in: directory)
     do {
       let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
       guard let changes else { return }

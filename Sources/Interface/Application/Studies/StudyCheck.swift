@@ -25,27 +25,27 @@ package enum StudyCheck {
         .write(to: reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)"))
     }
     for (experiment, item) in loaded {
-      print("Experiment \(item.name): \(item.source.description.explanation)\n")
-      if let choices = DataChoices(of: experiment) { print(choices.lines.joined(separator: "\n") + "\n") }
-      print(item.summary?.text ?? "\(imageCounts(of: item))\n")
+      writeOutput("Experiment \(item.name): \(item.source.description.explanation)\n")
+      if let choices = DataChoices(of: experiment) { writeOutput(choices.lines.joined(separator: "\n") + "\n") }
+      writeOutput(item.summary?.text ?? "\(imageCounts(of: item))\n")
       for line in experiment.targetLayerDescriptions {
-        print("\(line)\n")
+        writeOutput("\(line)\n")
       }
     }
     for table in study.armDifferences {
-      print("\(table)\n")
+      writeOutput("\(table)\n")
     }
     // The speed is measured with one thread, which a worker has by default.
     Threads.setCount(1)
-    print(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
+    writeOutput(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
     try printWarnings(about: study, datasets: studyRun.datasets)
-    print("report: \(reportFile.path)")
+    writeOutput("report: \(reportFile.path)")
   }
 
   private static func printWarnings(about study: Study, datasets: DatasetStore) throws {
     let datasetWarnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
     for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.settingWarnings {
-      print("warning: \(warning)\n")
+      writeOutput("warning: \(warning)\n")
     }
   }
 

@@ -22,7 +22,7 @@ extension StudyDirectory {
   /// Writes the report, and prints its summary and its path.
   package func printReport() throws {
     let (report, file) = try writeReportShowingProgress()
-    print(report.summary(directory: url.relativePath).joined(separator: "\n"))
-    print("\nreport: \(file.path)")
+    writeOutput(report.summary(directory: url.relativePath).joined(separator: "\n"))
+    writeOutput("\nreport: \(file.path)")
   }
 }

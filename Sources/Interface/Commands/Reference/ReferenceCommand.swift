@@ -1,4 +1,5 @@
 import ArgumentParser
+import Terminal
 
 struct ReferenceCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -8,7 +9,7 @@ struct ReferenceCommand: ParsableCommand {
   @Argument(help: "The reference page to print.") var page: ReferencePage
 
   func run() {
-    print(page.markdown)
+    writeOutput(page.markdown)
   }
 }
 

@@ -18,6 +18,7 @@ struct Document {
 
   /// Writes the figures into the folder `figures` of a directory, each as SVG and with its data as CSV.
   func writeFigures(to directory: URL) throws {
+    try ConfinedDirectory(directory).check("figures")
     let folder = directory.appending(path: "figures")
     try folder.makeDirectory()
     let figures = Self.figures(sections.flatMap(\.blocks))

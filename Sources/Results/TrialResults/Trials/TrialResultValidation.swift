@@ -26,6 +26,13 @@ extension TrialResult {
     }
     let expectedFiles = isComplete ? TrialResult.fileNames : []
     guard files == expectedFiles else { return "files: expected \(expectedFiles), found \(files)" }
+    return valueError(in: trial.experiment)
+  }
+
+  /// Returns the first value that no version of heatsweep can produce, so that stored results can be checked too.
+  package func valueError(in experiment: Experiment) -> String? {
+    let isComplete = test != nil
+    guard testedEpoch.map({ $0 >= 1 && $0 <= epochs.count }) ?? true else { return "testedEpoch: no such epoch" }
     let seconds =
       [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, loadingSeconds].compactMap(\.self)
     guard seconds.allSatisfy({ $0 >= 0 }) else { return "negative duration" }
@@ -42,7 +49,7 @@ extension TrialResult {
       return "expected no results of a test, since the training is incomplete"
     }
     return epochs.lazy.compactMap(\.rejectionReason).first
-      ?? test.flatMap { rejectionReason(in: $0, of: trial.experiment) }
+      ?? test.flatMap { rejectionReason(in: $0, of: experiment) }
   }
 
   /// Whether the fields that only tested models have, except `test`, are empty.

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Networks
 
@@ -33,7 +34,7 @@ struct WeightsConfiguration {
       let decoder = JSONDecoder()
       decoder.keyDecodingStrategy = .convertFromSnakeCase
       return try? decoder.decode(
-        type, from: Data(contentsOf: weights.deletingLastPathComponent().appending(path: name)))
+        type, from: Data(contentsOf: weights.sibling(named: name)))
     }
 
     if let file = decode(TimmFile.self, from: Self.timmFileName) {

@@ -2,6 +2,8 @@
 enum StudyLimits {
   static let epochs = 1...10_000
   static let delayEpochs = 0...epochs.upperBound
+  static let imageCount = 1...100_000_000
+  static let equivalenceMargin = 0.001...0.5
   static let batchSize = 1...1024
   static let mitigationWeight = 0...1e6
 

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Files
 import Images
 import Mitigations
@@ -8,48 +9,21 @@ extension Trial {
   /// are used as allocation sizes.
   package var rejectionReason: String? {
     // The order matters: later checks would trap on invalid numbers of images.
-    imagesError ?? settingsError ?? networkError
+    storedValueError ?? imageCountError ?? arm.conflictingSettingsError ?? networkError
   }
 
-  private var imagesError: String? {
-    let format = experiment.source.format
-    let counts = 1...ImageCounts.maxCount
+  /// The first value that no study file of any version can give, or `nil`.
+  package var storedValueError: String? {
     let errors = [
-      PixelSize.allowedSides.error(for: format.height, of: "height"),
-      PixelSize.allowedSides.error(for: format.width, of: "width"),
-      format.rejectionReason,
-      ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
-      Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
-    ]
-    let countErrors = DatasetSplit.allCases.map { counts.error(for: experiment.images[$0], of: "images.\($0)") }
-    return (errors + countErrors).firstError
-  }
-
-  private var settingsError: String? {
-    let evaluation = experiment.evaluation
-    let classCount = experiment.source.format.classes.count
-    // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
-    let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
-    let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
-    var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }
-    errors += [
-      (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
       (0...Study.maxTrials).error(for: number, of: "number"),
       (0...Study.maxTrials).error(for: replicate, of: "replicate"),
-      (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size"),
-      (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
-      evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
     ]
-    errors += arm.learningRateMultipliers.map {
-      LearningRateMultiplier.allowedFactors.error(for: $0.factor, of: "lr_multipliers")
-    }
-    errors += arm.mitigations.map(\.typeMismatchError)
-    if case .values(let weights) = arm.classWeights,
-      weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
-    {
-      errors.append("class_weights: expected \(classCount) positive numbers")
-    }
-    return errors.firstError ?? arm.conflictingSettingsError
+    return experiment.valueError ?? errors.firstError ?? experiment.valueError(of: arm)
+  }
+
+  private var imageCountError: String? {
+    DatasetSplit.allCases.map { (1...ImageCounts.maxCount).error(for: experiment.images[$0], of: "images.\($0)") }
+      .firstError ?? (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size")
   }
 
   private var networkError: String? {
@@ -64,6 +38,83 @@ extension Trial {
     } catch {
       return "model: \(error)"
     }
+  }
+}
+
+extension Study {
+  /// The first value that no study file of any version can give, or `nil`. A stored study may be from another person.
+  package var storedValueError: String? {
+    let errors = [
+      nameError(name, of: "name"),
+      (1...Self.maxTrials).error(for: experiments.count, of: "experiments"),
+      StudyLimits.equivalenceMargin.error(for: equivalenceMargin, of: "equivalence_margin"),
+      question.map(Self.isQuestion) == false ? "question: expected one short line" : nil,
+      experiments.firstDuplicate(by: \.name) == nil ? nil : "experiments: expected unique names",
+      subset?.trialsPerArm.flatMap { (1...Self.maxTrials).error(for: $0, of: "subset.trials_per_arm") },
+      subset?.imagesPerSplit.flatMap { StudyLimits.imageCount.error(for: $0, of: "subset.images_per_split") },
+    ]
+    let experimentErrors = experiments.map { experiment -> String? in
+      guard !experiment.arms.isEmpty, experiment.arms.firstDuplicate(by: \.name) == nil else {
+        return "arms: expected at least one, and unique names"
+      }
+      return experiment.valueError ?? experiment.alternatives.map(experiment.valueError(of:)).firstError
+    }
+    return (errors + experimentErrors).firstError
+  }
+}
+
+/// Returns an error unless a text can be part of a file's name, as the names and digests of a study are.
+private func nameError(_ text: String, of field: String) -> String? {
+  guard !DocumentField.isName(text) else { return nil }
+  return "\(field): expected letters, digits, `.`, `-` and `_`, found \(DocumentField.quoted(text))"
+}
+
+extension Experiment {
+  fileprivate var valueError: String? {
+    let format = source.format
+    var errors = [
+      PixelSize.allowedSides.error(for: format.height, of: "height"),
+      PixelSize.allowedSides.error(for: format.width, of: "width"),
+      format.rejectionReason,
+      ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
+      Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
+      nameError(name, of: "experiments.name"),
+    ]
+    errors += [
+      source.customDataset.flatMap { nameError($0.fileDigest, of: "the digest of the images") },
+      source.foldCount.flatMap { (1...Study.maxTrials).error(for: $0, of: "folds") },
+      (1...Study.maxTrials).error(for: trialsPerArm, of: "trials_per_arm"),
+      StudyLimits.fraction.error(for: minValidationAccuracy, of: "min_validation_accuracy"),
+      (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
+      evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
+    ]
+    for counts in [images] + (source.foldCounts ?? []) {
+      errors += DatasetSplit.allCases.map { StudyLimits.imageCount.error(for: counts[$0], of: "images.\($0)") }
+    }
+    return errors.firstError
+  }
+
+  fileprivate func valueError(of arm: Arm) -> String? {
+    let classCount = source.format.classes.count
+    // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
+    let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
+    let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
+    var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }
+    errors += [
+      (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
+      nameError(arm.name, of: "arms.name"),
+      arm.weights?.digest.flatMap { nameError($0, of: "the digest of the weights") },
+    ]
+    errors += arm.learningRateMultipliers.map {
+      LearningRateMultiplier.allowedFactors.error(for: $0.factor, of: "lr_multipliers")
+    }
+    errors += arm.mitigations.map(\.typeMismatchError)
+    if case .values(let weights) = arm.classWeights,
+      weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
+    {
+      errors.append("class_weights: expected \(classCount) positive numbers")
+    }
+    return errors.firstError
   }
 }
 

@@ -13,9 +13,11 @@ package struct EndpointFile {
   }
 
   private static let complete = "complete"
+  private let directory: OutputDirectory
   private let path: String
 
   package init(directory: URL) {
+    self.directory = OutputDirectory(directory)
     path = OutputEntry.endpoint.url(in: directory).path
   }
 
@@ -36,6 +38,7 @@ package struct EndpointFile {
   /// Returns the contents of the file; `nil` if the file is missing or temporarily unreadable. Throws `HeatsweepError`
   /// for invalid content.
   package func read() throws -> State? {
+    try directory.check([.endpoint])
     guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
     let text = String(decoding: bytes.prefix(65_536), as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     if text == Self.complete { return .complete }
@@ -57,7 +60,7 @@ extension Endpoint {
 
 /// Detects whether a worker can read the random nonce that the coordinator has written into its directory.
 package enum SharedDirectory {
-  private static let fileName = ".coordinator"
+  private static let fileName = OutputEntry.nonce.rawValue
 
   package static func writeNonce(to directory: URL) throws -> String {
     let nonce = UUID().uuidString

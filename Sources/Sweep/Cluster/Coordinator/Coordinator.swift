@@ -12,7 +12,7 @@ package final class Coordinator {
   static let stopReason = "the study was stopped"
 
   let directory: URL
-  private let outputDirectory: OutputDirectory
+  private let outputDirectory: DirectoryHandle
   let options: CoordinatorOptions
   let observers: [any StudyObserver]
   private let start = ContinuousClock.now
@@ -75,7 +75,7 @@ package final class Coordinator {
     // Checked before anything is written.
     try options.endpoint?.requirePrivate()
     try directory.makeDirectory()
-    outputDirectory = try OutputDirectory(directory)
+    outputDirectory = try DirectoryHandle(directory)
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
     store = try Self.openStore(of: sweep, in: directory, options)
@@ -154,6 +154,7 @@ package final class Coordinator {
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: options.build)
     configuration.token = try store.tokenGenerator()
     configuration.maxFileSize = { options.workload.maxFileSize($1, ofTrial: $0) }
+    configuration.maxEpochCount = { options.workload.maxEpochCount(ofTrial: $0) }
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
     if let file = options.usedTimeFile {

@@ -23,7 +23,8 @@ final class CoordinatorCrash {
 
   /// Returns a line about the crash of a directory's last coordinator; `nil` if it has not crashed.
   static func description(in directory: URL) -> String? {
-    let firstLine = LogTail.lines(of: StudyLogs(of: directory).crashPath).first
+    let logs = StudyLogs(of: directory)
+    let firstLine = try? LogTail.lines(of: logs.checked(logs.crashPath)).first
     guard let signal = firstLine.flatMap({ Int32($0) }), ExitStatus.signalled(signal).isCrash else { return nil }
     return description(signal: signal)
   }

@@ -25,7 +25,11 @@ final class FileTransfers: Sendable {
     var mappedData: [String: Data] = [:]
   }
 
+  /// The suffix of a file that has the name of the data with a digest, for data that stay in the workload's own file.
+  private static let nameSuffix = ".name"
+
   let events: Mailbox<Event>
+  private let outputDirectory: OutputDirectory
   private let modelsDirectory: URL
   private let dataDirectory: URL
   private let workload: any Workload
@@ -43,7 +47,8 @@ final class FileTransfers: Sendable {
 
   init(directory: URL, workload: any Workload) throws {
     modelsDirectory = OutputEntry.models.url(in: directory)
-    dataDirectory = directory.appending(path: "data")
+    dataDirectory = OutputEntry.data.url(in: directory)
+    outputDirectory = OutputDirectory(directory)
     self.workload = workload
     events = try Mailbox()
   }
@@ -147,12 +152,20 @@ final class FileTransfers: Sendable {
   /// Sends a part of a checkpoint or of training data.
   private func sendChunk(for request: ChunkRequest, of trial: StoredTrial, to identity: PeerIdentity) {
     let checkpoint = trial.checkpoints.first { $0.digest == request.digest }
-    let path = checkpoint.map { self.path($0.name, of: trial) } ?? dataDirectory.appending(path: request.digest).path
-    reply(to: identity) { state in
+    let dataPath = "\(OutputEntry.data.rawValue)/\(request.digest)"
+    let path = checkpoint.map { "\(OutputEntry.models.rawValue)/\(trial.id)/\($0.name)" } ?? dataPath
+    reply(to: identity) { [self] state in
+      // A worker continues its download after a restart of the coordinator, without asking for the name again.
+      if state.mappedData[request.digest] == nil,
+        let name = try? String(contentsOf: outputDirectory.file(dataPath + Self.nameSuffix), encoding: .utf8)
+      {
+        _ = try dataInfo(for: name, &state)
+      }
       if let data = state.mappedData[request.digest], request.offset < data.count {
         return .chunk(ChunkReader.read(request, from: data))
       }
-      let chunk = FileHandle(forReadingAtPath: path).flatMap { ChunkReader.read(request, from: $0) }
+      let file = try? FileHandle(forReadingFrom: outputDirectory.file(path))
+      let chunk = file.flatMap { ChunkReader.read(request, from: $0) }
       return chunk.map(CoordinatorMessage.chunk) ?? .fileNotFound(FileNotFound(digest: request.digest))
     }
   }
@@ -193,11 +206,11 @@ final class FileTransfers: Sendable {
     let digest = blake2b(data.bytes)
     let path = dataDirectory.appending(path: digest).path
     try dataDirectory.makeDirectory()
-    if let file = data.path {
+    if data.path != nil {
       state.mappedData[digest] = data.bytes
-      // After a restart, the coordinator finds the data through this link. An existing link may be outdated.
+      // Earlier versions have left a link here.
       unlink(path)
-      guard symlink(file, path) == 0 else { throw FileError(path: path, action: "create", code: errno) }
+      try DurableFile.write(Data(name.utf8), to: path + Self.nameSuffix)
     } else {
       try DurableFile.write(data.bytes, to: path)
     }

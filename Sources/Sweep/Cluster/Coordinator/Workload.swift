@@ -23,6 +23,9 @@ package protocol Workload: Sendable {
 
   /// Returns the size in bytes of the largest file of a kind that a trial can produce.
   func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int
+
+  /// Returns the number of epochs that a trial can report.
+  func maxEpochCount(ofTrial number: Int) -> Int
 }
 
 extension Workload {
@@ -43,6 +46,10 @@ extension Workload {
   }
 
   package func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
+    .max
+  }
+
+  package func maxEpochCount(ofTrial number: Int) -> Int {
     .max
   }
 }

@@ -1,4 +1,5 @@
 import Coordination
+import Documents
 import Foundation
 
 /// The logs of a study and of its trials, in the folder `logs` of the output directory, beside the workers' logs.
@@ -7,9 +8,11 @@ package struct StudyLogs: Sendable {
   /// coordinator's disk.
   private static let maxTrialBytes: UInt64 = 4 << 20
 
+  private let outputDirectory: OutputDirectory
   private let directory: URL
 
   package init(of outputDirectory: URL) {
+    self.outputDirectory = OutputDirectory(outputDirectory)
     directory = OutputEntry.logs.url(in: outputDirectory)
   }
 
@@ -23,9 +26,14 @@ package struct StudyLogs: Sendable {
     directory.appending(path: "trials/\(id).log").path
   }
 
+  /// Returns the path of one of the logs, after the check of `OutputDirectory`.
+  package func checked(_ path: String) throws -> String {
+    try outputDirectory.file(OutputEntry.logs.rawValue + path.dropFirst(directory.path.count)).path
+  }
+
   /// The last lines of a trial's log; `nil` if it has none.
   package func tail(ofTrial id: String, maxBytes: Int) -> String? {
-    guard id.isSafeFileName, let file = FileHandle(forReadingAtPath: path(ofTrial: id)),
+    guard id.isSafeFileName, let file = try? FileHandle(forReadingAtPath: checked(path(ofTrial: id))),
       let size = try? file.seekToEnd()
     else { return nil }
     let offset = size - min(size, UInt64(maxBytes))
@@ -36,15 +44,16 @@ package struct StudyLogs: Sendable {
   }
 
   package func appendToStudy(_ line: String) {
-    Self.append(Self.timestamped(line), to: studyPath)
+    append(Self.timestamped(line), to: studyPath)
   }
 
   package func append(_ line: String, toTrial id: String) {
-    Self.append(Self.timestamped(line), to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
+    append(Self.timestamped(line), to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
   }
 
   /// Errors are ignored, since logs are not worth stopping a study for.
-  package static func append(_ bytes: Data, to path: String, maxBytes: UInt64 = 256 << 20) {
+  package func append(_ bytes: Data, to path: String, maxBytes: UInt64 = 256 << 20) {
+    guard let path = try? checked(path) else { return }
     // The output directory itself is not created, since the coordinator has to notice its removal.
     let folder = URL(filePath: path).deletingLastPathComponent()
     if folder.lastPathComponent != OutputEntry.logs.rawValue { mkdir(folder.deletingLastPathComponent().path, 0o755) }
@@ -64,6 +73,6 @@ package struct StudyLogs: Sendable {
     let timestamp = String(
       format: "%04d-%02d-%02d %02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
       parts.tm_min, parts.tm_sec)
-    return Data("\(timestamp) \(line)\n".utf8)
+    return Data("\(timestamp) \(line.safeForTerminal)\n".utf8)
   }
 }

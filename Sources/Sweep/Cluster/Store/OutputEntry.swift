@@ -1,14 +1,35 @@
 import Foundation
 
 /// A file or folder at the top level of a study's output directory. The raw value is its name.
-package enum OutputEntry: String {
-  case models, logs, tensorboard, endpoint, tests
+///
+/// All that heatsweep opens there must be listed, so that `OutputDirectory` checks it.
+package enum OutputEntry: String, CaseIterable, Sendable {
+  case models, logs, tensorboard, endpoint, tests, data, figures
+  case store = "study.sqlite"
+  case newStore = "study.sqlite.new"
+  case receivedStore = ".received.sqlite"
   case lock = "study.lock"
   case hostLaunchRecord = "launch.json"
   case launchOptions = "launch-options.json"
   case datasets = "datasets.json"
   case externalTests = "external.json"
+  case externalTestLock = ".external.lock"
+  case activeHosts = "launch-hosts.yaml"
+  case nonce = ".coordinator"
+  case search = "search.json"
+  case slurmJobs = "slurm-jobs"
+  case kubernetesJobs = "kubernetes-jobs"
+  case kubernetesLock = ".kubernetes.lock"
+  case webToken = "web-token"
+  case webAddress = "web-address"
+  case webLock = "web.lock"
   case report = "report.html"
+  case summary = "summary.json"
+  case results = "results.csv"
+  case classes = "classes.csv"
+  case curves = "curves.csv"
+  case images = "images.csv"
+  case names = "names.csv"
 
   package func url(in directory: URL) -> URL {
     directory.appending(path: rawValue)

@@ -58,6 +58,9 @@ package struct StoreHeader: Sendable {
     guard isDirectory.boolValue else {
       throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
     }
+    // The folders that grow with the trials are left to the commands, since the header is read every second.
+    let largeFolders: Set<OutputEntry> = [.models, .logs, .tensorboard, .tests, .data, .figures]
+    try OutputDirectory(directory).check(OutputEntry.allCases.filter { !largeFolders.contains($0) })
     guard access(path, R_OK) == 0 else {
       let error = FileError(path: path, action: "read", code: errno)
       guard error.code == ENOENT else { throw HeatsweepError(error.description) }
@@ -94,7 +97,7 @@ package struct StoreHeader: Sendable {
     let tally = try Self.tally(of: trialCount, in: database)
     counts = tally.counts
     revision = blake2b(resolvedStudy + analysisPlan + Data(tally.outcomes.utf8))
-    guard MessageLimits.numberRange ~= generation else { throw Database.Failure.corrupted }
+    guard MessageLimits.numberRange ~= generation, name.isSafeFileName else { throw Database.Failure.corrupted }
   }
 
   /// Returns the numbers of trials by state, and a text that identifies their states and results.

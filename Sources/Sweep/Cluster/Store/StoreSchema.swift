@@ -56,6 +56,8 @@ enum StoreSchema {
   static func checkHeader(of database: Database, against model: Database) throws {
     let schema = try description(of: database)
     guard try description(of: model).allSatisfy(schema.contains) else { throw Database.Failure.corrupted }
+    // A trigger could change values after they were checked.
+    guard !schema.contains(where: { $0.first == .text("trigger") }) else { throw Database.Failure.corrupted }
     try verifyChecksums(of: ["study"], in: database)
   }
 

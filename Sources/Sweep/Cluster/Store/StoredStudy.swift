@@ -4,7 +4,7 @@ import SQLite
 
 /// A read-only snapshot of a study's output directory. It can be taken while a coordinator is running.
 package struct StoredStudy: Sendable {
-  let directory: URL
+  package let directory: URL
   let format: StoreFormat
   package let header: StoreHeader
   package let sweep: Sweep
@@ -75,6 +75,7 @@ extension StoredTrial {
     try self.init(
       plan, state: TrialState(rawValue: row["state"]) ?? .pending, attempts: row["attempts"],
       openAttempts: (row["open_attempts"] as String).split(separator: " ").compactMap { Int($0) })
+    guard id.isSafeFileName else { throw Database.Failure.corrupted }
     failures = try row["failures"]
     lastFailedAttempt = try row["last_failed_attempt"]
     failureReason = try row["failure"]

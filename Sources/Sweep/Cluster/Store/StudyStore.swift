@@ -7,10 +7,10 @@ import SQLite
 
 /// Persistent state of a study in `study.sqlite`. Changes are durable once the method that made them returns.
 package final class StudyStore {
-  package static let fileName = "study.sqlite"
+  package static let fileName = OutputEntry.store.rawValue
 
   /// The file beside the store that exists as long as workers may be running on hosts.
-  package static let activeHostsFileName = "launch-hosts.yaml"
+  package static let activeHostsFileName = OutputEntry.activeHosts.rawValue
 
   let database: Database
   let path: String
@@ -77,6 +77,7 @@ package final class StudyStore {
 
   /// Throws `HeatsweepError` with the process ID of another coordinator that is using the directory.
   package static func lock(_ directory: URL) throws -> FileLock {
+    try OutputDirectory(directory).check()
     let path = lockFile(directory)
     // A killed process keeps its lock until its last thread has ended.
     for _ in 0..<50 {
@@ -160,7 +161,7 @@ package final class StudyStore {
     try withUserFacingErrors(path: path) {
       try database.rows("SELECT * FROM shared_file").compactMap { row in
         let key: String = try row["key"]
-        return SharedFile(json: try row["json"]).flatMap { $0.file.name == key ? $0 : nil }
+        return SharedFile(json: try row["json"]).flatMap { $0.file.name == key && $0.file.isValid ? $0 : nil }
       }
     }
   }
@@ -204,6 +205,7 @@ package final class StudyStore {
     let rows = try database.rows("SELECT * FROM file WHERE kind = ? ORDER BY id DESC", [kind.rawValue])
     for row in rows {
       let file = try TrialFile(name: row["name"], digest: row["digest"], size: row["size"])
+      guard file.isValid else { throw Database.Failure.corrupted }
       try files[row["trial"], default: []].append(file)
     }
     return files

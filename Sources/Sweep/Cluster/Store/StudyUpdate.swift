@@ -172,7 +172,12 @@ extension StudyStore {
   func finishRenamingDirectories() throws {
     let renames = try withUserFacingErrors(path: path) {
       try database.rows("SELECT * FROM renamed_directory").map { row -> (source: String, target: String) in
-        try (row["source"], row["target"])
+        let source: String = try row["source"]
+        let target: String = try row["target"]
+        guard target.isSafeFileName, source.isSafeFileName || source == ".\(target)" else {
+          throw Database.Failure.corrupted
+        }
+        return (source, target)
       }
     }
     guard !renames.isEmpty else { return }

@@ -33,8 +33,10 @@ package final class TrialSession: Sendable {
   private let assignment: Assignment
   private let fingerprint: String
 
-  /// Whether the directory is shared with the coordinator, so that files need not be sent.
-  private let usesSharedDirectory: Bool
+  /// The coordinator's directory if this worker shares it, so that files need not be sent.
+  private let sharedDirectory: OutputDirectory?
+
+  private var usesSharedDirectory: Bool { sharedDirectory != nil }
 
   private let stateMachineCalls: Mailbox<StateMachineCall>
   private let logger: Logger
@@ -51,10 +53,10 @@ package final class TrialSession: Sendable {
     fingerprint = study.fingerprint
     logger = log
     self.stateMachineCalls = stateMachineCalls
-    usesSharedDirectory =
-      options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
+    let isShared = options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
+    sharedDirectory = isShared ? OutputDirectory(URL(filePath: study.directory)) : nil
     let modelsDirectory: URL
-    if usesSharedDirectory {
+    if isShared {
       modelsDirectory = OutputEntry.models.url(in: URL(filePath: study.directory))
     } else {
       // A worker may serve several studies, whose trials can have the same IDs.
@@ -237,6 +239,7 @@ package final class TrialSession: Sendable {
 
   /// The pending result of an earlier process or, after training, a new one. Durable on return.
   private func loadOrComputeResult(with runner: any TrialRunner) throws -> PendingResultFile {
+    if let sharedDirectory { _ = try sharedDirectory.file("\(OutputEntry.models.rawValue)/\(trialID)") }
     // If an earlier attempt is still running in this directory, it loses its temporary files and fails. That is
     // harmless, since this attempt replaces it.
     DurableFile.removeTemporaryFiles(in: directory.path)

@@ -2,7 +2,7 @@ import Foundation
 
 /// Reads a log as it grows. The file is reopened for each read, since fetching results from Kubernetes replaces it.
 package struct LogReader {
-  private let path: String
+  package let path: String
   private var offset: UInt64
 
   package init(path: String, offset: UInt64 = 0) {

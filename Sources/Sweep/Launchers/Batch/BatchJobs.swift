@@ -105,7 +105,7 @@ extension BatchJobs {
 
 extension BatchSystem {
   /// The folder of the last submission in an output directory, which exists until the study is launched in another way.
-  package var folderName: String { "\(rawValue)-jobs" }
+  package var folderName: String { (self == .slurm ? OutputEntry.slurmJobs : .kubernetesJobs).rawValue }
 
   /// The time between two queries. It is long, since all users of a cluster share the scheduler.
   package var pollInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.pollInterval }

@@ -19,14 +19,24 @@ struct ActiveHostsFile {
         identity: host.identity.map { URL(filePath: $0).absoluteURL.path }, directory: host.directory)
     }
     // JSON is valid YAML.
-    try DurableFile.write(JSONEncoder.pretty.encode(["hosts": entries]), to: path)
+    let json = try JSONEncoder.pretty.encode(["hosts": entries])
+    UserRecord.add(String(decoding: json, as: UTF8.self))
+    try DurableFile.write(json, to: path)
   }
 
   /// Returns the hosts; `nil` if there is no file. Only their names, logins and directories are stored.
-  /// - Throws: `DocumentError` if other users may have written the file, since it lists hosts to log in to.
+  /// - Throws: an error unless this user has written the file, since it lists hosts to log in to.
   func read() throws -> [HostSettings]? {
     guard FileManager.default.fileExists(atPath: path) else { return nil }
-    return try HostFile.parse(text: HostFile.readUnlessWritableByOthers(path: path, knownContents: nil), name: path)
+    let text = try HostFile.readUnlessWritableByOthers(path: path, knownContents: nil)
+    guard UserRecord.contains(text) else {
+      throw HeatsweepError(
+        """
+        \(path): your home directory has no record that you started workers on these hosts, so they are not contacted; \
+        remove the file. Workers without a coordinator exit within ten minutes
+        """)
+    }
+    return try HostFile.parse(text: text, name: path)
   }
 
   /// Ignores errors, since a leftover file only causes an unnecessary attempt to stop workers.

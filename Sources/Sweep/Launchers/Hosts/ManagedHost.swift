@@ -99,7 +99,8 @@ final class ManagedHost {
     case .startAgent(let route, let count): try startAgent(route, workerCount: count)
     case .send(let command): send(command.rawValue)
     case .kill: process?.end()
-    case .log(let number, let bytes): StudyLogs.append(bytes, to: logFile(of: number).path)
+    case .log(let number, let bytes):
+      StudyLogs(of: context.outputDirectory).append(bytes, to: logFile(of: number).path)
     case .workerExited(let identity, let description, let crash):
       emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
       if let description { notify(description, at: now) }

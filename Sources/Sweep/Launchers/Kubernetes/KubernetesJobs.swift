@@ -167,7 +167,7 @@ package struct KubernetesJobs: BatchJobs {
   var statusFile: URL { folder.appending(path: "status.json") }
 
   /// The file that a command locks while it transfers the study or writes its report.
-  var lockPath: String { directory.appending(path: ".kubernetes.lock").path }
+  var lockPath: String { OutputEntry.kubernetesLock.url(in: directory).path }
 
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
   package var monitorLockPath: String { folder.appending(path: "follower.lock").path }

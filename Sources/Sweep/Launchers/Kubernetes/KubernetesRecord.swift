@@ -47,6 +47,7 @@ struct KubernetesRecord: Codable {
 
   /// Returns `nil` if the directory has no record. Throws `HeatsweepError` if it is damaged.
   static func read(in directory: URL) throws -> KubernetesRecord? {
+    try OutputDirectory(directory).check([.kubernetesJobs, .kubernetesLock])
     let file = file(in: directory)
     let fix = "restore it, or remove it to continue with the local results"
     guard let record = try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: fix) else { return nil }

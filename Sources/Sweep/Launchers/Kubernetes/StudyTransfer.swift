@@ -8,7 +8,7 @@ import SQLite
 /// writes, except for what can be computed again.
 package struct StudyTransfer {
   /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
-  private static let receivedDatabaseName = ".received.sqlite"
+  private static let receivedDatabaseName = OutputEntry.receivedStore.rawValue
 
   /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
   private static let copiedPaths = ["models", "logs", "tensorboard", "search.json", failurePath]

@@ -57,7 +57,7 @@ struct StudyEdit {
     try parallelMap(trials.count) { [storedNumbers = matching.storedNumbers] index -> Match? in
       guard let number = storedNumbers[index] else { return nil }
       let previous = stored.allTrials[number]
-      return Match(old: try Trial(payload: previous.plan.payload), new: trials[index], stored: previous)
+      return Match(old: try stored.decodedTrial(previous), new: trials[index], stored: previous)
     }.compactMap(\.self)
   }
 
@@ -143,7 +143,7 @@ struct StudyEdit {
     let newIDs = Dictionary(matches.map { ($0.old.armID, $0.new.armID) }) { _, last in last }
     var armsWithResults: Set<ArmID> = []
     for trial in stored.allTrials where trial.result != nil {
-      var id = try Trial(payload: trial.plan.payload).armID
+      var id = try stored.decodedTrial(trial).armID
       id.arm = newIDs[id]?.arm ?? id.arm
       armsWithResults.insert(id)
     }

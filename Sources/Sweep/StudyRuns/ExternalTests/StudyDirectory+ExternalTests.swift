@@ -45,7 +45,7 @@ extension StudyDirectory {
 
   /// Adds the results on a test set under a lock, so that the results of a test that runs at the same time are kept.
   func store(_ test: ExternalTest, warn: (String) -> Void) throws {
-    try FileLock.withLock(url.appending(path: ".external.lock").path) {
+    try FileLock.withLock(OutputDirectory(url).file(OutputEntry.externalTestLock.rawValue).path) {
       var others: [ExternalTest] = []
       do {
         others = try readAllExternalTests()

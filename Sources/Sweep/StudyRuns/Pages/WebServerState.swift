@@ -45,9 +45,9 @@ package struct WebServerState {
     let machine: String
   }
 
-  static let tokenName = "web-token"
-  static let addressName = "web-address"
-  static let lockName = "web.lock"
+  static let tokenName = OutputEntry.webToken.rawValue
+  static let addressName = OutputEntry.webAddress.rawValue
+  static let lockName = OutputEntry.webLock.rawValue
 
   private let folder: URL
   private let token: AccessToken
@@ -117,10 +117,22 @@ package struct WebServerState {
   /// Stores the address of a server, which `runningServerLink` returns until the returned lock is released.
   /// - Returns: `nil` if another server holds the lock.
   func register(_ link: WebUILink) throws -> FileLock? {
-    guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }
+    guard let lock = try FileLock.acquire(OutputDirectory(folder).file(Self.lockName).path) else { return nil }
     let json = try JSONEncoder.stable.encode(StoredLocation(address: link.address.description, machine: link.machine))
     try SecretFile.write(String(decoding: json, as: UTF8.self) + "\n", to: path(Self.addressName))
+    UserRecord.add(record(of: link.address))
     return lock
+  }
+
+  /// The address at which the app was served last. Unless this user has chosen it, only its port counts, so that a
+  /// directory from another person, who knows its token, is not served to the network.
+  var reusableAddress: WebAddress? {
+    guard let address = lastLink?.address else { return nil }
+    return UserRecord.contains(record(of: address)) ? address : try? WebAddress("127.0.0.1:\(address.port)")
+  }
+
+  private func record(of address: WebAddress) -> String {
+    "\(token.text) \(address)"
   }
 
   private func path(_ name: String) -> String {

@@ -21,7 +21,7 @@ package final class WebUIServer {
   package init(at address: WebAddress?, for app: WebServerState.App) throws {
     self.app = app
     state = try WebServerState.existing(for: app)
-    let addresses = try Self.candidateAddresses(requested: address, previous: state?.lastLink?.address)
+    let addresses = try Self.candidateAddresses(requested: address, previous: state?.reusableAddress)
     var preferredServer: DashboardServer?
     for address in addresses.preferred where preferredServer == nil {
       preferredServer = try? DashboardServer(at: address)

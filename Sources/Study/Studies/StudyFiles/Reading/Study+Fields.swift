@@ -85,11 +85,13 @@ extension Study {
     let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
     instructionSet = setName.flatMap(InstructionSet.init(rawValue:))
     device = try fields["device"]?.choice(StudyDevice.self) ?? .auto
-    equivalenceMargin = try fields["equivalence_margin"]?.number(in: 0.001...0.5) ?? equivalenceMargin
+    equivalenceMargin = try fields["equivalence_margin"]?.number(in: StudyLimits.equivalenceMargin) ?? equivalenceMargin
     maxTime = try fields["max_time"].map { try MaxTime($0) }
-    question = try fields["question"]?.text(expected: "a line of at most 400 characters") { text in
-      (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
-    }
+    question = try fields["question"]?.text(expected: "a line of at most 400 characters") { Self.isQuestion($0) }
+  }
+
+  static func isQuestion(_ text: String) -> Bool {
+    (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
   }
 
   private mutating func readExperiments(

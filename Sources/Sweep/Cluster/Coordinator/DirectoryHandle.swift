@@ -2,7 +2,7 @@ import Files
 import Foundation
 
 /// A study's output directory, held open to notice if it is moved.
-final class OutputDirectory {
+final class DirectoryHandle {
   private let path: String
   private let descriptor: Int32
 

@@ -1,0 +1,44 @@
+import Coordination
+import Files
+import Foundation
+
+/// The check that an output directory passes before it is used: none of heatsweep's files in it leads out of it.
+///
+/// Each command checks all entries first. What is opened again and again while it runs, such as logs, locks and the
+/// files of workers, is also checked each time. Files that users have added beside the entries are never opened.
+package struct OutputDirectory: Sendable {
+  private let url: URL
+
+  package init(_ url: URL) {
+    self.url = url
+  }
+
+  /// Checks entries with all that lies below them.
+  /// - Throws: `HeatsweepError` for a symbolic link that leads out, and for a pipe, socket or device.
+  package func check(_ entries: [OutputEntry] = OutputEntry.allCases) throws {
+    for name in entries.flatMap(\.names) {
+      try confined.check(name)
+    }
+  }
+
+  /// Returns the location of a relative path, after the same check.
+  package func file(_ path: String) throws -> URL {
+    try confined.check(path)
+    return url.appending(path: path)
+  }
+
+  /// heatsweep 1.0 and 2.0 have left links to their cache in `data`. They are never followed.
+  private var confined: ConfinedDirectory {
+    ConfinedDirectory(url) { names in
+      let inStudy = names.first == OutputEntry.tests.rawValue ? names.dropFirst(2) : names[...]
+      return inStudy.count == 2 && inStudy.first == OutputEntry.data.rawValue && inStudy.last?.isDigest == true
+    }
+  }
+}
+
+extension OutputEntry {
+  /// The entry's own name, and those of the files that SQLite opens beside a database.
+  fileprivate var names: [String] {
+    (rawValue.contains(".sqlite") ? ["", "-wal", "-shm", "-journal"] : [""]).map { rawValue + $0 }
+  }
+}
