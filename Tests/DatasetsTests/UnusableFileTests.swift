@@ -145,7 +145,7 @@ import Testing
       }
       let error = try #require(#expect(throws: UnusableFiles.self) { try table.prepare() })
       #expect(error.lines.count == 120 && error.usableCount == 10)
-      #expect(error.summary?.hasSuffix("(i5.png, i6.png, i7.png and 117 more).") == true)
+      #expect(error.summary?.text.hasSuffix("(i5.png, i6.png, i7.png and 117 more).") == true)
     }
   }
 

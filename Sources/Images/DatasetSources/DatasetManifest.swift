@@ -1,3 +1,4 @@
+import Documents
 import Images
 
 /// The images of a dataset, before any pixels are read.
@@ -42,7 +43,7 @@ package struct DatasetManifest {
   var hasLabelColumn: Bool { !rawLabels.isEmpty }
 
   /// Returns the messages of the notes of the given kinds, in their original order.
-  package func notes(ofKinds kinds: ManifestNote.Kind...) -> [String] {
-    notes.filter { kinds.contains($0.kind) }.map(\.text)
+  package func notes(ofKinds kinds: ManifestNote.Kind...) -> [SensitiveText] {
+    notes.filter { kinds.contains($0.kind) }.map(\.message)
   }
 }

@@ -22,7 +22,7 @@ extension DatasetSettings {
     }
     guard ClassName.allowedCount.contains(classes.count) else {
       // Missing images may be the cause, so their notes are appended, without their trailing period.
-      let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.dropLast())" }.joined()
+      let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.text.dropLast())" }.joined()
       let examples = classes.quotedList(maxCount: 5)
       throw classError("expected \(ClassName.countRequirement), found \(classes.count): \(examples)\(cause)")
     }

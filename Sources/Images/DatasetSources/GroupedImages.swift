@@ -108,7 +108,7 @@ package struct GroupedImages {
   private mutating func recordNonImages(among files: [IndexedFile]) {
     nonImageFiles = files.compactMap { file in file.header?.kind.problem.map { (file.image.path, $0) } }
     for group in Dictionary(grouping: nonImageFiles, by: \.problem).values.sorted(by: { $0[0].path < $1[0].path }) {
-      let example = "\(quoted(group[0].path)): \(group[0].problem)"
+      let example: SensitiveText = "\(names: quoted(group[0].path)): \(group[0].problem)"
       notes.append(ManifestNote("Left out \(group.count.counted("file")) such as \(example).", kind: .omission))
     }
   }

@@ -72,9 +72,10 @@ extension [ManifestEntry] {
     }
     guard let example = renamed.first else { return [] }
     let count = Set(renamed.map(\.canonical)).count
-    let text = """
-      Names such as \(quoted(example.canonical)) and \(quoted(example.name)) are treated as one patient. This affects \
-      \(count.counted("patient")). If they are different people, give them names that differ in more than case or zeros.
+    let names = "\(quoted(example.canonical)) and \(quoted(example.name))"
+    let text: SensitiveText = """
+      Names such as \(names: names) are treated as one patient. This affects \(count.counted("patient")). If they are \
+      different people, give them names that differ in more than case or zeros.
       """
     return [ManifestNote(text, kind: .mergedPatients)]
   }

@@ -18,16 +18,22 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     case mergedPatients
   }
 
-  package let text: String
+  package let message: SensitiveText
   package let kind: Kind
 
-  package init(_ text: String, kind: Kind = .remark) {
-    self.text = text
+  package var text: String { message.text }
+
+  package init(_ message: SensitiveText, kind: Kind = .remark) {
+    self.message = message
     self.kind = kind
   }
 
   package init(stringLiteral text: String) {
-    self.init(text)
+    self.init(SensitiveText(text))
+  }
+
+  package init(stringInterpolation: SensitiveText.StringInterpolation) {
+    self.init(SensitiveText(stringInterpolation: stringInterpolation))
   }
 }
 
@@ -35,6 +41,6 @@ extension [ManifestNote] {
   /// Appends a note with the number of files and the first name, unless there are no files.
   package mutating func add(_ kind: ManifestNote.Kind, _ text: String, files names: [String]) {
     guard let first = names.first else { return }
-    append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
+    append(ManifestNote("\(text): \(names.count), such as \(names: quoted(first)).", kind: kind))
   }
 }

@@ -55,7 +55,7 @@ struct VolumeAssembler {
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
     var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
     if files.count > listed.count { items.append("\(files.count - listed.count) more") }
-    return ManifestNote("\(text) \(items.list("and")).", kind: .omission)
+    return ManifestNote("\(text) \(names: items.list("and")).", kind: .omission)
   }
 
   private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {

@@ -117,41 +117,6 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var unusableFiles = UnusableFiles()
 }
 
-/// A problem with a dataset that does not prevent training.
-package struct DatasetWarning: Codable, Sendable, Hashable {
-  /// The problem. If it can overturn a conclusion, a terminal shows it without the details.
-  package let problem: String
-
-  /// The sentences that follow, such as the fix; `nil` for none.
-  package let details: String?
-
-  package var text: String { details.map { "\(problem) \($0)" } ?? problem }
-
-  /// Whether the problem can invalidate a study's conclusion, such as test images among the training images.
-  package var canOverturnConclusion: Bool
-
-  /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
-  package var testSetBias: String?
-
-  /// The property that reveals a class, if that is the problem.
-  package var property: PropertyAccuracy?
-
-  /// Whether the problem disappears if the loss weights the classes.
-  package var isRemediedByClassWeights = false
-
-  /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
-  package var column: String?
-
-  package init(
-    _ problem: String, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
-  ) {
-    self.problem = problem
-    self.details = details
-    self.canOverturnConclusion = canOverturnConclusion
-    self.testSetBias = testSetBias
-  }
-}
-
 extension DatasetSummary {
   /// The summary for the command line: aligned tables, then warnings.
   package var text: String {

@@ -26,12 +26,12 @@ struct DatasetWriter {
       // The images of a class may be lacking because they are unusable.
       let unusable = UnusableFiles(labeled.unusableFiles, usableCount: labeled.entries.count)
       try unusable.check(skipping: settings.skipsDamagedFiles)
-      throw error.adding(details: [unusable.summary].compactMap(\.self))
+      throw error.adding(details: [unusable.summary?.text].compactMap(\.self))
     }
     manifest.groupAugmentedCopies()
     excludedCount = labeled.entries.count - manifest.entries.count
     let windows = CTWindows(settings.intensities == nil ? manifest.entries : [])
-    if let note = windows.note { manifest.notes.append(ManifestNote(note)) }
+    if let note = windows.note { manifest.notes.append("\(note)") }
     self.settings = settings
     self.settings.ctWindow = windows.common
     self.seed = RandomGenerator.derive(seed, "dataset")
@@ -64,8 +64,8 @@ struct DatasetWriter {
     } catch let error as DatasetError {
       // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
       let causes =
-        [manifest.layoutDescription, images.unusableFiles.summary].compactMap(\.self)
-        + manifest.notes(ofKinds: .mergedPatients)
+        [manifest.layoutDescription, images.unusableFiles.summary?.text].compactMap(\.self)
+        + manifest.notes(ofKinds: .mergedPatients).map(\.text)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
     if settings.followsVersion1 != true,

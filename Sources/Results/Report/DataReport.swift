@@ -92,7 +92,7 @@ extension DataReport.Item {
       blocks.append(.details(summary: "Dataset summary", [.preformatted(summary.text)]))
     }
     let imageSection = Section(id: id, title: "Experiment \(name)", blocks: blocks)
-    let warnings = [summary?.unusableFiles.summary].compactMap(\.self) + (summary?.warnings ?? []).map(\.text)
+    let warnings = [summary?.unusableFiles.summary?.text].compactMap(\.self) + (summary?.warnings ?? []).map(\.text)
     let caveats = Section(
       id: "\(id)-caveats", title: "Caveats for experiment \(name)", style: .warning, blocks: [.list(warnings)])
     return [caveats, imageSection]

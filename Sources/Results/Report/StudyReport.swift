@@ -46,7 +46,10 @@ package struct StudyReport: Sendable {
   let dataWarnings: [DataWarning]
   let testSets: TestSets
 
-  /// A line for each file of a dataset or an external test set that `--skip-damaged` has left out.
+  /// The patients and files that the report refers to.
+  package let names: NameTable
+
+  /// A reference to each file of a dataset or an external test set that `--skip-damaged` has left out.
   let unusableFiles: [String]
 
   let versions: SoftwareVersions
@@ -89,7 +92,8 @@ package struct StudyReport: Sendable {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
-    testSets = TestSets(datasets: datasets, external: externalTests)
+    var names = NameTable()
+    testSets = names.add(datasets, externalTests)
     analysis = Analysis(
       study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats,
       earlierChoices: earlierChoices, titles: ArmLabel.titles)
@@ -98,8 +102,14 @@ package struct StudyReport: Sendable {
     self.examples = examples
     self.regions = regions
     self.swaps = swaps
-    dataWarnings = datasets.warnings
-    unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
+    dataWarnings = datasets.warnings.map { original in
+      var note = original
+      note.warning = original.warning.replacingNames { names.add($0) }
+      return note
+    }
+    let unusableLines = datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)
+    unusableFiles = unusableLines.uniqued().map { names.add($0) }
+    self.names = names
     self.versions = versions
     self.resultsDigest = resultsDigest
     isInterim = expectsMoreResults && analysis.counts.pending > 0
@@ -130,6 +140,7 @@ package struct StudyReport: Sendable {
   private func writeTables(to directory: URL) throws {
     let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
     try directory.writeFile("results.csv", text: results.csv)
+    try names.write(to: directory)
     let classes = ResultsTable.byClass(analysis.records)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     try ResultsTable.writeCurves(of: analysis.records, to: directory)

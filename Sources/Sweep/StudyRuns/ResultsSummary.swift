@@ -21,6 +21,7 @@ struct ResultsSummary {
   let rankings: [RankingTable]
   let conclusions: [Conclusion]
   let executiveSummary: ExecutiveSummary
+  let names: NameTable
   let reportFile: URL?
   let origin: Origin
 
@@ -33,6 +34,7 @@ struct ResultsSummary {
     if let summary, isCurrent || isTooLargeToAnalyze {
       rankings = summary.rankings
       conclusions = summary.conclusions
+      names = NameTable(in: url)
       origin = isCurrent ? .currentReport : .earlierReport
     } else {
       let directory = try StudyDirectory(url)
@@ -40,7 +42,14 @@ struct ResultsSummary {
       // The directory may be read-only. The status then says that the report is outdated.
       try? directory.updateReport()
       let reported = directory.reportedConclusions
-      conclusions = reported ?? directory.report().conclusions
+      if let reported {
+        conclusions = reported
+        names = NameTable(in: url)
+      } else {
+        let report = directory.report()
+        conclusions = report.conclusions
+        names = report.names
+      }
       origin = reported == nil ? .liveAnalysis : .currentReport
     }
     executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))

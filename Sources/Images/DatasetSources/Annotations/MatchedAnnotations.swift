@@ -60,7 +60,7 @@ struct MatchedAnnotations {
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
       manifest.notes.append(
-        "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(quoted(file)).")
+        "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(names: quoted(file)).")
     }
     manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.unrecognizedFiles)
   }

@@ -41,7 +41,7 @@ struct MaskJoin {
     if found.records.allSatisfy(\.masks.isEmpty) { throw noMatchError(image: found.records[0]) }
 
     found.notes.add(.remark, "Ignored masks that have no row in their table", files: maskNamesWithoutRow)
-    if let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) { found.notes.append(ManifestNote(text)) }
+    if let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) { found.notes.append("\(text)") }
     found.notes.add(.omission, "Left out images whose masks have conflicting labels or metadata", files: conflicting)
     let omitted = Set(conflicting)
     found.records.removeAll { omitted.contains($0.file.name) }
@@ -98,6 +98,6 @@ struct MaskJoin {
     let patientsWithImages = images.compactMap { $0.values[FieldName.patient] }
     let patients = Set(masks.compactMap { $0.values[FieldName.patient] }).subtracting(patientsWithImages)
     let details = patients.isEmpty ? "" : " There are masks but no images for \(patients.count.counted("patient"))."
-    return [ManifestNote("Ignored masks that match no image: \(names.count), such as \(quoted(first)).\(details)")]
+    return [ManifestNote("Ignored masks that match no image: \(names.count), such as \(names: quoted(first)).\(details)")]
   }
 }

@@ -114,8 +114,8 @@ struct TableJoin {
     guard let first = rows.first else { return }
     found.missingFiles = try rows.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0)) }
     let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
-    let example = "\(quoted(table.name(of: first))) in line \(first.line)"
-    let text = "Left out \(count) of the table, whose images are absent, such as \(example)."
+    let example: SensitiveText = "\(names: quoted(table.name(of: first))) in line \(first.line)"
+    let text: SensitiveText = "Left out \(count) of the table, whose images are absent, such as \(example)."
     found.notes.append(ManifestNote(text, kind: .missingImages))
   }
 
@@ -141,6 +141,6 @@ struct TableJoin {
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
     let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")
     let advice = "If they show one patient, call the placeholder `{patient}`; otherwise make `images` more specific."
-    return ["Rows of the table that apply to several files: \(shared.count), for example to \(names). \(advice)"]
+    return ["Rows of the table that apply to several files: \(shared.count), for example to \(names: names). \(advice)"]
   }
 }

@@ -39,11 +39,11 @@ final class DatasetChecks {
     for check in checks {
       check()
     }
-    return warnings + related.warnings + manifest.notes.map { DatasetWarning($0.text) }
+    return warnings + related.warnings + manifest.notes.map { DatasetWarning($0.message) }
   }
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
-  func warn(isSerious: Bool = false, _ text: String, details: String? = nil, testSetBias: String? = nil) {
+  func warn(isSerious: Bool = false, _ text: SensitiveText, details: SensitiveText? = nil, testSetBias: String? = nil) {
     warn(DatasetWarning(text, details: details, canOverturnConclusion: isSerious, testSetBias: testSetBias))
   }
 
@@ -53,7 +53,7 @@ final class DatasetChecks {
 
   /// Warns of a number of images or files, unless it is 0.
   func warn(
-    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: String, details: String? = nil
+    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: SensitiveText, details: SensitiveText? = nil
   ) {
     if count > 0 { warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) \(text)", details: details) }
   }
@@ -75,8 +75,10 @@ extension DatasetChecks {
     let skippedCount = images.files.count { $0.stack.spacing == nil }
     if settings.spacing != nil, skippedCount > 0 {
       warn(
-        "`spacing` has no effect on \(skippedCount) of \(images.files.count) images or volumes: only NIfTI files, and "
-          + "DICOM files with positions, are resampled.")
+        """
+        `spacing` has no effect on \(skippedCount) of \(images.files.count) images or volumes: only NIfTI files, and \
+        DICOM files with positions, are resampled.
+        """)
     }
   }
 
@@ -87,7 +89,7 @@ extension DatasetChecks {
     warn(
       images.files.count(where: \.stack.reorientation.movesPixels), "image or volume is", "images or volumes are",
       "reoriented as the headers say, to the orientation of most others: \(images.planes.text).")
-    for line in images.remarks.filter({ !$0.isLoss }).lines {
+    for line in images.remarks.filter({ !$0.isLoss }).messages {
       warn("\(line).")
     }
   }
@@ -98,8 +100,10 @@ extension DatasetChecks {
     if settings.intensities == nil, count < total {
       warn(
         isSerious: true, count, "image has", "images have",
-        "8 bits and \(total - count) a different type, whose black and white depend on each image: the difference may "
-          + "reveal the class.", details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
+        """
+        8 bits and \(total - count) a different type, whose black and white depend on each image: the difference may \
+        reveal the class.
+        """, details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
     }
     let uniformCount = images.files.count { $0.minIntensity == $0.maxIntensity }
     warn(uniformCount, "image or volume has", "images or volumes have", "a constant intensity.")

@@ -43,15 +43,15 @@ extension DatasetSettings {
   }
 
   /// A text for each step of the preparation that empties masks, with their number and the fix.
-  func maskLosses(_ samples: [Sample]) -> [(problem: String, advice: String)] {
+  func maskLosses(_ samples: [Sample]) -> [(problem: SensitiveText, advice: String)] {
     MaskLoss.allCases.compactMap { loss in
       let lost = samples.filter { $0.maskLoss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
         maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
-      let problem = """
+      let problem: SensitiveText = """
         \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
-        \(first.name): \(consequence)
+        \(names: first.name): \(consequence)
         """
       return (problem, loss.advice(self))
     }

@@ -22,8 +22,9 @@ extension DatasetChecks {
   }
 
   func checkMaskLosses() {
-    for (text, advice) in settings.maskLosses(samples) {
-      warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).", details: "\(advice).")
+    for (problem, advice) in settings.maskLosses(samples) {
+      let sentence = "\(problem.text.prefix(1).uppercased())\(problem.text.dropFirst())."
+      warn(isSerious: areManyMasksLost, SensitiveText(sentence, nameRanges: problem.nameRanges), details: "\(advice).")
     }
   }
 
@@ -50,8 +51,10 @@ extension DatasetChecks {
     warn(
       isSerious: true,
       "Masks cover \(String(format: "%.1f", 100 * mean)) % of the images.",
-      details: "If they mark what models should ignore, such "
-        + "as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only there.")
+      details: """
+        If they mark what models should ignore, such \
+        as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only there.
+        """)
   }
 
   func checkMissingMasks() {
@@ -83,7 +86,7 @@ extension DatasetChecks {
       unmarked.filter { classIndex in fits(samples.filter { $0.classIndex == classIndex }) }.map { summary.classes[$0] }
     }
 
-    let consequence = """
+    let consequence: SensitiveText = """
       Arms with a heatmap loss or background exchange apply it only to the other classes. Arms that locate the region, \
       as `recommended` does on a frozen network, learn to locate it from the other classes, and classify all images. \
       The accuracy with exchanged backgrounds cannot be measured.
@@ -107,7 +110,7 @@ extension DatasetChecks {
     guard let first = masks.first else { return }
     warn(
       isSerious: isSerious, masks.count, "mask \(singular)", "masks \(plural)",
-      "\(problem), such as that of \(first.name)\(consequence).")
+      "\(problem), such as that of \(names: first.name)\(consequence).")
   }
 
   /// Looks for boxes outside of images or, if there are none, images that differ in size.
@@ -121,8 +124,10 @@ extension DatasetChecks {
     for (box, count) in zip(boxes, outsideCounts) where count > 0 {
       warn(
         isSerious: true,
-        "The box [\(box.left), \(box.top), \(box.right), \(box.bottom)] of `irrelevant_boxes` is outside of "
-          + "\(count.counted("image"))."
+        """
+        The box [\(box.left), \(box.top), \(box.right), \(box.bottom)] of `irrelevant_boxes` is outside of \
+        \(count.counted("image")).
+        """
       )
     }
     guard outsideCounts.allSatisfy({ $0 == 0 }), Set(sizes.map { [$0.rows, $0.columns] }).count > 1 else { return }
@@ -143,7 +148,7 @@ extension DatasetChecks {
       images.masks.remarkCounts[remark] ?? 0
     }
 
-    let advice = "Check in the figures of the report that masks are at the right place."
+    let advice: SensitiveText = "Check in the figures of the report that masks are at the right place."
     warn(
       count(.resized), "mask has", "masks have", "a different size than the image: resized by nearest neighbor.")
     warn(
@@ -158,20 +163,26 @@ extension DatasetChecks {
     if count(.exchangedSides) > 0 {
       warn(
         isSerious: true,
-        "Annotations state height and width of \(count(.exchangedSides).counted("image")) in reverse order, as if "
-          + "photographs were not rotated for display (EXIF).", details: advice)
+        """
+        Annotations state height and width of \(count(.exchangedSides).counted("image")) in reverse order, as if \
+        photographs were not rotated for display (EXIF).
+        """, details: advice)
     }
     if count(.exceedsImage) > 0 {
       warn(
         isSerious: true,
-        "Annotated objects extend far beyond \(count(.exceedsImage).counted("image")): the coordinates probably refer "
-          + "to another size.", details: advice)
+        """
+        Annotated objects extend far beyond \(count(.exceedsImage).counted("image")): the coordinates probably refer \
+        to another size.
+        """, details: advice)
     }
     let colors = images.masks.otherColorNames(settings.maskValues)
     if settings.maskValues.configuredValues.isEmpty, colors.count > 1 {
       warn(
-        "Masks have the colors \(colors.shortList()): all of them are relevant. To distinguish them, list some, "
-          + "such as `relevant: [\"\(colors[0])\"]`.")
+        """
+        Masks have the colors \(colors.shortList()): all of them are relevant. To distinguish them, list some, \
+        such as `relevant: [\"\(colors[0])\"]`.
+        """)
     }
   }
 

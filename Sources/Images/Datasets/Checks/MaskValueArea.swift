@@ -45,7 +45,7 @@ extension DatasetChecks {
   /// Says which mask values and labels commonly mean something else than what became of them.
   func checkInferenceSettings() {
     for remark in RawLabel.warnings(among: manifest.rawLabels) {
-      warn(remark)
+      warn("\(remark)")
     }
     let values = images.masks.presentValues
     let counts = images.masks.counts

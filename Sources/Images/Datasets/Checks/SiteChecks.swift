@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 
 extension DatasetChecks {
   /// Warns of names that occur at several sites. Each counts as one patient, since a patient can be referred.
@@ -10,7 +11,7 @@ extension DatasetChecks {
     guard let first = named.first(where: { sites[$0.patient, default: []].count > 1 }) else { return }
     warn(
       isSerious: true, sites.values.count { $0.count > 1 }, "name of a patient occurs", "names of patients occur",
-      "at several sites, such as \(quoted(first.patient.name ?? "")).",
+      "at several sites, such as \(names: quoted(first.patient.name ?? "")).",
       details: """
         Each name is taken for one person. If the sites number their own patients, put the site before each name, \
         in the table or in the paths.

@@ -42,8 +42,8 @@ extension DatasetChecks {
   func checkDuplicates() {
     guard let first = summary.duplicates.first else { return }
     // In a cross-validation, the split of an image depends on the model.
-    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split in
-      summary.foldCount == nil ? "\(name) (\(split.rawValue))" : name
+    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split -> SensitiveText in
+      summary.foldCount == nil ? "\(names: name) (\(split.rawValue))" : "\(names: name)"
     }
     // Single copies, which most collections have, hardly change a result, unless the test set is small.
     let divided = Set(related.dividedPairs(among: samples).flatMap { [$0.original, $0.copy] })
@@ -62,11 +62,11 @@ extension DatasetChecks {
     }.filter { $0.classIndex != $1.classIndex && !$0.isNeighbor(of: $1) }
     guard let (second, first) = pairs.first else { return }
 
-    func description(_ sample: Sample) -> String {
-      "\(sample.name) (\(summary.classes[sample.classIndex]))"
+    func description(_ sample: Sample) -> SensitiveText {
+      "\(names: sample.name) (\(summary.classes[sample.classIndex]))"
     }
 
-    let examples = "\(description(second)) and \(description(first))"
+    let examples: SensitiveText = "\(description(second)) and \(description(first))"
     warn(pairs.count, "image is", "images are", "also in another class, such as \(examples).")
   }
 
@@ -86,8 +86,10 @@ extension DatasetChecks {
       warn(
         isSerious: true, samples.count { !$0.patient.isNamed }, "image has", "images have",
         "no patient: each file counts as a separate patient, so images of one person may be in several splits.",
-        details: "Is the column \(quoted(column)) the patient? "
-          + "Then set `columns: {patient: \(YAMLText.scalar(column))}`.")
+        details: """
+          Is the column \(quoted(column)) the patient? \
+          Then set `columns: {patient: \(YAMLText.scalar(column))}`.
+          """)
     }
     // Images of a patient resemble each other, so that many images of few patients say little about others.
     let test = isDivided ? samples.filter { $0.split == .test } : samples
@@ -114,7 +116,7 @@ extension DatasetChecks {
     let count = finder.dividedCount(parts)
     guard count > 0 else { return }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
-    let gap = "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
+    let gap: SensitiveText = "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,

@@ -57,7 +57,7 @@ package struct PatientFinder: Sendable {
   }
 
   /// A description of the finding, such as ``38 values such as `ALWI`, whose images look alike``.
-  package var description: String {
+  package var description: SensitiveText {
     let names = Set(patients.compactMap(\.self))
     let reason =
       switch evidence {
@@ -65,7 +65,7 @@ package struct PatientFinder: Sendable {
       case .counter: "whose images are numbered from the start"
       case .word: "which the paths call patients or series"
       }
-    return "\(names.count) values such as \(quoted(names.min() ?? "")), \(reason)"
+    return "\(names.count) values such as \(names: quoted(names.min() ?? "")), \(reason)"
   }
 
   /// The number of images that no pattern matches.

@@ -9,7 +9,7 @@ package struct ImageList {
 
   /// A sentence for each reason for which images were not listed, with their number, and for names that were taken for
   /// one patient.
-  package private(set) var omissions: [String] = []
+  package private(set) var omissions: [SensitiveText] = []
 
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
   package private(set) var unusableFiles: [UnusableFile] = []
@@ -99,7 +99,7 @@ package struct ImageList {
       }
     }
     // A patient may have files in several of the paths.
-    omissions += entries.mergePatients().map(\.text)
+    omissions += entries.mergePatients().map(\.message)
     guard masks.isEmpty || masks.count == entries.count else {
       throw HeatsweepError("--mask: expected one per image, found \(masks.count) for \(entries.count)")
     }
@@ -195,6 +195,6 @@ package struct ImageList {
       return
     }
     entries.removeAll { !$0.patient.isNamed }
-    omissions.append("Left out \(unnamed.count.counted("file")) without a patient, such as \(quoted(example.name)).")
+    omissions.append("Left out \(unnamed.count.counted("file")) without a patient, such as \(names: quoted(example.name)).")
   }
 }

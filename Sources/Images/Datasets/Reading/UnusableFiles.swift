@@ -36,12 +36,14 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   }
 
   /// A sentence that counts the images that were left out by their defect; `nil` if there are none.
-  package var summary: String? {
+  package var summary: SensitiveText? {
     guard !files.isEmpty else { return nil }
-    let counts = groups.map { defect, files in
-      "\(files.count) \(defect.text.phrase) (\(files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)))"
+    let counts = groups.map { defect, files -> SensitiveText in
+      let names = files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)
+      return "\(files.count) \(defect.text.phrase) (\(names: names))"
     }
-    return "Left out \(fraction) that cannot be used: \(counts.joined(separator: "; "))."
+    let list: SensitiveText = counts.dropFirst().reduce(counts[0]) { "\($0); \($1)" }
+    return "Left out \(fraction) that cannot be used: \(list)."
   }
 
   /// A line for each image with its problem, ordered by defect. Slices with the same problem share one.
@@ -49,7 +51,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
 
   /// The summary followed by all lines, for the terminal; `nil` if no image was left out.
   package var listing: String? {
-    summary.map { ([$0] + lines.map { "  \($0)" }).joined(separator: "\n") }
+    summary.map { ([$0.text] + lines.map { "  \($0)" }).joined(separator: "\n") }
   }
 
   private var fraction: String { "\(files.count) of \((files.count + usableCount).counted("image"))" }
@@ -79,7 +81,7 @@ extension UnusableFiles: CustomStringConvertible, LocalizedError {
 
 extension UnusableFile {
   /// The message, with the name in front if it has only the line of a table.
-  fileprivate var line: String { message.contains(name) ? message : "\(name): \(message)" }
+  fileprivate var line: String { [name, name.safeForLine].contains(where: message.contains) ? message : "\(name.safeForLine): \(message)" }
 }
 
 extension FileDefect {

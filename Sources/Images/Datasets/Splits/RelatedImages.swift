@@ -99,9 +99,10 @@ struct RelatedImages {
     _ linked: LinkedPatients, in samples: inout [Sample], assign: (inout [Sample]) throws -> Void
   ) {
     guard let together = linked.split(by: assign) else {
-      let problem = "Too many patients share duplicates to keep them together: the patients alone decide the splits."
-      let advice = "Unless the duplicates are blank images, remove them, or correct their patients."
-      warnings.append(DatasetWarning(problem, details: advice))
+      warnings.append(
+        DatasetWarning(
+          "Too many patients share duplicates to keep them together: the patients alone decide the splits.",
+          details: "Unless the duplicates are blank images, remove them, or correct their patients."))
       return
     }
     samples = together

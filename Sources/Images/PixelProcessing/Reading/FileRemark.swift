@@ -44,14 +44,17 @@ package struct FileRemark: Sendable, Equatable {
 
 extension [FileRemark] {
   /// A line per topic, with the remark about the first file and the names of some others.
-  package var lines: [String] {
+  package var messages: [SensitiveText] {
     map(\.topic).uniqued().map { topic in
       let remarks = filter { $0.topic == topic }
       let files = remarks.map(\.file).uniqued().map { DocumentField.sanitized($0.unicodeScalars) }
       let named = files.dropFirst().prefix(3)
       let unnamedCount = files.count - 1 - named.count
       let others = [String](named) + (unnamedCount > 0 ? [unnamedCount.counted("more file")] : [])
-      return "\(files[0]): \(remarks[0].text)\(others.isEmpty ? "" : " (similarly \(others.list("and")))")"
+      let similar: SensitiveText = others.isEmpty ? "" : " (similarly \(names: others.list("and")))"
+      return "\(names: files[0]): \(remarks[0].text)\(similar)"
     }
   }
+
+  package var lines: [String] { messages.map(\.text) }
 }

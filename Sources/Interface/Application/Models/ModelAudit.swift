@@ -25,7 +25,7 @@ package struct ModelAudit {
   private let choices: DataChoices
 
   /// The warnings about the model, and about excluded images.
-  private let warnings: [String]
+  private let warnings: [SensitiveText]
 
   /// Reads the images, except those on which the model was trained.
   /// - Parameters:
@@ -39,11 +39,11 @@ package struct ModelAudit {
     var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     external.exclude(pipeline.trainingImages)
-    let omissions =
-      external.omissions.map { "\(dataset.path): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
-    let unusedFiles = UnusedLabelFiles(of: dataset, images: external).noteForTest
-    warnings = pipeline.warnings + omissions + [unusedFiles].compactMap(\.self)
-    Logger.console.log(level: .warning, lines: warnings)
+    let omissions: [SensitiveText] = external.omissions.map { "\(dataset.path): \($0.message)" }
+    let unusableFiles: [SensitiveText] = external.unusableFiles.lines.map { "left out \(names: $0)" }
+    let unusedFiles = [UnusedLabelFiles(of: dataset, images: external).noteForTest].compactMap(\.self)
+    warnings = pipeline.warnings.map { SensitiveText($0) } + omissions + unusableFiles + unusedFiles
+    Logger.console.log(level: .warning, lines: warnings.map(\.text))
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }
@@ -73,12 +73,12 @@ package struct ModelAudit {
     let (audit, oodLevels) = try measure(swapObstacle: swapObstacle(swapPolicy, for: subject))
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
-    var notes = [reading] + warnings + details
-    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(assumptions, at: 0) }
+    var notes = [SensitiveText(reading)] + warnings + details.map { SensitiveText($0) }
+    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(SensitiveText(assumptions), at: 0) }
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
       Logger.console.warning("\(warning)")
-      notes.append(warning)
+      notes.append(SensitiveText(warning))
     }
     let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
     return (report, report.summary(details: details))

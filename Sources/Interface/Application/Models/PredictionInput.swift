@@ -83,7 +83,7 @@ package struct PredictionInput {
     try unusable.check(skipping: skipsDamagedFiles)
     if let skippedFiles = unusable.listing { Logger.console.warning("\(skippedFiles)") }
     // These say which files of a folder or table were not listed, and why.
-    Logger.console.log(level: .warning, lines: list.omissions)
+    Logger.console.log(level: .warning, lines: list.omissions.map(\.text))
     Logger.console.log(level: .warning, lines: headerRemarks.lines + Self.truncated(sizeAndMaskWarnings))
     if let warning = [TrainedModel].unknownViewWarning(patientCount: patientsWithoutKnownView) {
       Logger.console.warning("\(warning)")

@@ -71,13 +71,14 @@ struct UnusedLabelFiles {
   }
 
   /// The sentence that names the files; `nil` if there are none.
-  private var finding: String? {
+  private var finding: SensitiveText? {
     guard !files.isEmpty else { return nil }
     let otherCount = files.count - Self.maxNamedFiles
     let names =
       files.prefix(Self.maxNamedFiles).map { "`\(DocumentField.sanitized($0.unicodeScalars))`" }
       + (otherCount > 0 ? ["\(otherCount) more"] : [])
-    return "\(names.list("and")) in \(folder.path) may hold labels, but \(files.count == 1 ? "is" : "are") not used."
+    let verb = files.count == 1 ? "is" : "are"
+    return "\(names: names.list("and")) in \(folder.path) may hold labels, but \(verb) not used."
   }
 
   /// The line that names the files, and the way to use them in a study; `nil` if there are none.
@@ -94,7 +95,7 @@ struct UnusedLabelFiles {
   }
 
   /// The same for `heatsweep test`.
-  var noteForTest: String? {
+  var noteForTest: SensitiveText? {
     finding.map { "\($0) To use the labels, test on a CSV table with the columns `image` and `label`" }
   }
 }

@@ -21,12 +21,17 @@ package struct AuditReport {
   /// Sentences about assumptions, and about images that do not count.
   private let notes: [String]
 
-  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [String]) {
+  private let names: NameTable
+
+  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [SensitiveText]) {
     self.audit = audit
     self.model = model
     self.testSet = testSet
     self.command = command
-    self.notes = notes
+    var names = NameTable()
+    self.notes = notes.map { $0.replacingNames { names.add($0) } }
+    names.add(contentsOf: audit.files)
+    self.names = names
   }
 
   /// The findings, the metrics and the next command, as lines of a terminal.
@@ -46,10 +51,12 @@ package struct AuditReport {
     return Array(blocks.joined(separator: [""]))
   }
 
-  /// Writes `report.html` and its figures into a directory, which is created if necessary, and returns the page's path.
+  /// Writes `report.html`, its figures and `names.csv` into a directory, which is created if necessary, and
+  /// returns the page's path.
   package func write(to directory: URL) throws -> URL {
     let document = try document()
     try directory.makeDirectory()
+    try names.write(to: directory)
     try document.writeFigures(to: directory)
     return try directory.writeFile("report.html", text: HTMLWriter.page(document))
   }
@@ -112,7 +119,7 @@ package struct AuditReport {
 
   private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     let errors = audit.files.enumerated().compactMap { Misclassification(image: $0, file: $1, in: [audit.byImage]) }
-    let table = errors.table(className: className(at:)) { shown in
+    let table = errors.table(names: names, className: className(at:)) { shown in
       "Test set \(testSet.inQuotes), \(shown). Check the labels of these files."
     }
     let figure = try Figure(errors: maps, className: className).map(introduced)
@@ -132,7 +139,7 @@ package struct AuditReport {
         that the prediction depends on most.
         """,
       panels: panels,
-      data: DataTable(columns: ["file", "class"], rows: maps.map { [audit.files[$0.image], $0.className] }))
+      data: DataTable(columns: ["file", "class"], rows: maps.map { [names.reference(to: audit.files[$0.image]), $0.className] }))
     return [.figure(introduced(figure))]
   }
 

@@ -49,17 +49,17 @@ package struct ExecutiveSummary: Sendable {
   var furtherCaveats: [String] { allCaveats.dropFirst(Self.maxCaveatCount).map(\.text) }
 
   /// The point of each caveat, for a terminal. If there are more than four, all except three are only counted.
-  var caveatLines: [String] {
+  func caveatLines(names: NameTable) -> [String] {
     var points = allCaveats.map(\.point).uniqued()
     if points.count > Self.maxCaveatCount + 1 {
       points = points.prefix(Self.maxCaveatCount) + ["The report has \(points.count - Self.maxCaveatCount) more."]
     }
-    return points.map { "caveat: \($0)" }
+    return points.map { "caveat: \(names.resolvingReferences(in: $0))" }
   }
 
   /// Returns what `status` shows, which is only the models until the study has ended.
-  package func statusSentences(hasVerdict: Bool) -> [String] {
-    hasVerdict ? ["verdict: \(sentences[0])"] + sentences.dropFirst() + models + caveatLines : models
+  package func statusSentences(hasVerdict: Bool, names: NameTable = NameTable()) -> [String] {
+    hasVerdict ? ["verdict: \(sentences[0])"] + sentences.dropFirst() + models + caveatLines(names: names) : models
   }
 
   /// The caveats of the first experiment, and those of the others that it does not share.

@@ -34,12 +34,12 @@ extension [Misclassification] {
 
   /// Returns the table of the most confident errors.
   /// - Parameter caption: returns the caption, given a phrase for the errors that are shown.
-  func table(className: (Int) -> String, caption: (String) -> RichText) -> Table {
+  func table(names: NameTable, className: (Int) -> String, caption: (String) -> RichText) -> Table {
     let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(Self.maxNamedCount)
     let rows = named.map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
       let classes = [error.trueClass, error.predictedClass].map(className)
-      return ([error.file] + classes + [NumberText.percent(probability)]).map { RichText($0) }
+      return ([names.reference(to: error.file)] + classes + [NumberText.percent(probability)]).map { RichText($0) }
     }
     return Table(
       caption: caption("the most confident errors (\(named.count) of \(count))"),
@@ -49,7 +49,7 @@ extension [Misclassification] {
 
 extension ExperimentAnalysis {
   /// Returns the table of the files of a test set on which an arm errs most confidently; empty for demos.
-  func confidentErrors(of arm: ArmAnalysis) -> Table {
+  func confidentErrors(of arm: ArmAnalysis, names: NameTable) -> Table {
     // The models of all folds have classified all images of an external test set.
     let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
     let errors = folds.flatMap { records -> [Misclassification] in
@@ -58,7 +58,7 @@ extension ExperimentAnalysis {
         Misclassification(image: $0, file: $1, in: sets.map(\.predictions))
       }
     }
-    return errors.table(className: source.className(at:)) { shown in
+    return errors.table(names: names, className: source.className(at:)) { shown in
       RichText("Experiment \(name), \(arm.testSetTitle), \(shown): ") + .arm(arm)
         + ". Check the labels of these files. images.csv has all predictions."
     }

@@ -10,7 +10,7 @@ extension StudyReport {
       let tables = experiment.predictionsByTestSet
       guard !tables.isEmpty else { return [] }
       let external = experiment.mainReference.testSets.externalTests(of: experiment.name).map(experiment.arms(on:))
-      return tables.map(Block.table) + (external + [experiment.arms]).flatMap(experiment.classBlocks)
+      return tables.map(Block.table) + (external + [experiment.arms]).flatMap { experiment.classBlocks(of: $0, names: names) }
     }
     return Section(id: "predictions", title: "Classification metrics", style: .expandedInPrint, blocks: blocks)
   }
@@ -18,12 +18,12 @@ extension StudyReport {
 
 extension ExperimentAnalysis {
   /// Returns the errors, the metrics of the classes and the confusion matrices of the arms on one test set.
-  fileprivate func classBlocks(of arms: [ArmAnalysis]) -> [Block] {
+  fileprivate func classBlocks(of arms: [ArmAnalysis], names: NameTable) -> [Block] {
     let trained = arms.filter { !$0.included.isEmpty }
     guard let first = trained.first else { return [] }
     let folded = ([predictionsByClass(of: trained)] + trained.map(confusionTable)).compactMap(\.self).map(Block.table)
     let summary = "Experiment \(name), \(first.testSetTitle): confusion matrices and metrics per class"
-    return [.table(confidentErrors(of: first)), .details(summary: summary, folded)]
+    return [.table(confidentErrors(of: first, names: names)), .details(summary: summary, folded)]
   }
 
   /// External test sets first; each per patient, if patients have several images, and per image.

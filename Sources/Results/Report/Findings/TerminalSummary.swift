@@ -19,7 +19,7 @@ extension StudyReport {
     }
     let sentences = findings.sentences + [main.swapSentence].compactMap(\.self) + words.modelSentences
     let start = [Self.lines(sentences), table(of: main).lines]
-    let end = [Self.lines(findings.caveatLines), steps]
+    let end = [Self.lines(findings.caveatLines(names: names)), steps]
     // Further experiments get the room that is left.
     let screens = conclusions.indices.prefix(Self.maxLineCount).reversed().map { count in
       let others = Self.lines(otherVerdicts(count: count) + [replicationSummary].compactMap(\.self))

@@ -12,7 +12,9 @@ extension Analysis {
         .number("validation accuracy", "after the tested epoch, or the last one"), .text("reason"),
       ],
       rows: records.excluded().map { record in
-        let reason = record.exclusionReason ?? ""
+        // The error of a worker may name the files of patients.
+        let mayNameFiles = record.state == .failed && record.trial.experiment.source.customDataset != nil
+        let reason = mayNameFiles ? "see: heatsweep logs DIRECTORY \(record.trial.id)" : record.exclusionReason ?? ""
         return [
           record.trial.id, Hyperparameter.learningRate.value(of: record.trial).map(NumberText.scientific) ?? "–",
           record.state == .done ? "below accuracy threshold" : record.state.rawValue,

@@ -16,8 +16,14 @@ extension StudyReport {
       id: "reproducibility", title: "Reproducibility: study file and versions", style: .collapsed,
       blocks: [
         .paragraph(instructions + RichText(searchRemark)), .table(versionTable), .heading("Study file"),
-        .preformatted(studyText),
+        .preformatted(studySettings),
       ])
+  }
+
+  /// The study file without its lines of comments, in which a draft gives a patient as an example.
+  private var studySettings: String {
+    studyText.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+      .filter { $0.first { !$0.isWhitespace } != "#" }.joined(separator: "\n")
   }
 
   /// What the study file alone does not reproduce; empty if it reproduces everything.

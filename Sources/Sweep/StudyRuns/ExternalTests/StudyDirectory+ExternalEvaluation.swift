@@ -52,8 +52,8 @@ extension ExternalTest {
     try addPredictedMaskExamples(of: job)
 
     warnings += job.testSet.omissions
-    if let text = job.models.missingViewsWarning(for: job.testSet.images) { warnings.append(DatasetWarning(text)) }
-    if results.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
+    if let text = job.models.missingViewsWarning(for: job.testSet.images) { warnings.append(DatasetWarning("\(text)")) }
+    if results.isOutOfDistribution { warnings.append(DatasetWarning("\(DistributionShift.testSetWarning)")) }
     // All experiments read the same files, so they often have the same problems.
     warnings = warnings.uniqued()
     unusableFiles = (unusableFiles + job.testSet.unusableFiles.lines).uniqued()

@@ -1,0 +1,71 @@
+import Documents
+import PixelProcessing
+
+/// A problem with a dataset that does not prevent training.
+package struct DatasetWarning: Codable, Sendable, Hashable {
+  /// The problem. If it can overturn a conclusion, a terminal shows it without the details.
+  package private(set) var problem: String
+
+  /// The sentences that follow, such as the fix; `nil` for none.
+  package private(set) var details: String?
+
+  /// The `SensitiveText.nameRanges` of `problem` and of `details`; `nil` if heatsweep 2.0 or earlier has stored them.
+  private var nameRanges: [[Range<Int>]]?
+
+  package var text: String { details.map { "\(problem) \($0)" } ?? problem }
+
+  /// Whether the problem can invalidate a study's conclusion, such as test images among the training images.
+  package var canOverturnConclusion: Bool
+
+  /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
+  package var testSetBias: String?
+
+  /// The property that reveals a class, if that is the problem.
+  package var property: PropertyAccuracy?
+
+  /// Whether the problem disappears if the loss weights the classes.
+  package var isRemediedByClassWeights = false
+
+  /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
+  package var column: String?
+
+  package init(
+    _ problem: SensitiveText, details: SensitiveText? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
+  ) {
+    self.problem = problem.text
+    self.details = details?.text
+    nameRanges = [problem.nameRanges, details?.nameRanges ?? []]
+    self.canOverturnConclusion = canOverturnConclusion
+    self.testSetBias = testSetBias
+  }
+
+  /// The `text` with its names marked.
+  package var message: SensitiveText {
+    let start = marked(problem, nameRanges?.first)
+    return details.map { "\(start) \(marked($0, nameRanges?.last))" } ?? start
+  }
+
+  /// Returns the warning with another text in place of each name or list of names of patients and files.
+  package func replacingNames(with replacement: (String) -> String) -> DatasetWarning {
+    var warning = self
+    warning.problem = marked(problem, nameRanges?.first).replacingNames(with: replacement)
+    warning.details = details.map { marked($0, nameRanges?.last).replacingNames(with: replacement) }
+    warning.nameRanges = [[], []]
+    return warning
+  }
+
+  private func marked(_ text: String, _ ranges: [Range<Int>]?) -> SensitiveText {
+    SensitiveText(text, nameRanges: ranges ?? (property == nil ? Self.possibleNames(in: text) : []))
+  }
+
+  /// Earlier versions have not marked their names. All of them follow one of a few phrases, or are paths at the start.
+  /// Where they end is unknown, so that the rest of the text counts too.
+  private static func possibleNames(in text: String) -> [Range<Int>] {
+    let phrase = /(such as|They are|example to|first files are|same folders,|their series:|be used:|a mismatch:) /
+    let pathAtStart = /(\S+|[^:]*\/[^:]*|[^:]*\.\w+`?): /
+    let start = text.prefixMatch(of: pathAtStart) == nil ? text.firstRange(of: phrase)?.upperBound : text.startIndex
+    guard let start else { return [] }
+    return [text[..<start].utf8.count..<text.utf8.count - (text.hasSuffix(".") ? 1 : 0)]
+  }
+}
+
