@@ -23,7 +23,8 @@ package final class PipedProcess {
   /// The last 8 KB of the standard error.
   package var errorText: String { String(decoding: errorBytes, as: UTF8.self) }
 
-  package init(_ command: [String]) throws {
+  /// See `ChildProcess.spawn` for the parameters. In a new session, the process has no terminal to ask questions on.
+  package init(_ command: [String], environment: [String: String] = [:], startsNewSession: Bool = false) throws {
     let pipes = try (0..<3).map { _ in try makePipe(isBlocking: true) }
     let childEnds = (input: pipes[0].readEnd, output: pipes[1].writeEnd, errors: pipes[2].writeEnd)
     defer {
@@ -39,7 +40,7 @@ package final class PipedProcess {
     input = parentEnds[0]
     output = parentEnds[1]
     errors = parentEnds[2]
-    pid = try ChildProcess.spawn(command: command, streams: childEnds)
+    pid = try ChildProcess.spawn(command: command, streams: childEnds, environment: environment, startsNewSession: startsNewSession)
   }
 
   deinit {

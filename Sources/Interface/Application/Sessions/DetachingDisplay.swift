@@ -28,9 +28,13 @@ final class DetachingDisplay: StudyObserver {
   }
 
   func refresh(_ status: StudyStatus) {
-    // Without usable hosts and other workers, the study is about to end with an error, which the user should see.
-    let isReady = launcher.map { $0.haveAllHostsReported && ($0.failure == nil || !status.workers.isEmpty) } ?? true
-    if isReady || (status.elapsedSeconds ?? 0) >= Self.maxDelay { detach() }
+    guard !isDetached else { return }
+    guard let launcher else { return detach() }
+    // Without workers, the study may be about to end with an error, which the user should see.
+    let isReady = launcher.haveAllHostsReported && (launcher.hasPausedHost || !status.workers.isEmpty)
+    guard isReady || (status.elapsedSeconds ?? 0) >= Self.maxDelay else { return }
+    if status.workers.isEmpty { Logger.console.warning("no worker is running yet; the study waits for its hosts") }
+    detach()
   }
 
   private func detach() {

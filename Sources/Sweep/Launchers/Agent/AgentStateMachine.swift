@@ -73,6 +73,7 @@ package struct AgentStateMachine {
   private static let stopTimeout = gracePeriod + .seconds(1)
 
   /// The time after which a running worker should be connected. A rejected or crashing one exits sooner.
+  /// The check is repeated at this interval, since a firewall may begin to block the port at any time.
   private static let connectionTimeout = Duration.seconds(15)
 
   /// The time that a previous agent has to exit before it is killed.
@@ -83,7 +84,7 @@ package struct AgentStateMachine {
   package private(set) var phase = Phase.locking
   private var processes: [String: WorkerState] = [:]
   private var availability = HostAvailability.available
-  private var hasCheckedConnection = false
+  private var lastConnectionCheck = Duration.zero
 
   /// Whether a report could not be written. The agent ends at the next tick, unless a pending command starts a
   /// shutdown.
@@ -163,8 +164,8 @@ package struct AgentStateMachine {
       switch process {
       case .terminating(let killTime) where now >= killTime:
         actions.append(.kill(worker: worker))
-      case .running(let start) where !hasCheckedConnection && now - start >= Self.connectionTimeout:
-        hasCheckedConnection = true
+      case .running(let start) where now - max(start, lastConnectionCheck) >= Self.connectionTimeout:
+        lastConnectionCheck = now
         actions.append(.checkConnection)
       case .terminating, .running: break
       }

@@ -21,6 +21,7 @@ package final class HostAgent {
   private var userActivity = UserActivity()
   private var stateMachine = AgentStateMachine()
   private var lock: FileLock?
+  private var wasCoordinatorReachable = true
 
   /// The workers of the configuration, and any others that previous agents have recorded. Loaded under the lock.
   private var workers: [AgentWorker] = []
@@ -246,7 +247,9 @@ package final class HostAgent {
     guard let endpoint = try? Endpoint(configuration.endpoint), case .tcp(_, let port) = endpoint.transport
     else { return }
     // If no worker is connected, a test connection shows whether the network is the cause.
-    guard !ConnectionTable.hasConnection(toPort: port), let error = endpoint.connectionError else { return }
+    let error = ConnectionTable.hasConnection(toPort: port) ? nil : endpoint.connectionError
+    defer { wasCoordinatorReachable = error == nil }
+    guard let error, wasCoordinatorReachable else { return }
     report(.unreachable(reason: "its workers cannot reach \(configuration.endpoint) (\(error))"))
   }
 

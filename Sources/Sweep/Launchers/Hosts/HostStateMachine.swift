@@ -25,7 +25,7 @@ package struct HostStateMachine {
     /// `reconnectTime` is set once a worker has failed. Reconnecting repairs a damaged copy of the executable.
     case running(since: Duration, reconnectTime: Duration?)
 
-    /// All workers or their tunnel have failed, and the agent was told to exit.
+    /// The login, all workers or their route have failed, and the process was told to exit.
     case stoppingAfterFailure(deadline: Duration, reason: String)
 
     /// Waits until the agent has stopped all workers. Then `nextSettings`, if any, replace the host's settings.
@@ -67,6 +67,9 @@ package struct HostStateMachine {
   /// The run time of an agent after which the backoff is reset.
   private static let minimumUptime = Duration.seconds(60)
 
+  /// The number of attempts that may fail before a host has ever had a worker; see `cannotStart`.
+  private static let maxStartAttempts = 3
+
   /// The ports for tunnels. They are below the ephemeral ports, which the system assigns to other connections.
   private static let tunnelPorts = 20_000...29_999
 
@@ -84,8 +87,14 @@ package struct HostStateMachine {
   private var random: SplitMix64
   private var failedAttempts = 0
 
+  /// The number of attempts left until the host `cannotStart`; `nil` once it has proved usable.
+  private var startAttemptsLeft: Int? = maxStartAttempts
+
   /// `nil` if there is no coordinator, so that workers can only be stopped.
   private let coordinatorAddress: (host: String, port: Int)?
+
+  /// Whether the latest attempt has found a problem on the host, such as a full disk.
+  private var awaitsRepair = false
 
   /// The workers of the latest agent.
   private var workers = RemoteWorkers()
@@ -96,7 +105,7 @@ package struct HostStateMachine {
   /// The tunnel of the latest agent; `nil` if its workers connect directly.
   private var tunnel: SSHTunnel?
 
-  /// Whether workers have failed to connect directly, and no tunnel has been refused since.
+  /// Whether workers have failed to connect directly, and tunnels are still worth trying.
   private var isDirectRouteBlocked = false
 
   /// - Parameter mayHaveWorkers: whether a previous run may have left workers or files on the host.
@@ -129,6 +138,13 @@ package struct HostStateMachine {
 
   /// Whether the host was tried, and no login has succeeded in this run.
   var wasNeverReached: Bool { facts == nil && failedAttempts > 0 }
+
+  /// Whether no worker has ever connected, and further attempts are unlikely to change that. They are still made, but
+  /// a study does not wait for them.
+  package var cannotStart: Bool { startAttemptsLeft == 0 }
+
+  /// Whether the host was reached, and has no workers until it is free, or until the user has mended a problem there.
+  package var isPaused: Bool { isRunning ? !workers.isHostAvailable : failureReason != nil && awaitsRepair }
 
   /// Whether the host has a connected worker, or a known reason why it has none.
   var hasConnectedOrFailed: Bool {
@@ -168,16 +184,27 @@ package struct HostStateMachine {
     case .running(_, let reconnectTime?) where now >= reconnectTime: return disconnect()
     case .running(let start, _) where now - start > Self.minimumUptime:
       failedAttempts = 0
+      // A host that waits for its working hours is not given up for a later outage.
+      if !workers.isHostAvailable { startAttemptsLeft = nil }
       return []
-    case .checking(let deadline), .starting(let deadline), .stopping(let deadline, _),
-      .stoppingAfterFailure(let deadline, _):
+    case .checking(let deadline), .starting(let deadline):
+      guard now >= deadline else { return [] }
+      let reason = """
+        no answer within \(Self.setupTimeout.components.seconds) s; check that `\(SSHCommand.login(to: host)) true` \
+        returns without asking anything
+        """
+      useUpStartAttempts()
+      phase = .stoppingAfterFailure(deadline: now, reason: reason)
+      return [.kill]
+    case .stopping(let deadline, _), .stoppingAfterFailure(let deadline, _):
       // The exit of the killed process schedules the next attempt.
       return now >= deadline ? [.kill] : []
     case .waiting, .copying, .running, .disconnecting, .stopped, .failed: return []
     }
   }
 
-  mutating func workerDidConnect() {
+  package mutating func workerDidConnect() {
+    startAttemptsLeft = nil
     workers.haveConnectedOrFailed = true
   }
 
@@ -187,12 +214,11 @@ package struct HostStateMachine {
     self.tunnel = nil
     // A stale ssh session may still hold the port. If the host allows no tunnels, the direct route may recover.
     remotePort = Int.random(in: Self.tunnelPorts, using: &random)
-    isDirectRouteBlocked = false
+    if startAttemptsLeft ?? 0 <= 1 { isDirectRouteBlocked = false }
     switch phase {
     case .starting, .running:
       let reason = "no tunnel: its port \(tunnel.remotePort) is in use, or its sshd needs `AllowTcpForwarding yes`"
-      phase = .stoppingAfterFailure(deadline: now + Self.stopTimeout, reason: reason)
-      return [.send(.stop)]
+      return stopAfterFailure(reason, at: now)
     case .waiting, .checking, .copying, .stoppingAfterFailure, .stopping, .disconnecting, .stopped, .failed: return []
     }
   }
@@ -210,7 +236,10 @@ package struct HostStateMachine {
       if status == .exited(0), let facts { return startAgent(facts, at: now) }
     case .stopping(_, let nextSettings):
       if status == .exited(0) { return finishStop(nextSettings: nextSettings) }
-    case .waiting, .starting, .running, .stoppingAfterFailure, .disconnecting, .stopped, .failed: break
+    case .stoppingAfterFailure:
+      // Workers that have never connected leave no checkpoints to remove.
+      if status == .exited(0), startAttemptsLeft != nil { mayHaveWorkers = false }
+    case .waiting, .starting, .running, .disconnecting, .stopped, .failed: break
     }
     // In all other cases, the process has not completed its task.
     return processFailed(with: SSHFailure(status, standardError: errors, host: host), at: now)
@@ -223,7 +252,9 @@ package struct HostStateMachine {
     case .disconnecting, .running(_, reconnectTime: .some):
       return needsAgent ? retryNow() : enterStopped()
     case .checking, .starting, .running:
-      return scheduleRetry(failure.message, after: failure.needsUserAction ? Self.failureDelay : nil, at: now)
+      guard failure.needsUserAction else { return scheduleRetry(failure.message, at: now) }
+      useUpStartAttempts()
+      return scheduleRetry(failure.message, after: Self.failureDelay, at: now)
     case .copying:
       return scheduleRetry("copying: \(failure.message)", at: now)
     case .stoppingAfterFailure(_, let reason):
@@ -244,11 +275,7 @@ package struct HostStateMachine {
       phase = .running(since: now, reconnectTime: nil)
       return handle(report, at: now)
     case .running(let start, let reconnectTime):
-      if case .unreachable(let reason) = report, host.tunnel == nil, tunnel == nil, !host.isLocal {
-        isDirectRouteBlocked = true
-        let notice = "\(reason.sanitized()); using an ssh tunnel instead. To start with one, set `tunnel: true`"
-        return [.notify(notice)] + stopWorkers(at: now)
-      }
+      if case .unreachable(let reason) = report { return handleBlockedRoute(reason.sanitized(), at: now) }
       let actions = workers.handle(report, isStopping: false)
       if workers.haveAllEnded { return actions + handleAllWorkersExited(at: now) }
       if workers.hasFailure { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
@@ -306,7 +333,9 @@ package struct HostStateMachine {
     guard goal == .run else { return prepareCleanup(facts, at: now) }
     if let problem = facts.problem(for: bundle, directory: host.directory, requiresGPU: host.device == .gpu) {
       guard facts.isCompatible(with: bundle) else { return fail(problem) }
-      return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
+      phase = .waiting(until: now + Self.failureDelay, reason: "cannot run workers: \(problem)")
+      awaitsRepair = true
+      return [.statusChanged]
     }
     if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
     phase = .copying
@@ -351,7 +380,30 @@ package struct HostStateMachine {
     guard workers.hasFailure else {
       return [.send(.stop)] + fail("all its workers were told to exit: \(workers.lastExit)")
     }
-    let reason = "all its workers have failed: \(workers.lastExit)"
+    return stopAfterFailure("all its workers have failed: \(workers.lastExit)", at: now)
+  }
+
+  /// Handles workers that cannot reach the coordinator, although ssh reaches them.
+  private mutating func handleBlockedRoute(_ reason: String, at now: Duration) -> [HostAction] {
+    guard tunnel == nil, !host.isLocal else { return stopAfterFailure(reason, at: now) }
+    guard host.tunnel == false else {
+      isDirectRouteBlocked = true
+      let notice = "\(reason); using an ssh tunnel instead. To start with one, set `tunnel: true`"
+      return [.notify(notice)] + stopWorkers(at: now)
+    }
+    let problem = "\(reason); open that port in the firewall, or set `tunnel: true` in the host file"
+    // Workers that have trials continue them, and deliver their results once the route is back.
+    guard startAttemptsLeft != nil else { return [.notify(problem)] }
+    useUpStartAttempts()
+    return stopAfterFailure(problem, at: now)
+  }
+
+  /// Makes the current attempt the last one that a study waits for, since the next would fail in the same way.
+  private mutating func useUpStartAttempts() {
+    startAttemptsLeft = startAttemptsLeft.map { min($0, 1) }
+  }
+
+  private mutating func stopAfterFailure(_ reason: String, at now: Duration) -> [HostAction] {
     phase = .stoppingAfterFailure(deadline: now + Self.stopTimeout, reason: reason)
     return [.send(.stop)]
   }
@@ -376,6 +428,7 @@ package struct HostStateMachine {
       mayHaveWorkers = false
       isDirectRouteBlocked = false
     }
+    if startAttemptsLeft != nil { startAttemptsLeft = Self.maxStartAttempts }
     host = new
   }
 
@@ -412,6 +465,8 @@ package struct HostStateMachine {
     let delay = delay ?? Self.backoff.delay(forAttempt: failedAttempts, using: &random)
     phase = .waiting(until: now + delay, reason: reason)
     failedAttempts += 1
+    startAttemptsLeft = startAttemptsLeft.map { max($0 - 1, 0) }
+    awaitsRepair = false
     return [.statusChanged]
   }
 }

@@ -143,7 +143,7 @@ final class ManagedHost {
   private func start(_ kind: RemoteScript, tunnel: SSHTunnel? = nil) throws {
     reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
     let command = SSHCommand.arguments(for: settings, remoteCommand: kind.command, tunnel: tunnel)
-    process = try SSHProcess(command, hasTunnel: tunnel != nil)
+    process = try SSHProcess(command, for: settings, hasTunnel: tunnel != nil)
     send(script(kind))
   }
 
@@ -152,7 +152,7 @@ final class ManagedHost {
   private func startCopy() throws {
     let pipeline = #"{ printf '%s\n' "$0"; \#(context.programBundle.archiveCommand); } 2>/dev/null | "$@""#
     let ssh = SSHCommand.arguments(for: settings, remoteCommand: RemoteScript.copy.command)
-    process = try SSHProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
+    process = try SSHProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh, for: settings)
   }
 
   /// - Parameter route: `nil` for an agent that starts no workers and only stops orphaned ones, so it needs no key.

@@ -60,10 +60,7 @@ struct RemoteWorkers {
       return [.workerExited(identity: identity, description: isExpected ? nil : lastExit, crash: crash)]
     case .log(let number, let bytes) where states[number] != nil: return [.log(worker: number, bytes)]
     case .absent(let name, let identity): return [.workerNotRunning(name: name, identity: identity)]
-    case .unreachable(let reason):
-      if !isStopping { haveConnectedOrFailed = true }
-      return [.notify("\(reason.sanitized()); open that port in the firewall, or set `tunnel: true` in the host file")]
-    case .started, .exited, .log: return []
+    case .started, .exited, .log, .unreachable: return []
     }
   }
 

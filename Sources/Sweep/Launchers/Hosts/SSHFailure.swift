@@ -7,6 +7,11 @@ package struct SSHFailure: Error {
   private static let hostKeyRejected = "Host key verification failed"
   private static let loginDenied = "Permission denied ("
 
+  /// The starts of the lines that follow the error of a jump host.
+  private static let consequences = [
+    "kex_exchange_identification: ", "Connection closed by UNKNOWN ", "stdio forwarding failed",
+  ]
+
   /// The last error message of ssh or the remote command, with a fix if one is known.
   let message: String
 
@@ -28,17 +33,21 @@ package struct SSHFailure: Error {
   }
 
   private static func message(in lines: [String], host: HostSettings) -> String? {
-    guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else { return nil }
+    let texts = lines.filter { !$0.allSatisfy(\.isWhitespace) }
+    let cause = texts.last { line in !consequences.contains(where: line.hasPrefix) }
+    guard let last = cause ?? texts.last else { return nil }
     // If the host key has changed, ssh explains the danger and the fix in several lines.
     if let warning = lines.firstIndex(where: { $0.hasPrefix("@ ") && $0.contains("WARNING") }) {
       let text = lines[warning...].map { $0.trimmingCharacters(in: CharacterSet(charactersIn: "@ ")) }
       return text.filter { !$0.isEmpty }.joined(separator: " ")
     }
     if last.contains(hostKeyRejected) {
-      let command = (["ssh"] + SSHCommand.loginOptions(for: host) + [host.address]).joined(separator: " ")
-      return "\(last) Connect once with `\(command)` and accept its key"
+      return "\(last) Connect once with `\(SSHCommand.login(to: host))` and accept its key"
     }
-    guard last.contains(loginDenied) else { return last }
-    return "\(last) Set up login without a password, for example with ssh-copy-id, or keep a ControlMaster running"
+    guard last.contains(loginDenied) else { return cause == nil ? "the connection was closed during the login" : last }
+    return """
+      \(last) Set up login without a password, for example with ssh-copy-id. For a second factor, log in to that \
+      machine first, and keep its ControlMaster running
+      """
   }
 }

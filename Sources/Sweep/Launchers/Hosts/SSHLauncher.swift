@@ -41,8 +41,10 @@ package final class SSHLauncher: Launcher {
     bundle = try ProgramBundle.current()
   }
 
-  /// Whether an ssh process is worth waiting for, which a further attempt at a host that was never reached is not.
-  package var isRunning: Bool { hosts.contains { $0.hasProcess && !$0.state.wasNeverReached } }
+  /// Whether an ssh process is worth waiting for, which a further attempt at a host that cannot start is not.
+  package var isRunning: Bool { 
+ hosts.contains { $0.hasProcess && !($0.state.isShuttingDown ? $0.state.wasNeverReached : $0.state.cannotStart) }
+ }
 
   /// Always `true`, since hosts may be added at any time.
   package var hasWorkers: Bool { true }
@@ -50,12 +52,15 @@ package final class SSHLauncher: Launcher {
   /// Whether each host has a connected worker, or a known reason why it has none.
   package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasConnectedOrFailed) }
 
+  /// Whether a host was reached, and will get workers later.
+  package var hasPausedHost: Bool { hosts.contains(where: \.state.isPaused) }
+
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
     // Once any host has been usable, those that cannot be reached are waited for.
-    let isNoneUsable = hosts.allSatisfy { $0.state.hasFailed || $0.state.wasNeverReached }
+    let isNoneUsable = hosts.allSatisfy { $0.state.hasFailed || $0.state.cannotStart }
     guard !activeHosts.isEmpty, isNoneUsable || activeHosts.allSatisfy(\.state.hasFailed) else { return nil }
-    return "no host can run workers; see the messages above, and check the hosts in \(hostFile.path)"
+    return "no host can run workers, so the study ends; see the messages above, and check the hosts in \(hostFile.path)"
   }
 
   package var summary: [String] {

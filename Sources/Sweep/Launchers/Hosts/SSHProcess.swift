@@ -10,8 +10,8 @@ final class SSHProcess {
   private let hasTunnel: Bool
   private var killTime: ContinuousClock.Instant?
 
-  init(_ command: [String], hasTunnel: Bool = false) throws {
-    pipes = try PipedProcess(command)
+  init(_ command: [String], for host: HostSettings, hasTunnel: Bool = false) throws {
+    pipes = try PipedProcess(command, environment: host.isLocal ? [:] : JumpHostShell.environment(), startsNewSession: true)
     self.hasTunnel = hasTunnel
   }
 
