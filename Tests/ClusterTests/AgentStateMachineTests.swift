@@ -28,7 +28,8 @@ struct AgentStateMachineTests {
     expect(.ready(worker: "b"), at: 2, gives: [.start(worker: "b")])
     expect(.tick, at: 14, gives: [])
     expect(.tick, at: 15, gives: [.checkConnection])
-    expect(.tick, at: 30, gives: [])
+    expect(.tick, at: 29, gives: [])
+    expect(.tick, at: 30, gives: [.checkConnection])
     expect(.disconnected, at: 31, gives: [])
     #expect(machine.phase == .ended(.disconnected))
   }

@@ -1,6 +1,7 @@
 import CExtendedAttributes
 import Cluster
 import Documents
+import Files
 import Foundation
 import Launchers
 import TestKit
@@ -66,6 +67,10 @@ import Testing
     try #require(chmod(launch.path, 0o666) == 0)
     let error = #expect(throws: DocumentError.self) { try OrphanedWorkers.stop(in: folder) }
     #expect(error?.description.contains("can be written by all users") == true)
+    // A copy of another person's directory has the right owner and mode.
+    try #require(chmod(launch.path, 0o644) == 0)
+    let copied = #expect(throws: HeatsweepError.self) { try OrphanedWorkers.stop(in: folder) }
+    #expect(copied?.description.contains("no record that you started workers on these hosts") == true)
   }
 
   /// The permissions show such a list as the right of the file's group to write, which is private here.

@@ -180,8 +180,12 @@ import ZeroMQ
     #expect(
       machine.processExited(.exited(0), output: try facts(extra: full), errors: "", at: .zero) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason.contains("has 1 MB free, but 10 MB are required"))
+    #expect(machine.isPaused && !machine.cannotStart)
     #expect(machine.tick(at: .seconds(59)).isEmpty)
     #expect(machine.tick(at: .seconds(60)) == [.runPreflightCheck])
+    var rebooted = machine
+    _ = rebooted.processFailed(with: SSHFailure("no logins yet", needsUserAction: true), at: .seconds(60))
+    #expect(!rebooted.cannotStart)
     guard
       case .startAgent = try #require(
         machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero).first)
@@ -210,7 +214,43 @@ import ZeroMQ
     #expect(machine.tick(at: .seconds(59)).isEmpty)
     #expect(machine.tick(at: .seconds(61)) == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(61)) == [.statusChanged])
-    #expect(machine.phaseName == "waiting")
+    #expect(machine.reason.hasPrefix("no answer within 60 s; check that `ssh lab1 true` ") && machine.cannotStart)
+  }
+
+  @Test(arguments: [
+    ("Welcome!\nConnection closed by UNKNOWN port 65535", "the connection was closed during the login", 3),
+    (
+      "ssh: connect to host gate port 22: No route\nkex_exchange_identification: closed", "ssh: connect to host gate", 3
+    ),
+    ("me@gate: Permission denied (password).\nConnection closed by UNKNOWN port 65535", "me@gate: Permission", 1),
+  ])
+  func `a study stops waiting for a host only if it has never had a worker`(
+    errors: String, reason: String, attempts: Int
+  ) throws {
+    var new = try machine()
+    var used = try running()
+    used.workerDidConnect()
+    for attempt in 1...5 {
+      _ = new.tick(at: new.nextAttempt) + used.tick(at: used.nextAttempt)
+      _ = new.processExited(.exited(255), output: "", errors: errors, at: .zero)
+      _ = used.processExited(.exited(255), output: "", errors: errors, at: .zero)
+      #expect(new.reason.hasPrefix(reason) && !new.isPaused)
+      #expect(new.cannotStart == (attempt >= attempts) && !used.cannotStart)
+    }
+  }
+
+  @Test func `a blocked host that refuses three tunnels cannot start`() throws {
+    var machine = try running()
+    _ = machine.handle(.unreachable(reason: "blocked"), at: .zero)
+    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+    for attempt in 1...3 {
+      let port = try #require(try nextRoute(of: &machine)?.tunnel?.remotePort)
+      _ = machine.processExited(
+        .exited(0), output: "", errors: "port forwarding failed for listen port \(port)", at: .zero)
+      #expect(machine.cannotStart == (attempt == 3))
+    }
+    #expect(!machine.mayHaveWorkers)
+    #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
   }
 
   @Test func `a lost connection is restored`() throws {
@@ -424,17 +464,21 @@ import ZeroMQ
     return if case .startAgent(let route, _) = actions.first { route } else { nil }
   }
 
-  @Test func `blocked workers get a tunnel, and the direct route again if the tunnel is refused`() throws {
+  @Test func `blocked workers get a tunnel, and keep running if all tunnels are refused`() throws {
     var machine = try running()
+    machine.workerDidConnect()
     #expect(machine.handle(.unreachable(reason: "blocked"), at: .zero).contains(.send(.stop)))
     _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
-    let port = try #require(try nextRoute(of: &machine)?.tunnel?.remotePort)
-    let warning = "Warning: remote port forwarding failed for listen port"
-    #expect(machine.handle(errors: "\(warning) 8888\r\n", at: .zero).isEmpty)
-    #expect(machine.handle(errors: "\(warning) \(port)\r\n", at: .zero) == [.send(.stop)])
-    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
-    #expect(machine.reason.contains("AllowTcpForwarding"))
+    for _ in 1...3 {
+      let port = try #require(try nextRoute(of: &machine)?.tunnel?.remotePort)
+      let warning = "Warning: remote port forwarding failed for listen port"
+      #expect(machine.handle(errors: "\(warning) 8888\r\n", at: .zero).isEmpty)
+      #expect(machine.handle(errors: "\(warning) \(port)\r\n", at: .zero) == [.send(.stop)])
+      _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+      #expect(machine.reason.contains("AllowTcpForwarding") && !machine.cannotStart)
+    }
     #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
+    #expect(!machine.handle(.unreachable(reason: "blocked"), at: .zero).contains(.send(.stop)))
   }
 
   @Test func `a host that forbids a tunnel never gets one`() throws {
@@ -445,7 +489,12 @@ import ZeroMQ
     var machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
     #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
     let notice = "blocked; open that port in the firewall, or set `tunnel: true` in the host file"
-    #expect(machine.handle(.unreachable(reason: "blocked"), at: .zero) == [.notify(notice)])
+    var used = machine
+    used.workerDidConnect()
+    #expect(used.handle(.unreachable(reason: "blocked"), at: .zero) == [.notify(notice)])
+    #expect(machine.handle(.unreachable(reason: "blocked"), at: .zero) == [.send(.stop)])
+    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+    #expect(machine.reason == notice && machine.cannotStart)
 
     machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("127.0.0.1", 5555), seed: 1)
     #expect(try nextRoute(of: &machine) == nil)

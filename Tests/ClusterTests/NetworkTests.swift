@@ -19,6 +19,49 @@ import ZeroMQ
     #expect(try network.sweep.stored().trials.map(\.state) == [.done, .done])
   }
 
+  @Test func `restarted coordinator finds data by their digest, and follows no link`() throws {
+    let network = try FixtureNetwork(["plain"])
+    let key = try network.makeKey("lab1")
+
+    func connect() throws -> FixtureClient {
+      let client = try FixtureClient(network, key: key)
+      try client.register()
+      try client.send(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)))
+      _ = try client.wait(for: "a trial") { if case .assign = $0 { true } else { nil } }
+      return client
+    }
+
+    func download(_ digest: String, by client: FixtureClient) throws -> Data {
+      try client.send(.chunkRequest(ChunkRequest(digest: digest, offset: 2, size: 4)))
+      return try client.wait(for: "a reply") { message -> Data? in
+        if case .chunk(let chunk) = message {
+          chunk.payload
+        } else if case .fileNotFound = message {
+          Data()
+        } else {
+          nil
+        }
+      }
+    }
+
+    let first = try network.start()
+    let client = try connect()
+    try client.send(.dataQuery(DataQuery(name: "images")))
+    let digest = try client.wait(for: "a digest") { if case .dataInfo(let info) = $0 { info.digest } else { nil } }
+    first.signal(SIGINT)
+    try client.leave()
+    _ = try first.exitCode()
+    let forged = String(repeating: "a", count: 64)
+    for name in [digest, forged] {
+      try #require(symlink(key.path, "\(network.sweep.directory.path)/data/\(name)") == 0)
+    }
+    let second = try network.start()
+    defer { withExtendedLifetime(second) {} }
+    let resumed = try connect()
+    #expect(try download(digest, by: resumed) == Data("xels".utf8))
+    #expect(try download(forged, by: resumed).isEmpty)
+  }
+
   @Test func `local workers use a temporary key`() throws {
     let network = try FixtureNetwork(["plain", "plain"])
     let coordinator = try network.start(workers: 2)

@@ -4,6 +4,16 @@ import TestKit
 import Testing
 
 struct EpochReportTests {
+  @Test func `epochs that the trial does not have are dropped`() throws {
+    var lab = CoordinatorLab(trials: 1) { $0.maxEpochCount = { _ in 2 } }
+    lab.join("w")
+    let attempt = try #require(lab.attempt("w"))
+    for index in 0..<4 {
+      _ = lab.send(.epochs(EpochReport(attempt: attempt, offset: index, epochs: [.simulated(index)])), from: "w")
+    }
+    #expect(lab.machine.trials[0].stored.epochs == [.simulated(0), .simulated(1)])
+  }
+
   /// The simulated clusters check that no epoch is stored twice, and this that all arrive.
   @Test(arguments: 0..<20 as Range<UInt64>)
   func `all epochs arrive once and in order, although messages are lost and workers are killed`(seed: UInt64) throws {

@@ -78,7 +78,7 @@ import Testing
 
         let path = source.hasPrefix("table") ? folder.url.appending(path: "series.csv").path : folder.url.path
         let list = try ImageList(paths: [path], for: Preprocessing(data, format: prepared.training.format))
-        #expect(list.count == 6 && list.omissions.contains { $0.contains("p4/IM5`") }, "\(list.omissions)")
+        #expect(list.count == 6 && list.omissions.contains { $0.text.contains("p4/IM5`") }, "\(list.omissions)")
       }
     }
   }

@@ -28,7 +28,7 @@ import Testing
     _ paths: [String], in set: LesionFolder, _ model: Preprocessing, _ rule: PatientRule = .unstated
   ) throws -> (images: ImageDataset, omissions: [String]) {
     let list = try ImageList(paths: paths.map { "\(set.url.path)/\($0)" }, patients: rule, for: model)
-    return (try model.read(list).images, list.omissions)
+    return (try model.read(list).images, list.omissions.map(\.text))
   }
 
   private func expectViews(_ images: ImageDataset, sourceLocation: SourceLocation = #_sourceLocation) {

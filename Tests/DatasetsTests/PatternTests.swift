@@ -121,7 +121,7 @@ import Testing
         #expect(Set(images.viewNames) == ["rest"])
       }
       // A file that is taken for a mask gets no prediction, which must not go unnoticed.
-      #expect(lists[0].omissions.contains { $0.contains("`100/100_seg.png`") }, "\(lists[0].omissions)")
+      #expect(lists[0].omissions.contains { $0.text.contains("`100/100_seg.png`") }, "\(lists[0].omissions)")
       let pattern = try WildcardPattern("{patient}.png")
       let error = message {
         _ = try ImageList(paths: [path + "/a.jpg"], patients: .patterns([pattern]), for: preprocessing)

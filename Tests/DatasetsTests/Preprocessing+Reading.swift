@@ -16,7 +16,7 @@ extension Preprocessing {
   func labeledImages(of dataset: ExternalDataset, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     let list = try ImageList(dataset, for: self, warn: warn)
     let new = try read(list)
-    for line in list.omissions + new.unusableFiles.lines + new.warnings {
+    for line in list.omissions.map(\.text) + new.unusableFiles.lines + new.warnings {
       warn(line)
     }
     return new.images

@@ -66,7 +66,10 @@ import TrialResults
       return try #require(record.result).mostConfidentErrors.map { (logOdds: $0.logOdds, file: files[$0.image]) }
     }
     try #require(errors.count > 20)
-    let named = try study.report().html().matches(of: /\d+-\d+\.png/).map { String($0.output) }
+    let report = study.report()
+    let named = try report.names.resolvingReferences(in: report.html()).matches(of: /\d+-\d+\.png/).map {
+      String($0.output)
+    }
     #expect(named == errors.sorted { $0 > $1 }.prefix(20).map(\.file))
   }
 
@@ -88,7 +91,9 @@ import TrialResults
     defer { try? FileManager.default.removeItem(at: directory) }
     let page = try AuditReport(audit, model: "mine.onnx", testSet: "photos", command: "", notes: []).write(
       to: directory)
-    let named = try String(contentsOf: page, encoding: .utf8).matches(of: /image\d\.png/).map(\.output)
+    let html = try String(contentsOf: page, encoding: .utf8)
+    #expect(!html.contains("image1.png"))
+    let named = NameTable(in: directory).resolvingReferences(in: html).matches(of: /image\d\.png/).map(\.output)
     #expect(named == ["image1.png", "image0.png"])
   }
 

@@ -280,7 +280,7 @@ import TrialResults
     let copies = "30 images have the same pixels as one in another part"
     let patients = "There is no column `patient`"
     let few = "Class b has 3 patients"
-    let warnings = [DatasetWarning(copies, canOverturnConclusion: true), DatasetWarning(patients), DatasetWarning(few)]
+    let warnings = [copies, patients, few].map { DatasetWarning("\($0)", canOverturnConclusion: $0 == copies) }
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
@@ -311,6 +311,7 @@ import TrialResults
       study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: [record],
       versions: SyntheticStudy.versions)
     let page = try report.html()
-    #expect(page.contains(summary) && page.contains("a/4.png: the file is empty"))
+    #expect(page.contains(summary) && !page.contains("4.png"))
+    #expect(report.names.resolvingReferences(in: page).contains("a/4.png: the file is empty"))
   }
 }

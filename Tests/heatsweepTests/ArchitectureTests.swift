@@ -72,6 +72,15 @@ struct ArchitectureTests {
     #expect(documented.sorted() == (try Self.folders(in: Self.sources)).sorted())
   }
 
+  @Test(arguments: ["Application", "Commands"])
+  func `commands print only through functions that escape control characters`(module: String) throws {
+    let folder = Self.sources.appending(path: "Interface/\(module)")
+    for path in try FileManager.default.subpathsOfDirectory(atPath: folder.path) where path.hasSuffix(".swift") {
+      let text = try String(contentsOf: folder.appending(path: path), encoding: .utf8)
+      #expect(strstr(text, " print(") == nil, "\(path): use writeOutput")
+    }
+  }
+
   /// The sizes determine the progress that `scripts/run` shows during the first build.
   @Test func `build progress knows the size of every module`() throws {
     let process = Process()

@@ -74,6 +74,7 @@ extension EndToEndTests {
       try fuzzExportedModel()
       try fuzzONNXModel()
       try fuzzExternalTest()
+      try fuzzStoredRecords()
     }
 
     private func expectBothOutcomes(_ fuzzer: FieldFuzzer, sourceLocation: SourceLocation = #_sourceLocation) {
@@ -182,6 +183,24 @@ extension EndToEndTests {
         }
       }
       expectBothOutcomes(fuzzer)
+    }
+
+    /// These files may come with another person's directory. The report has a caveat if it refuses one.
+    private func fuzzStoredRecords() throws {
+      try sandbox.succeed("test", "output", newFolder)
+      for name in ["datasets.json", "external.json"] {
+        let original = try Data(contentsOf: sandbox.file(name))
+        var fuzzer = FieldFuzzer(name)
+        try fuzzer.fuzz(json: original) { json in
+          try json.write(to: sandbox.file(name))
+          let isAccepted =
+            try name == "datasets.json" ? !results.storedDatasets().isEmpty : !results.externalTests.isEmpty
+          guard isAccepted else { throw HeatsweepError("refused") }
+          _ = try results.report().html()
+        }
+        try original.write(to: sandbox.file(name))
+        expectBothOutcomes(fuzzer)
+      }
     }
 
     // MARK: Files of models

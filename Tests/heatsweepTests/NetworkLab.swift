@@ -25,6 +25,9 @@ final class NetworkLab {
     case `in`
 
     case both
+
+    /// Outgoing connections of the machine, whereas logins to it still work.
+    case firewall
   }
 
   let machines: [Machine]

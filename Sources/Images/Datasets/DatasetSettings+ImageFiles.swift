@@ -18,6 +18,8 @@ extension DatasetSettings {
     var stems: [String: URL] = [:]
     for entry in try manifest().entries {
       guard case .image(let file) = entry.pixels, !entry.name.hasPrefix("/") else { return nil }
+      // A mask is written under the name of its image, which must not lead out of the folder of masks.
+      guard !entry.name.split(separator: "/").contains("..") else { return nil }
       let stem = String(ImageFileName(entry.name).stem)
       guard stems[stem, default: file] == file else { return nil }
       files[entry.name] = file

@@ -38,7 +38,7 @@ package struct NameTable: Sendable {
   }
 
   /// Returns a text with the names in place of their references, for a terminal.
-  func resolvingReferences(in text: String) -> String {
+  package func resolvingReferences(in text: String) -> String {
     guard !names.isEmpty else { return text }
     return text.replacing(/\[names\.csv, row (\d+)\]/) { match in
       guard let row = Int(match.1), names.indices.contains(row - 1) else { return String(match.0) }

@@ -34,7 +34,6 @@ package struct SensitiveText: Sendable, Hashable, CustomStringConvertible {
     }
     return result + String(decoding: bytes[start...], as: UTF8.self)
   }
-
 }
 
 extension SensitiveText: ExpressibleByStringInterpolation {

@@ -155,3 +155,35 @@ struct YAMLParser: ~Copyable {
       "expected YAML, found an error: \(problem)\(context)\(firstLine)", at: min(end.line + 1, diagnosis.lines.count))
   }
 }
+
+extension YAMLText {
+  /// Returns a document without its comments. A `#` in a scalar stays, since removing it would change a value.
+  package static func removingComments(from text: String) -> String {
+    guard text.utf8.contains(UInt8(ascii: "#")) else { return text }
+
+    func values(_ lines: [Substring?]) -> String? {
+      (try? YAMLParser(lines.compactMap(\.self).joined(separator: "\n"), file: "").document())?.flowText
+    }
+
+    /// Returns the line up to each `#`, as `nil` if nothing is left of it.
+    func shortenings(of line: Substring) -> [Substring?] {
+      line.indices.filter { line[$0] == "#" }.map { start in
+        line[..<start].lastIndex { !$0.isWhitespace }.map { line[...$0] }
+      }
+    }
+
+    let original = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    let expected = values(original)
+    var lines: [Substring?] = original.map { shortenings(of: $0).first ?? $0 }
+    if values(lines) != expected {
+      lines = original
+      for (index, line) in original.enumerated() {
+        for candidate in shortenings(of: line) + [line] {
+          lines[index] = candidate
+          if candidate == line || values(lines) == expected { break }
+        }
+      }
+    }
+    return lines.compactMap(\.self).joined(separator: "\n")
+  }
+}

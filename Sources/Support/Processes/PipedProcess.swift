@@ -40,7 +40,8 @@ package final class PipedProcess {
     input = parentEnds[0]
     output = parentEnds[1]
     errors = parentEnds[2]
-    pid = try ChildProcess.spawn(command: command, streams: childEnds, environment: environment, startsNewSession: startsNewSession)
+    pid = try ChildProcess.spawn(
+      command: command, streams: childEnds, environment: environment, startsNewSession: startsNewSession)
   }
 
   deinit {

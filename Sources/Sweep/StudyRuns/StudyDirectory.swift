@@ -35,7 +35,8 @@ package struct StudyDirectory: Sendable {
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
-    FileManager.default.fileExists(atPath: url.appending(path: StudyStore.fileName).path)
+    // A dangling link counts, so that it is refused instead of being taken for a folder of images.
+    (try? FileManager.default.attributesOfItem(atPath: OutputEntry.store.url(in: url).path)) != nil
   }
 
   /// Returns the progress of a study, without reading its results.
@@ -85,12 +86,15 @@ package struct StudyDirectory: Sendable {
 
   /// Returns the metadata that `StudyRun.writeDatasetMetadata` has stored; empty if all datasets are synthetic.
   /// - Throws: `HeatsweepError` if the study has a custom dataset, and the file is missing or damaged.
-  func storedDatasets() throws -> [DatasetRecord] {
+  package func storedDatasets() throws -> [DatasetRecord] {
     guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }
     let file = OutputEntry.datasets.url(in: url)
     let fix = "to write it again, run: heatsweep run \(url.relativePath.shellWord)"
     guard let datasets = try JSONDecoder().decodeIfPresent([DatasetRecord].self, at: file, fix: fix) else {
       throw HeatsweepError("\(file.path): the file is missing; \(fix)")
+    }
+    guard datasets.allSatisfy({ $0.isValid(in: study) }) else {
+      throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
     }
     return datasets
   }

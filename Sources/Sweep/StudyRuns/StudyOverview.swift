@@ -39,7 +39,8 @@ package struct StudyOverview: WatchedStatus {
     case .failure(let error): lines = [dashboardLine, "no results are shown: \(error)"]
     case .success(let summary):
       lines = [dashboardLine] + (summary.origin == .earlierReport ? ["as of the last report:"] : [])
-      lines += StudyReport.lines(summary.executiveSummary.statusSentences(hasVerdict: status.hasVerdict, names: summary.names))
+      lines += StudyReport.lines(
+        summary.executiveSummary.statusSentences(hasVerdict: status.hasVerdict, names: summary.names))
       lines += summary.rankings.flatMap(\.lines)
     }
     if let reportLine { lines.append(reportLine) }

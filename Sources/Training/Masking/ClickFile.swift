@@ -27,6 +27,7 @@ package struct ClickFile: Sendable {
   package init(at url: URL, imageNames names: [String]) throws {
     self.url = url
     self.names = names
+    try ConfinedDirectory(url.deletingLastPathComponent()).check(url.lastPathComponent)
     let fix = "restore it, or delete it to start without corrections"
     for entry in try JSONDecoder().decodeIfPresent([Entry].self, at: url, fix: fix) ?? [] {
       if let position = names.firstIndex(of: entry.image) {

@@ -5,6 +5,11 @@ import Foundation
 
 /// Fails to answer any query, and rejects the result `garbage`.
 struct FixtureWorkload: Workload {
+  /// The coordinator serves the bytes, and does not open the file.
+  func data(named name: String) throws -> (bytes: Data, path: String?)? {
+    name == "images" ? (Data("pixels".utf8), "/cache/images") : nil
+  }
+
   func answer(to query: String, ofTrial id: String) throws -> Data? {
     throw HeatsweepError("cannot store the result of the query '\(query)' of \(id): no space left")
   }

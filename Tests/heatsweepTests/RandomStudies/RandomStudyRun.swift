@@ -71,6 +71,10 @@ final class RandomStudyRun {
   /// - Throws: the first `Violation`.
   func checkGuarantees() throws {
     let records = try requireCompletion()
+    for name in ["report.html", "summary.json"] {
+      let text = sandbox.text("output/\(name)")
+      try require((0...9).allSatisfy { strstr(text, "patient\($0)") == nil }, "\(name) names a patient")
+    }
     let errors = MethodsText(html: sandbox.text("output/report.html")).errors(about: records.map(\.trial))
     try require(errors.isEmpty, "the methods of the report are wrong: \(errors)")
     let trained = records.filter { $0.state == .done }

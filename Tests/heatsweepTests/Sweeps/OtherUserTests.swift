@@ -93,7 +93,8 @@ extension EndToEndTests {
       #expect(try RawHTTPClient.request(owners.port, "/").status == 401)
 
       let run = try ProgramRun(
-        asColleague + [ProgramRun.program.path] + serve, in: sandbox.root, program: URL(filePath: "/usr/bin/env"))
+        asColleague + [ProgramRun.program.path] + serve, in: sandbox.root, program: URL(filePath: "/usr/bin/env"),
+        environment: ["XDG_STATE_HOME": "\(sandbox.root.path)/colleague"])
       let colleagues = try PrintedLink(of: run)
       #expect(try colleagues.token != owners.token && colleagues.get("/").status == 200)
       #expect(try RawHTTPClient.request(owners.port, "/\(colleagues.query)").status == 401)

@@ -9,6 +9,8 @@ extension EndToEndTests {
   struct SSHSetupTests {
     private static let launch = ["run", "small.yaml", "--hosts", "hosts.yaml", "--output", "output"]
 
+    private static let sharedGateways = "Host gate*\nControlMaster auto\nControlPath master-%n"
+
     private let sandbox: StudySandbox
     private let lab: NetworkLab
 
@@ -47,8 +49,8 @@ extension EndToEndTests {
 
     /// Starts a connection of the user, and waits until it has created a socket. Foundation's `Process` would
     /// notice no other exit meanwhile, since ssh closes the descriptor by which it is watched.
-    private func logIn(_ options: String..., socket: String) throws -> PipedProcess {
-      let arguments = ["-F", "ssh_config", "-NT", "-o", "RemoteCommand=none"] + options + ["lab"]
+    private func logIn(_ options: String..., to host: String = "lab", socket: String) throws -> PipedProcess {
+      let arguments = ["-F", "ssh_config", "-NT", "-o", "RemoteCommand=none"] + options + [host]
       let login = try PipedProcess(["env", "-C", sandbox.root.path, "/usr/bin/ssh"] + arguments)
       try eventually("the user is logged in") { exists(socket) }
       return login
@@ -106,12 +108,63 @@ extension EndToEndTests {
       #expect(!WorkerProcess.hasEnded(master.pid) && exists("master-lab"))
     }
 
-    @Test func `host that refuses tunnels is reported, and keeps no worker`() throws {
-      try configure(host: "{host: lab, tunnel: true}")
+    @Test(arguments: ["ProxyJump gate,gate2", "ProxyCommand /usr/bin/ssh -F ssh_config -W %h:%p gate"])
+    func `study holds no master of a gateway and no port of its user, whose login outlasts it`(proxy: String) throws {
+      try configure(host: "{host: lab, tunnel: true}", proxy, Self.sharedGateways)
+      let study = try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment)
+      #expect(["master-gate", "master-gate2", "master-lab", "notebook"].filter(exists) == [])
+      let login = try logIn(to: "gate", socket: "master-gate")
+      defer { withExtendedLifetime(login) {} }
+      try sandbox.succeed("stop", "output")
+      try study.waitForExit()
+      #expect(!WorkerProcess.hasEnded(login.pid) && exists("master-gate"))
+    }
+
+    @Test func `study outlasts a dropped first login to its only host`() throws {
+      let proxy = "ProxyCommand sh -c 'mkdir once 2>/dev/null || exec ssh -W %h:%p gate'"
+      try configure(host: "{host: lab, tunnel: true}", proxy, Self.sharedGateways)
+      let study = try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment)
+      #expect(sandbox.log("study").contains(/(?s)lab: the connection was closed during the login.*running 1 worker/))
+      #expect(!exists("master-gate"))
+      try sandbox.succeed("stop", "output")
+      try study.waitForExit()
+    }
+
+    @Test func `gateway with a second factor is named, and gets no password`() throws {
+      try configure(host: "lab", "ProxyJump guarded@gate")
+      try expectFailure(with: "Permission denied (password). Set up login without a password")
+      #expect(!sandbox.text("network/sshd.1.log").contains(/Failed (password|none)/))
+    }
+
+    @Test(arguments: [
+      ("{host: lab, tunnel: true}", "its sshd needs `AllowTcpForwarding yes`"),
+      ("{host: lab, tunnel: false}", "open that port in the firewall"),
+    ])
+    func `study without a route fails despite --detach, and keeps no worker`(host: String, advice: String) throws {
+      try configure(host: host)
       try sandbox.write("no-port-forwarding " + sandbox.text("network/user_key.pub"), to: "network/authorized_keys")
+      try lab.cut(lab.machines[0], .firewall)
+      try expectFailure(with: advice)
+      try eventually("the workers have ended") { try lab.heatsweepProcesses(on: lab.machines[0]).isEmpty }
+    }
+
+    /// `AgentStateMachineTests` covers the rule. Here, a worker trains for half a minute until it has lost its route.
+    @Test(.enabled(if: isThorough, "only with --thorough"))
+    func `workers get a tunnel if a firewall begins during the study`() throws {
+      try configure(host: "lab")
       let run = try sandbox.start(Self.launch, environment: lab.environment)
-      try eventually("the refusal is reported: \(run.errors)") { run.errors.contains("lab: no tunnel: its port ") }
+      try sandbox.waitForTraining(of: "size-endless-00")
+      try lab.cut(lab.machines[0], .firewall)
+      try eventually("the host runs again: \(run.errors)") {
+        run.errors.contains(/(?s)using an ssh tunnel instead.*running 1 worker/)
+      }
       try finish(run)
+    }
+
+    private func expectFailure(with message: String) throws {
+      let run = try sandbox.start(Self.launch + ["--detach"], environment: lab.environment)
+      #expect(try run.waitForExit() == 1, "\(run.errors)")
+      #expect(run.errors.contains(message) && run.errors.contains("Error: no host can run workers"), "\(run.errors)")
     }
   }
 }

@@ -35,6 +35,17 @@ extension EndToEndTests {
       #expect(sandbox.text("outcomes") == "complete\ncomplete\ncomplete\n")
     }
 
+    @Test func `stored options stay trusted if an extension of the study fails to start`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 1, TinyStudy.lightModel))
+      try sandbox.succeed(SmallStudy.run + ["--on-finish", Self.hook])
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], TinyStudy.lightModel), to: "small.yaml")
+      // No machine has this address, which is reserved for documentation.
+      let failed = try sandbox.start(SmallStudy.run + ["--web", "203.0.113.1:8080"])
+      #expect(try failed.waitForExit() == 1 && failed.errors.contains("1 new"), "\(failed.errors)")
+      try sandbox.succeed(SmallStudy.run)
+      #expect(sandbox.text("outcomes") == "complete\ncomplete\n")
+    }
+
     @Test func `finished shard ends again only with the trials of another one`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], TinyStudy.lightModel))
       let run = SmallStudy.run + ["--on-finish", Self.hook, "--shard"]

@@ -163,14 +163,25 @@ extension EndToEndTests {
         try sandbox.write(directory.path, to: "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)/\(name)")
         if name != "removed" { try directory.makeDirectory() }
       }
-      // Opening a named pipe waits for ever, like a file system whose server is gone.
-      let store = sandbox.root.appending(path: "hanging/study.sqlite").path
-      try #require(mkfifo(store, 0o644) == 0)
+      let lease = try blockOpening(of: sandbox.root.appending(path: "hanging/study.sqlite"))
+      defer { close(lease) }
       try sandbox.write("nonsense", to: "damaged/study.sqlite")
       let list = try sandbox.succeed(["list"])
       #expect(list.output.wholeMatch(of: /study .*\nsmall +complete +1\/1 .*\/good\n/) != nil, "\(list.output)")
       #expect(list.errorLines.count == 2 && list.errors.contains("damaged/study.sqlite: is damaged"), "\(list.errors)")
       #expect(list.errors.contains("/hanging: its file system does not respond\n"))
+    }
+
+    /// Creates a file with a lease. Opening it waits for 45 seconds, like a file system whose server is gone.
+    private func blockOpening(of file: URL) throws -> Int32 {
+      let setSignal: Int32 = 10  // F_SETSIG
+      let setLease: Int32 = 1024  // F_SETLEASE
+      let descriptor = open(file.path, O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
+      // The holder of the lease is notified, by default with a signal that would end it.
+      try #require(fcntl(descriptor, setSignal, SIGURG) == 0 && fcntl(descriptor, setLease, F_WRLCK) == 0)
+      // Unless a writer has asked for the file, the kernel wakes a waiting reader at each tick, so that it looks busy.
+      try #require(open(file.path, O_WRONLY | O_NONBLOCK) == -1)
+      return descriptor
     }
 
     @Test func `list names a study whose probe is killed`() throws {
@@ -180,7 +191,8 @@ extension EndToEndTests {
       try sandbox.root.appending(path: registry).makeDirectory()
       try sandbox.write(directory.path, to: "\(registry)/hanging")
       try directory.makeDirectory()
-      try #require(mkfifo(directory.appending(path: "study.sqlite").path, 0o644) == 0)
+      let lease = try blockOpening(of: directory.appending(path: "study.sqlite"))
+      defer { close(lease) }
       let list = try sandbox.start(["list"])
       try eventually("the probe is killed") {
         for name in try FileManager.default.contentsOfDirectory(atPath: "/proc") {

@@ -91,7 +91,11 @@ class Study:
                 raise
         if not (self.directory / name).exists():
             raise FileNotFoundError(f"{self.directory}: no {name}; to write it, run: heatsweep report {self.directory}")
-        return self.directory / name
+        # The directory may come from another person, whose links must not lead to the user's files.
+        file = (self.directory / name).resolve()
+        if self.directory.resolve() not in file.parents or not file.is_file():
+            raise OSError(f"{self.directory / name}: expected a regular file in {self.directory}; remove it")
+        return file
 
     def _table(self, name):
         # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.

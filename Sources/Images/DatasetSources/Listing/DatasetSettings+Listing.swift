@@ -121,7 +121,8 @@ extension DatasetSettings {
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
-    let text: SensitiveText = "Left out \(images.count.counted("image")) without a label, such as \(names: quoted(first.name))."
+    let text: SensitiveText =
+      "Left out \(images.count.counted("image")) without a label, such as \(names: quoted(first.name))."
     manifest.notes.append(ManifestNote(text, kind: .omission))
   }
 }

@@ -153,7 +153,9 @@ struct PatternSearch {
     notes.add(.omission, "Ignored images \(reason)", files: paths)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
     let sample = GroupedImages(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
-    if let file = sample.nonImageFiles.first { notes.append(ManifestNote("\(names: quoted(file.path)): \(file.problem).")) }
+    if let file = sample.nonImageFiles.first {
+      notes.append(ManifestNote("\(names: quoted(file.path)): \(file.problem)."))
+    }
     return notes
   }
 

@@ -53,7 +53,8 @@ final class DatasetChecks {
 
   /// Warns of a number of images or files, unless it is 0.
   func warn(
-    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: SensitiveText, details: SensitiveText? = nil
+    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: SensitiveText,
+    details: SensitiveText? = nil
   ) {
     if count > 0 { warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) \(text)", details: details) }
   }

@@ -30,7 +30,8 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   package var column: String?
 
   package init(
-    _ problem: SensitiveText, details: SensitiveText? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
+    _ problem: SensitiveText, details: SensitiveText? = nil, canOverturnConclusion: Bool = false,
+    testSetBias: String? = nil
   ) {
     self.problem = problem.text
     self.details = details?.text
@@ -61,11 +62,10 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// Earlier versions have not marked their names. All of them follow one of a few phrases, or are paths at the start.
   /// Where they end is unknown, so that the rest of the text counts too.
   private static func possibleNames(in text: String) -> [Range<Int>] {
-    let phrase = /(such as|They are|example to|first files are|same folders,|their series:|be used:|a mismatch:) /
-    let pathAtStart = /(\S+|[^:]*\/[^:]*|[^:]*\.\w+`?): /
+    let phrase = /(such as|They are|example to|first files are|same folders,|their series:|be used:|a mismatch:)\s/
+    let pathAtStart = /(\S+|[^:]*\/[^:]*|[^:]*\.\w+`?):\s/
     let start = text.prefixMatch(of: pathAtStart) == nil ? text.firstRange(of: phrase)?.upperBound : text.startIndex
     guard let start else { return [] }
     return [text[..<start].utf8.count..<text.utf8.count - (text.hasSuffix(".") ? 1 : 0)]
   }
 }
-

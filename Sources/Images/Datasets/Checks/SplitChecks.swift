@@ -42,7 +42,8 @@ extension DatasetChecks {
   func checkDuplicates() {
     guard let first = summary.duplicates.first else { return }
     // In a cross-validation, the split of an image depends on the model.
-    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split -> SensitiveText in
+    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map {
+      name, split -> SensitiveText in
       summary.foldCount == nil ? "\(names: name) (\(split.rawValue))" : "\(names: name)"
     }
     // Single copies, which most collections have, hardly change a result, unless the test set is small.
@@ -116,7 +117,8 @@ extension DatasetChecks {
     let count = finder.dividedCount(parts)
     guard count > 0 else { return }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
-    let gap: SensitiveText = "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
+    let gap: SensitiveText =
+      "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,

@@ -52,7 +52,7 @@ extension Preprocessing {
           "only the image or only the mask has a position in space; their voxels are matched in file order")
       }
       if stack.maskRemarks.contains(.resized) { problems.append("the mask has another size; scaled to the image") }
-      return problems.map { "\(sample.fileName): \($0)" }
+      return problems.map { "\(sample.fileName.safeForLine): \($0)" }
     }
   }
 

@@ -55,7 +55,8 @@ package struct ImageList {
       entries[$0].label
     }
     for (label, indices) in unknown.sorted(by: { $0.key < $1.key }) {
-      let images = "\(indices.count.counted("image")) of the class \(quoted(label))"
+      // A folder that is no class may be named after a patient.
+      let images: SensitiveText = "\(indices.count.counted("image")) of the class \(names: quoted(label))"
       guard let name = ClassName.matching(label, among: classes) else {
         let nearest = SpellingSuggestion.nearest(to: label, among: classes).map { " (it knows \(quoted($0)))" }
         omissions.append("Left out \(images), which the model does not know\(nearest ?? "").")
@@ -195,6 +196,7 @@ package struct ImageList {
       return
     }
     entries.removeAll { !$0.patient.isNamed }
-    omissions.append("Left out \(unnamed.count.counted("file")) without a patient, such as \(names: quoted(example.name)).")
+    omissions.append(
+      "Left out \(unnamed.count.counted("file")) without a patient, such as \(names: quoted(example.name)).")
   }
 }

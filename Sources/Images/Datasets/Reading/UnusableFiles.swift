@@ -81,7 +81,9 @@ extension UnusableFiles: CustomStringConvertible, LocalizedError {
 
 extension UnusableFile {
   /// The message, with the name in front if it has only the line of a table.
-  fileprivate var line: String { [name, name.safeForLine].contains(where: message.contains) ? message : "\(name.safeForLine): \(message)" }
+  fileprivate var line: String {
+    [name, name.safeForLine].contains(where: message.contains) ? message : "\(name.safeForLine): \(message)"
+  }
 }
 
 extension FileDefect {

@@ -59,7 +59,7 @@ extension StudyDirectory {
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       datasets.report(nil)
       Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
-      let unusedFiles = jobs.compactMap { UnusedLabelFiles(of: dataset, images: $0.testSet).noteForTest }
+      let unusedFiles = jobs.compactMap { UnusedLabelFiles(of: dataset, images: $0.testSet).noteForTest?.text }
       Logger.console.log(level: .warning, lines: unusedFiles.uniqued())
       guard let evaluator else { return try jobs.map { try $0.predictions(progress: datasets.report) } }
       let workload = try ExternalTestWorkload(jobs, of: self)

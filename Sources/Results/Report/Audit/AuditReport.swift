@@ -139,7 +139,8 @@ package struct AuditReport {
         that the prediction depends on most.
         """,
       panels: panels,
-      data: DataTable(columns: ["file", "class"], rows: maps.map { [names.reference(to: audit.files[$0.image]), $0.className] }))
+      data: DataTable(
+        columns: ["file", "class"], rows: maps.map { [names.reference(to: audit.files[$0.image]), $0.className] }))
     return [.figure(introduced(figure))]
   }
 

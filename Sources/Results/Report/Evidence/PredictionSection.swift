@@ -10,7 +10,8 @@ extension StudyReport {
       let tables = experiment.predictionsByTestSet
       guard !tables.isEmpty else { return [] }
       let external = experiment.mainReference.testSets.externalTests(of: experiment.name).map(experiment.arms(on:))
-      return tables.map(Block.table) + (external + [experiment.arms]).flatMap { experiment.classBlocks(of: $0, names: names) }
+      return tables.map(Block.table)
+        + (external + [experiment.arms]).flatMap { experiment.classBlocks(of: $0, names: names) }
     }
     return Section(id: "predictions", title: "Classification metrics", style: .expandedInPrint, blocks: blocks)
   }

@@ -25,7 +25,9 @@ extension [DatasetRecord] {
   package var warnings: [DataWarning] {
     var all: [DataWarning] = []
     for dataset in self {
-      let notices = [dataset.unusableFiles.summary, dataset.grouping.map { SensitiveText($0) }].compactMap(\.self).map { DatasetWarning($0) }
+      let notices = [dataset.unusableFiles.summary, dataset.grouping.map { SensitiveText($0) }].compactMap(\.self).map {
+        DatasetWarning($0)
+      }
       for warning in dataset.weightWarnings + notices + dataset.warnings {
         if let index = all.firstIndex(where: { $0.warning == warning }) {
           all[index].experiments.append(dataset.experiment)

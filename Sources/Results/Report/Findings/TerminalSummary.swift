@@ -31,7 +31,7 @@ extension StudyReport {
 
   /// Returns sentences as lines of a terminal. Each begins a line, and its further lines are indented.
   package static func lines(_ sentences: [String]) -> [String] {
-    sentences.flatMap { $0.wrapped(toWidth: TerminalTable.width, indentation: "  ") }
+    sentences.flatMap { $0.safeForLine.wrapped(toWidth: TerminalTable.width, indentation: "  ") }
       .map { $0.replacing("\u{A0}", with: " ") }
   }
 

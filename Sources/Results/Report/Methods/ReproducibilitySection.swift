@@ -16,14 +16,9 @@ extension StudyReport {
       id: "reproducibility", title: "Reproducibility: study file and versions", style: .collapsed,
       blocks: [
         .paragraph(instructions + RichText(searchRemark)), .table(versionTable), .heading("Study file"),
-        .preformatted(studySettings),
+        // Comments may name patients, as those of a draft do.
+        .preformatted(YAMLText.removingComments(from: studyText)),
       ])
-  }
-
-  /// The study file without its lines of comments, in which a draft gives a patient as an example.
-  private var studySettings: String {
-    studyText.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-      .filter { $0.first { !$0.isWhitespace } != "#" }.joined(separator: "\n")
   }
 
   /// What the study file alone does not reproduce; empty if it reproduces everything.

@@ -104,7 +104,7 @@ extension ResultsColumn {
   private static let outcome = [
     ResultsColumn("state") { $0.state.rawValue },
     ResultsColumn("included") { "\($0.isIncluded)" },
-    // Only the report shows the error message, since it names workers and processes, which differ between runs.
+    // The error message is left out, since it names workers and processes, which differ between runs.
     ResultsColumn("exclusion_reason") { $0.state == .failed ? "failed repeatedly" : $0.exclusionReason },
     ResultsColumn("epochs") { $0.result.map { "\($0.epochs.count)" } },
     ResultsColumn("tested_epoch") { $0.result?.testedEpoch.map { "\($0)" } },

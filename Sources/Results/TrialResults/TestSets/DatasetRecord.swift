@@ -30,6 +30,13 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
     self.warnings = warnings
     self.folds = folds
   }
+
+  /// Returns whether the arrays of a stored record fit each other and the classes of its experiment.
+  package func isValid(in study: Study) -> Bool {
+    guard let format = study.experiments.first(where: { $0.name == experiment })?.source.format else { return true }
+    return folds.allSatisfy(\.isValid) && (0...Int(Int32.max)).contains(unusableFiles.usableCount)
+      && screening.columns.allSatisfy { $0.isValid(classCount: format.classes.count) }
+  }
 }
 
 /// The files, subgroups and patients of test images. Each array has an element per image, or is empty.
@@ -59,6 +66,12 @@ package struct TestImages: Codable, Sendable, Equatable {
       patients: images.patientIndices, patientNames: images.patientNames)
   }
 
+  /// Whether the arrays fit each other, since they may come from a file.
+  var isValid: Bool {
+    // The statistics allocate an element for each number up to the largest.
+    patients.allSatisfy((0..<1 << 24).contains)
+      && [groups.count, patients.count, patientNames.count].allSatisfy { $0 == 0 || $0 == files.count }
+  }
   /// Returns a column; `nil` unless it has a valid value for each image, since it comes from a file.
   package func column(_ screened: ScreenedColumn) -> ImageColumn? {
     columns.first { $0.name == screened.name && $0.values == screened.values && $0.isValid(imageCount: files.count) }

@@ -57,7 +57,9 @@ package struct ExternalImages {
       format: preprocessing.format)
     unusableFiles = new.unusableFiles
     // The report has to say that the results include such files.
-    let mismatches: [SensitiveText] = new.remarks.filter(\.isMismatch).messages.map { "Tested despite a mismatch: \($0)." }
+    let mismatches: [SensitiveText] = new.remarks.filter(\.isMismatch).messages.map {
+      "Tested despite a mismatch: \($0)."
+    }
     omissions = (list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches).map {
       DatasetWarning($0)
     }
@@ -123,6 +125,7 @@ package struct ExternalImages {
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
     omissions.append(
       DatasetWarning(
-        "\(new.count) of \(images.count.counted("image")) do not count: \(reason).", details: "They are \(names: examples)."))
+        "\(new.count) of \(images.count.counted("image")) do not count: \(reason).",
+        details: "They are \(names: examples)."))
   }
 }

@@ -77,6 +77,17 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       fingerprints = Array(repeating: 0, count: trueClasses.count)
     }
 
+    fileprivate func isValid(classCount: Int) -> Bool {
+      let count = trueClasses.count
+      let allLogits = Array(logits.values) + patientDecisions.values.map(\.logits)
+      guard allLogits.allSatisfy({ $0.classCount == classCount && $0.imageCount <= count }),
+        allLogits.allSatisfy({ $0.values.allSatisfy(\.isFinite) }),
+        oodLevels.values.allSatisfy({ $0.count == count })
+      else { return false }
+      return images.isValid && images.files.count == count && fingerprints.count == count
+        && trueClasses.allSatisfy((0..<classCount).contains) && excludedImages.allSatisfy(trueClasses.indices.contains)
+    }
+
     /// The indices of the images that are not excluded.
     var includedImages: [Int] {
       let excluded = Set(excludedImages)
@@ -96,6 +107,18 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   package init(name: String, dataset: ExternalDataset) {
     self.name = name
     self.dataset = dataset
+  }
+
+  /// Returns whether the arrays of a stored test fit each other and the classes of their experiments.
+  package func isValid(in study: Study) -> Bool {
+    let fractions =
+      metrics.values.flatMap(\.fractions)
+      + regionOverlaps.values.flatMap { [$0.dice, $0.missingFraction] }.compactMap(\.self)
+    return imageCounts.values.allSatisfy((0...Int(Int32.max)).contains)
+      && fractions.allSatisfy { fractionError($0) == nil }
+      && study.experiments.allSatisfy {
+        predictions[$0.name]?.isValid(classCount: $0.source.format.classes.count) ?? true
+      }
   }
 
   /// Adds the results of an experiment's models.

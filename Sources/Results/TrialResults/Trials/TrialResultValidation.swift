@@ -140,7 +140,7 @@ private enum Limits {
 }
 
 /// An error message for a value outside 0...1. A tolerance allows for rounding errors in sums of many numbers.
-private func fractionError(_ value: Double) -> String? {
+func fractionError(_ value: Double) -> String? {
   (-1e-5...1 + 1e-5).contains(value) ? nil : "expected a fraction from 0 to 1, found \(value)"
 }
 
@@ -176,7 +176,7 @@ extension ImageMetrics {
 
 extension PredictionMetrics {
   /// All values and the ends of their intervals, divided by the largest possible value, which is 2 for Brier scores.
-  fileprivate var fractions: [Double] {
+  var fractions: [Double] {
     ([overall] + byClass.values + byGroup.values).flatMap { estimates in
       estimates.flatMap { quantity, estimate -> [Double] in
         let numbers = [estimate.value, estimate.interval?.lower, estimate.interval?.upper].compactMap(\.self)

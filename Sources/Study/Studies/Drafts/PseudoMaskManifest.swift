@@ -45,7 +45,8 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   /// Returns the manifest in a directory of masks; `nil` if there is none.
   /// - Throws: `HeatsweepError` if it is damaged.
   package static func read(in directory: URL) throws -> PseudoMaskManifest? {
-    try JSONDecoder().decodeIfPresent(
+    try ConfinedDirectory(directory).check(fileName)
+    return try JSONDecoder().decodeIfPresent(
       PseudoMaskManifest.self, at: directory.appending(path: fileName),
       fix: "delete it, and run `heatsweep masks` again")
   }

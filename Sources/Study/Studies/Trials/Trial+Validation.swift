@@ -78,6 +78,7 @@ extension Experiment {
       format.rejectionReason,
       ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
       Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
+      format.classes.joined().utf8.contains { $0 < 32 } ? "classes: expected no control characters" : nil,
       nameError(name, of: "experiments.name"),
     ]
     errors += [

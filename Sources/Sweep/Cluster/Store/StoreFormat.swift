@@ -54,7 +54,7 @@ package struct StoreFormat: Sendable {
   }
 
   /// Brings a store to this format. If a migration fails or the process is killed, the store stays as it was.
-  func migrate(_ database: Database, at path: String) throws {
+  package func migrate(_ database: Database, at path: String) throws {
     guard try database.value("PRAGMA user_version") != version else { return }
     try database.transaction(isWriting: true) {
       let found = try checkedVersion(of: database, at: path)

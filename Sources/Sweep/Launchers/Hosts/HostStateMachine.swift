@@ -87,7 +87,8 @@ package struct HostStateMachine {
   private var random: SplitMix64
   private var failedAttempts = 0
 
-  /// The number of attempts left until the host `cannotStart`; `nil` once it has proved usable.
+  /// The number of attempts left until the host `cannotStart`; `nil` once a worker has connected or the host
+  /// was paused, after which the study waits through any outage.
   private var startAttemptsLeft: Int? = maxStartAttempts
 
   /// `nil` if there is no coordinator, so that workers can only be stopped.
@@ -104,6 +105,9 @@ package struct HostStateMachine {
 
   /// The tunnel of the latest agent; `nil` if its workers connect directly.
   private var tunnel: SSHTunnel?
+
+  /// The number of refused tunnels since a worker has last connected.
+  private var refusedTunnelCount = 0
 
   /// Whether workers have failed to connect directly, and tunnels are still worth trying.
   private var isDirectRouteBlocked = false
@@ -151,6 +155,9 @@ package struct HostStateMachine {
     workers.haveConnectedOrFailed || failureReason != nil || (isRunning && !workers.isHostAvailable) || goal != .run
   }
 
+  /// Whether so many random ports were refused that none will be accepted.
+  private var refusesTunnels: Bool { refusedTunnelCount >= Self.maxStartAttempts }
+
   /// Whether an agent has to be started, to run workers or to clean up after them.
   private var needsAgent: Bool { goal == .run || (mayHaveWorkers && !isShuttingDown) }
 
@@ -184,15 +191,10 @@ package struct HostStateMachine {
     case .running(_, let reconnectTime?) where now >= reconnectTime: return disconnect()
     case .running(let start, _) where now - start > Self.minimumUptime:
       failedAttempts = 0
-      // A host that waits for its working hours is not given up for a later outage.
-      if !workers.isHostAvailable { startAttemptsLeft = nil }
       return []
     case .checking(let deadline), .starting(let deadline):
       guard now >= deadline else { return [] }
-      let reason = """
-        no answer within \(Self.setupTimeout.components.seconds) s; check that `\(SSHCommand.login(to: host)) true` \
-        returns without asking anything
-        """
+      let reason = "no answer within \(Self.setupTimeout.components.seconds) s; \(SSHFailure.advice(for: host))"
       useUpStartAttempts()
       phase = .stoppingAfterFailure(deadline: now, reason: reason)
       return [.kill]
@@ -204,6 +206,7 @@ package struct HostStateMachine {
   }
 
   package mutating func workerDidConnect() {
+    refusedTunnelCount = 0
     startAttemptsLeft = nil
     workers.haveConnectedOrFailed = true
   }
@@ -214,7 +217,8 @@ package struct HostStateMachine {
     self.tunnel = nil
     // A stale ssh session may still hold the port. If the host allows no tunnels, the direct route may recover.
     remotePort = Int.random(in: Self.tunnelPorts, using: &random)
-    if startAttemptsLeft ?? 0 <= 1 { isDirectRouteBlocked = false }
+    refusedTunnelCount += 1
+    if refusesTunnels { isDirectRouteBlocked = false }
     switch phase {
     case .starting, .running:
       let reason = "no tunnel: its port \(tunnel.remotePort) is in use, or its sshd needs `AllowTcpForwarding yes`"
@@ -277,6 +281,7 @@ package struct HostStateMachine {
     case .running(let start, let reconnectTime):
       if case .unreachable(let reason) = report { return handleBlockedRoute(reason.sanitized(), at: now) }
       let actions = workers.handle(report, isStopping: false)
+      if !workers.isHostAvailable { startAttemptsLeft = nil }
       if workers.haveAllEnded { return actions + handleAllWorkersExited(at: now) }
       if workers.hasFailure { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
       return actions
@@ -335,6 +340,7 @@ package struct HostStateMachine {
       guard facts.isCompatible(with: bundle) else { return fail(problem) }
       phase = .waiting(until: now + Self.failureDelay, reason: "cannot run workers: \(problem)")
       awaitsRepair = true
+      startAttemptsLeft = nil
       return [.statusChanged]
     }
     if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
@@ -386,12 +392,13 @@ package struct HostStateMachine {
   /// Handles workers that cannot reach the coordinator, although ssh reaches them.
   private mutating func handleBlockedRoute(_ reason: String, at now: Duration) -> [HostAction] {
     guard tunnel == nil, !host.isLocal else { return stopAfterFailure(reason, at: now) }
-    guard host.tunnel == false else {
+    guard host.tunnel == false || refusesTunnels else {
       isDirectRouteBlocked = true
       let notice = "\(reason); using an ssh tunnel instead. To start with one, set `tunnel: true`"
       return [.notify(notice)] + stopWorkers(at: now)
     }
-    let problem = "\(reason); open that port in the firewall, or set `tunnel: true` in the host file"
+    let alternative = host.tunnel == false ? "`tunnel: true` in the host file" : "`AllowTcpForwarding yes` for its sshd"
+    let problem = "\(reason); open that port in the firewall, or set \(alternative)"
     // Workers that have trials continue them, and deliver their results once the route is back.
     guard startAttemptsLeft != nil else { return [.notify(problem)] }
     useUpStartAttempts()
@@ -429,6 +436,7 @@ package struct HostStateMachine {
       isDirectRouteBlocked = false
     }
     if startAttemptsLeft != nil { startAttemptsLeft = Self.maxStartAttempts }
+    refusedTunnelCount = 0
     host = new
   }
 

@@ -7,10 +7,11 @@ import Foundation
 /// become a master that other logins of the user depend on. But it runs both through `$SHELL`, at any depth. So it gets
 /// a shell that adds the options, while the user's configuration still decides the route.
 enum JumpHostShell {
-  private static let options = (SSHCommand.defaultOptions + ["ClearAllForwardings=yes"]).map { "-o \($0)" }
+  private static let options = SSHCommand.defaultOptions.map { "-o \($0)" }
     .joined(separator: " ")
 
   /// `shell` handles a command that starts with any path of ssh, and `ssh` is found by scripts that call it later.
+  /// These may enter a password through a terminal of their own, as `sshpass` does, or through `SSH_ASKPASS`.
   private static let scripts = [
     "shell": """
     #!/bin/sh
@@ -22,7 +23,9 @@ enum JumpHostShell {
     "ssh": """
     #!/bin/sh
     PATH=$HEATSWEEP_USER_PATH
-    exec ssh \(options) "$@"
+    batch=yes
+    if test "$SSH_ASKPASS_REQUIRE" = force || (: </dev/tty) 2>/dev/null; then batch=no; fi
+    exec ssh -o BatchMode=$batch \(options) "$@"
 
     """,
   ]

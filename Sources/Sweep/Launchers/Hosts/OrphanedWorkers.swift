@@ -49,9 +49,8 @@ extension StudyStore {
     let status = try StudyStatus(directory: directory) { _ in nil }
     let lock = try lock(directory)
     defer { withExtendedLifetime(lock) {} }
-    let failures = try OrphanedWorkers.stop(in: directory)
     if status.state == .died { try markStopped(status, in: directory) }
-    return failures
+    return try OrphanedWorkers.stop(in: directory)
   }
 
   /// Saves a crashed coordinator's status as ended, unless another one has run since. The directory must be locked.

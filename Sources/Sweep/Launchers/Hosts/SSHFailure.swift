@@ -12,6 +12,9 @@ package struct SSHFailure: Error {
     "kex_exchange_identification: ", "Connection closed by UNKNOWN ", "stdio forwarding failed",
   ]
 
+  /// Parts of the errors of a jump host, or of the shell that starts a `ProxyCommand`.
+  private static let causes = [hostKeyRejected, loginDenied, "ssh: ", "open failed: ", "not found"]
+
   /// The last error message of ssh or the remote command, with a fix if one is known.
   let message: String
 
@@ -32,10 +35,18 @@ package struct SSHFailure: Error {
     needsUserAction = lines.contains { $0.contains(Self.hostKeyRejected) || $0.contains(Self.loginDenied) }
   }
 
+  /// Returns the advice for a login that fails without a reason.
+  static func advice(for host: HostSettings) -> String {
+    "check that `\(SSHCommand.login(to: host)) true` returns without asking anything"
+  }
+
   private static func message(in lines: [String], host: HostSettings) -> String? {
-    let texts = lines.filter { !$0.allSatisfy(\.isWhitespace) }
-    let cause = texts.last { line in !consequences.contains(where: line.hasPrefix) }
-    guard let last = cause ?? texts.last else { return nil }
+    guard var last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else { return nil }
+    if consequences.contains(where: last.hasPrefix) {
+      // Other lines may be the banner of a jump host.
+      let cause = lines.last { line in causes.contains(where: line.contains) }
+      last = cause ?? "the connection was closed during the login; if that lasts, \(advice(for: host))"
+    }
     // If the host key has changed, ssh explains the danger and the fix in several lines.
     if let warning = lines.firstIndex(where: { $0.hasPrefix("@ ") && $0.contains("WARNING") }) {
       let text = lines[warning...].map { $0.trimmingCharacters(in: CharacterSet(charactersIn: "@ ")) }
@@ -44,7 +55,7 @@ package struct SSHFailure: Error {
     if last.contains(hostKeyRejected) {
       return "\(last) Connect once with `\(SSHCommand.login(to: host))` and accept its key"
     }
-    guard last.contains(loginDenied) else { return cause == nil ? "the connection was closed during the login" : last }
+    guard last.contains(loginDenied) else { return last }
     return """
       \(last) Set up login without a password, for example with ssh-copy-id. For a second factor, log in to that \
       machine first, and keep its ControlMaster running

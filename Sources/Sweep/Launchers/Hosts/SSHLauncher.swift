@@ -42,9 +42,9 @@ package final class SSHLauncher: Launcher {
   }
 
   /// Whether an ssh process is worth waiting for, which a further attempt at a host that cannot start is not.
-  package var isRunning: Bool { 
- hosts.contains { $0.hasProcess && !($0.state.isShuttingDown ? $0.state.wasNeverReached : $0.state.cannotStart) }
- }
+  package var isRunning: Bool {
+    hosts.contains { $0.hasProcess && !($0.state.isShuttingDown ? $0.state.wasNeverReached : $0.state.cannotStart) }
+  }
 
   /// Always `true`, since hosts may be added at any time.
   package var hasWorkers: Bool { true }

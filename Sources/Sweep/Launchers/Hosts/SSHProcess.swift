@@ -11,7 +11,8 @@ final class SSHProcess {
   private var killTime: ContinuousClock.Instant?
 
   init(_ command: [String], for host: HostSettings, hasTunnel: Bool = false) throws {
-    pipes = try PipedProcess(command, environment: host.isLocal ? [:] : JumpHostShell.environment(), startsNewSession: true)
+    pipes = try PipedProcess(
+      command, environment: host.isLocal ? [:] : JumpHostShell.environment(), startsNewSession: true)
     self.hasTunnel = hasTunnel
   }
 

@@ -29,6 +29,10 @@ extension StudyDirectory {
   private func readAllExternalTests() throws -> [ExternalTest] {
     guard FileManager.default.fileExists(atPath: testsFile.path) else { return [] }
     return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: testsFile)).map { stored in
+      guard stored.isValid(in: study) else {
+        throw DecodingError.dataCorrupted(
+          DecodingError.Context(codingPath: [], debugDescription: "invalid predictions"))
+      }
       var test = stored
       test.dataset = FileRelocation(near: url).relocated(test.dataset)
       return test

@@ -1,0 +1,75 @@
+import Datasets
+import Documents
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Reports refer to patients and files by rows of `names.csv`, and the terminal names them.
+  @Suite struct SharedReportTests {
+    /// Expects that only the files that `SECURITY.md` lists have the name of a patient of `GeneratedScans`.
+    private func expectNoNames(in directory: String, of sandbox: StudySandbox) throws {
+      let paths = try FileManager.default.subpathsOfDirectory(atPath: sandbox.root.appending(path: directory).path)
+      let confidential = ["names.csv", "images.csv", "datasets.json", "external.json", "study.sqlite", "logs/"]
+      for path in paths where !confidential.contains(where: path.hasPrefix) {
+        let text = sandbox.text("\(directory)/\(path)")
+        #expect((0...9).filter { strstr(text, "patient\($0)") != nil } == [], "\(path)")
+      }
+    }
+
+    @Test func `reports of a study, of its stored form of 2.0, and of a model file name no patient`() throws {
+      let sandbox = try StudySandbox()
+      let scans = GeneratedScans(contrast: 0)
+      var rows = try scans.write(0..<30, to: sandbox.root.appending(path: "scans"), hasMasks: false)
+      try scans.write(24..<40, to: sandbox.root.appending(path: "new"), hasMasks: false)
+      let copy = "malignant/patient50\u{1B}[2J\ncopy.png"
+      try FileManager.default.copyItem(
+        atPath: "\(sandbox.root.path)/scans/\(rows[0][0])", toPath: "\(sandbox.root.path)/scans/\(copy)")
+      rows += [[copy, "malignant", "patient50"], ["benign/patient51.png", "benign", "patient51"]]
+      rows[4][2] = "patient02"
+      try scans.writeTable(rows, to: sandbox.root.appending(path: "scans/images.csv"), hasMasks: false)
+      try sandbox.write("damaged", to: "scans/benign/patient6.png")
+      try sandbox.write("damaged", to: "new/benign/patient38.png")
+      try sandbox.write(
+        """
+        # A guess: 30 values such as `patient0`.
+        {name: scans, model: {layers: [conv 3x3x4, global average, dense 2]}, epochs: 1, trials_per_arm: 1,
+         min_validation_accuracy: 0, arms: [{name: a}], experiments: [{name: e, data: {table: scans/images.csv}}],
+         external: new/images.csv}  # without patient7
+        """, to: "small.yaml")
+
+      let check = try sandbox.succeed("check", "small.yaml", "--skip-damaged")
+      #expect(check.output.contains(#"patient50\u001b[2J\ncopy.png"#), "\(check.output)")
+      let run = try sandbox.succeed(SmallStudy.run + ["--skip-damaged"])
+      #expect(run.errors.contains(/They are patient2\d/) && !run.errors.contains("names.csv"), "\(run.errors)")
+      let status = try sandbox.succeed("status", "output").output
+      #expect(status.contains("patient38.png") && !status.contains("names.csv"), "\(status)")
+      try expectNoNames(in: "output", of: sandbox)
+      let reference = try #require(
+        sandbox.text("output/summary.json").firstMatch(of: /They are \[names.csv, row (\d+)\]/))
+      let names = try #require(try sandbox.rows("output/names.csv").first { $0["row"] == String(reference.1) }?["name"])
+      #expect(run.errors.contains("They are \(names)."))
+
+      for file in ["output/datasets.json", "output/external.json"] {
+        try sandbox.write(sandbox.text(file).replacing("nameRanges", with: "unknownKey"), to: file)
+      }
+      try sandbox.succeed("report", "output")
+      try expectNoNames(in: "output", of: sandbox)
+
+      try sandbox.succeed("export", "output", "--output", "model.heatsweep")
+      try sandbox.succeed("test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--swap-test", "never")
+      try expectNoNames(in: "heatsweep-audit-model-images", of: sandbox)
+      #expect(sandbox.text("heatsweep-audit-model-images/names.csv").contains("patient38.png"))
+    }
+
+    @Test func `study file loses its comments, and nothing else`() {
+      let text = "# it's\na: ['x # y', \"#f00\"]  # z\nb: it's c#  # d # e\nf: |\n  # g\n\n"
+      #expect(YAMLText.removingComments(from: text) == "a: ['x # y', \"#f00\"]\nb: it's c#\nf: |\n  # g\n\n")
+    }
+
+    @Test func `name is replaced only where it is marked`() {
+      let warning = DatasetWarning("1 of 1 résumé, such as \(names: "1").", details: "They are \(names: "é, 1").")
+      #expect(warning.replacingNames { "<\($0)>" }.text == "1 of 1 résumé, such as <1>. They are <é, 1>.")
+    }
+  }
+}
