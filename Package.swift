@@ -278,6 +278,13 @@ let tests: [Target] = [
       "Randomness", "Search", "Studies",
     ],
     path: "Tests/StudyTestKit"),
+  .target(
+    name: "TrialTestKit",
+    dependencies: [
+      "Attribution", "Autodiff", "Demos", "Images", "Kernels", "Mitigations", "Networks", "Randomness", "Studies",
+      "StudyTestKit", "TestKit", "Training", "TrialResults",
+    ],
+    path: "Tests/TrialTestKit"),
 
   .testTarget(name: "FilesTests", dependencies: ["Files"]),
   .testTarget(
@@ -324,8 +331,15 @@ let tests: [Target] = [
     name: "StudiesTests",
     dependencies: [
       "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
-      "Mitigations", "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Search", "Statistics", "Studies",
-      "StudyTestKit", "TestKit", "Training", "TrialResults", protobuf,
+      "Mitigations", "ModelExchange", "Networks", "Randomness", "Search", "Statistics", "Studies", "StudyTestKit",
+      "TestKit", "TrialResults", "TrialTestKit", protobuf,
+    ]),
+  .testTarget(
+    name: "TrainingTests",
+    dependencies: [
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
+      "Mitigations", "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Statistics", "Studies",
+      "StudyTestKit", "TestKit", "Training", "TrialResults", "TrialTestKit",
     ],
     resources: [.copy("Golden")]),
   .testTarget(

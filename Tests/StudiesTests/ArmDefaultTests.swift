@@ -1,6 +1,7 @@
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// What a study file that needs other settings than the defaults is told. `RandomSettingsTests` has the principles.
 @Suite struct ArmDefaultTests {

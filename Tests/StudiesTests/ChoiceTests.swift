@@ -4,6 +4,7 @@ import Search
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// `{choice: [...]}` in study files, and the search spaces that it makes.
 struct ChoiceTests {

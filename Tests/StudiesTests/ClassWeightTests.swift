@@ -1,6 +1,7 @@
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 @Suite struct ClassWeightTests {
   @Test func `inner class weights override outer ones`() throws {

@@ -4,6 +4,7 @@ import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 /// The configurations of a cross-validation with four folds: their trials, and their values on validation images.
 @Suite struct ConfigurationTests {

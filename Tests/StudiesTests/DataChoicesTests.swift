@@ -5,6 +5,7 @@ import Randomness
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// The guesses about a dataset, which are made when its study is resolved.
 @Suite struct DataChoicesTests {

@@ -6,6 +6,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 /// Formulas in study files.
 @Suite struct FormulaFieldTests {

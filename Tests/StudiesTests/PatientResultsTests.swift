@@ -7,6 +7,7 @@ import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 /// The figures that are computed from the stored logits of a trial.
 @Suite struct PatientResultsTests {

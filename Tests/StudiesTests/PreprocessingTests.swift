@@ -9,6 +9,7 @@ import StudyTestKit
 import SwiftProtobuf
 import TestKit
 import Testing
+import TrialTestKit
 
 /// The field `preprocessing`, and its default from the files of the weights.
 @Suite final class PreprocessingTests {

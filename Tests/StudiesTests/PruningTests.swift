@@ -2,6 +2,7 @@ import Randomness
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// The decisions of `pruner: asha`, on made-up learning curves.
 @Suite struct PruningTests {

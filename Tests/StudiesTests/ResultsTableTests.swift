@@ -7,6 +7,7 @@ import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 @Suite struct ResultsTableTests {
   /// The fields of one record by column name.

@@ -5,6 +5,7 @@ import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 /// The values that an adaptive sampler gives to running trials.
 @Suite struct SearchServiceTests {

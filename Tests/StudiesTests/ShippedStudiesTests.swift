@@ -6,6 +6,7 @@ import Studies
 import StudyTestKit
 import TestKit
 import Testing
+import TrialTestKit
 
 /// The study files of the repository.
 @Suite struct ShippedStudiesTests {

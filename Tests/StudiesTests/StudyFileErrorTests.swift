@@ -3,6 +3,7 @@ import Mitigations
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternatives
 

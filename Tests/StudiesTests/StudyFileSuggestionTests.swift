@@ -2,6 +2,7 @@ import Networks
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// Corrections in errors about study files.
 @Suite struct StudyFileSuggestionTests {

@@ -4,6 +4,7 @@ import Studies
 import StudyTestKit
 import TestKit
 import Testing
+import TrialTestKit
 
 /// Files that are not YAML, not text or not files.
 @Suite struct StudyFileSyntaxTests {

@@ -3,6 +3,7 @@ import Mitigations
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 @Suite struct StudyFormatTests {
   @Test func `unset fields have default values`() throws {

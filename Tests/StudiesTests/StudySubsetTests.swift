@@ -3,6 +3,7 @@ import Foundation
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// A subset has the first trials of the full study, unchanged.
 @Suite struct StudySubsetTests {

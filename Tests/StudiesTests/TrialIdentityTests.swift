@@ -2,6 +2,7 @@ import Foundation
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 /// Trials keep their identity if a study grows, and lose it if their training changes.
 @Suite struct TrialIdentityTests {

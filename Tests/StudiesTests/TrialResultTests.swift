@@ -7,6 +7,7 @@ import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import TrialTestKit
 
 /// Results come from other machines and are validated.
 struct TrialResultTests {

@@ -3,6 +3,7 @@ import Kernels
 import Studies
 import StudyTestKit
 import Testing
+import TrialTestKit
 
 @Suite struct TrialsTests {
   func study(replacing old: String = "seed: 7", by new: String = "seed: 7") throws -> Study {

@@ -31,6 +31,6 @@ def case(class_count, weight):
     return {"class_count": class_count, "weight": weight, "pixels": pixels.ravel().tolist(), "kernel": solution[class_count:].round(6).tolist()}
 
 
-file = Path(__file__).resolve().parents[2] / "Tests/StudiesTests/Golden/cam_variance.json"
+file = Path(__file__).resolve().parents[2] / "Tests/TrainingTests/Golden/cam_variance.json"
 file.parent.mkdir(exist_ok=True)
 file.write_text(json.dumps({"cases": [case(2, 0), case(2, 3), case(6, 20)]}, separators=(",", ":")) + "\n")

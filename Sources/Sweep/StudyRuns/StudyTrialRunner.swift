@@ -50,7 +50,11 @@ package struct StudyTrialRunner: TrialRunner {
       session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
     }
     var (trainer, imageLoadingTime) = try loadTrainer(for: trial, in: session)
-    try connect(&trainer, of: trial, to: session)
+    trainer.stagingDirectory = session.stagingDirectory
+    trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
+    trainer.featureCache = features
+    trainer.delegate = SessionDelegate(trial: trial, session: session, didFinishBatch: didFinishBatch)
+    features.share(through: session.fileExchange)
     // A study with `device: cpu` is trained on the CPU even if this worker has a GPU.
     let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
     var result = try usedDevice.run(trainer.run)
@@ -79,37 +83,58 @@ package struct StudyTrialRunner: TrialRunner {
       throw WorkerFault("\(error)")
     }
   }
+}
 
-  /// Routes a trainer's progress, checkpoints, cached features and pruning through the session.
-  private func connect(_ trainer: inout TrialTrainer, of trial: Trial, to session: TrialSession) throws {
-    trainer.stagingDirectory = session.stagingDirectory
-    trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
-    trainer.featureCache = features
-    features.share(through: session.fileExchange)
-    trainer.warn = session.warnAboutMachine
-    let relay = ProgressRelay {
+/// Routes a trainer's progress, checkpoints and pruning through the session of its trial.
+private final class SessionDelegate: TrainerDelegate {
+  private let trial: Trial
+  private let session: TrialSession
+  private let didFinishBatch: (TrialSession) -> Void
+  private let relay: ProgressRelay
+  private var reportedEpochCount = 0
+
+  init(trial: Trial, session: TrialSession, didFinishBatch: @escaping (TrialSession) -> Void) {
+    self.trial = trial
+    self.session = session
+    self.didFinishBatch = didFinishBatch
+    relay = ProgressRelay {
       session.report(fraction: $0.fraction, description: $0.description, setupFraction: $0.setupFraction)
     }
-    trainer.reportProgress = { relay.report($0) }
-    // The trainer polls for cancellation after each batch, so the poll doubles as a heartbeat.
-    trainer.isCancelled = {
-      relay.sendHeartbeatIfDue()
-      didFinishBatch(session)
-      return session.isCancelled
-    }
-    trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
-    trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
-    var reportedCount = 0
-    trainer.reportEpochs = { epochs in
-      session.report(
-        epochs.indices.dropFirst(reportedCount).map { ReportedEpoch(epochs[$0], number: $0 + 1, of: trial) })
-      reportedCount = max(reportedCount, epochs.count)
-    }
-    trainer.shouldPrune = { epochs in
-      let validationScore = epochs.last?.selectionValue(in: trial.experiment) ?? 0
-      let isLast = trial.arm.isComplete(after: epochs)
-      return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
-    }
+  }
+
+  /// The trainer asks after each batch, so this doubles as a heartbeat.
+  func isCancelled() -> Bool {
+    relay.sendHeartbeatIfDue()
+    didFinishBatch(session)
+    return session.isCancelled
+  }
+
+  func shouldPrune(after epochs: [EpochResult]) throws -> Bool {
+    let validationScore = epochs.last?.selectionValue(in: trial.experiment) ?? 0
+    let isLast = trial.arm.isComplete(after: epochs)
+    return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
+  }
+
+  func didProgress(_ progress: TrialProgress) {
+    relay.report(progress)
+  }
+
+  func didFinish(_ epochs: [EpochResult]) {
+    let new = epochs.indices.dropFirst(reportedEpochCount)
+    session.report(new.map { ReportedEpoch(epochs[$0], number: $0 + 1, of: trial) })
+    reportedEpochCount = max(reportedEpochCount, epochs.count)
+  }
+
+  func didSaveCheckpoint(_ name: String) throws {
+    try session.didSaveCheckpoint(name)
+  }
+
+  func didLoadCheckpoint(_ name: String) {
+    session.log("continuing from \(name)")
+  }
+
+  func warn(_ line: String) {
+    session.warnAboutMachine(line)
   }
 }
 

@@ -178,6 +178,7 @@ package protocol RetrainableModel {
   var counterexamples: ImageSets? { get }
 
   /// Replaces the head by one that is trained from random weights, while all other layers are frozen.
+  /// - Parameter images: a selection from the dataset, such as `counterexamples`.
   mutating func retrainHead(on images: ImageSets, with settings: HeadTraining) throws
 
   /// Reports a problem that does not stop the trial, in one line.

@@ -71,31 +71,3 @@ package struct Checkpoints {
     return nil
   }
 }
-
-/// Decides when to save a checkpoint within an epoch.
-struct CheckpointScheduler {
-  /// The time between checkpoints, as a multiple of the time for saving a checkpoint, so that saving takes at most 1 %
-  /// of the time.
-  private static let intervalPerSaveTime = 100
-
-  private let minInterval: Duration
-
-  /// The time of the latest save or, before the first save, the start of the epoch.
-  private(set) var start = ContinuousClock.now
-
-  private var saveTime: Duration = .zero
-
-  init(minInterval: Duration) {
-    self.minInterval = minInterval
-  }
-
-  var isDue: Bool {
-    ContinuousClock.now - start - saveTime >= max(minInterval, saveTime * Self.intervalPerSaveTime)
-  }
-
-  mutating func measure(_ save: () throws -> Void) rethrows {
-    start = .now
-    try save()
-    saveTime = ContinuousClock.now - start
-  }
-}

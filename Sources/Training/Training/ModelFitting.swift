@@ -31,8 +31,8 @@ struct ModelFitting {
   }
 
   /// - Throws: `Divergence` if the logits of an image are not finite.
-  func fit(_ runs: inout [TrainingRun]) throws -> Fit {
-    let sliceLocalizer = try sliceLocalizer(for: runs[0])
+  func fit(_ trainers: [BranchTrainer]) throws -> Fit {
+    let sliceLocalizer = try sliceLocalizer(for: trainers[0])
 
     func completed(_ branches: [Branch], trainedOn sets: ImageSets) throws -> TrainedModel {
       var model = TrainedModel(branches: branches)
@@ -42,10 +42,10 @@ struct ModelFitting {
     }
 
     func refitted(to sets: ImageSets) throws -> TrainedModel {
-      try completed(runs.indices.map { try runs[$0].branch(refittedTo: sets) }, trainedOn: sets)
+      try completed(trainers.map { try $0.branch(refittedTo: sets) }, trainedOn: sets)
     }
 
-    var model = try completed(runs.map(\.branch), trainedOn: images.sets)
+    var model = try completed(trainers.map(\.branch), trainedOn: images.sets)
     var heldOut = Logits()
     try addValidationLogits(of: images.withWholeVolumes, by: model, to: &heldOut)
     let validationLogits = heldOut.images
@@ -100,8 +100,7 @@ struct ModelFitting {
   private func observations(
     of split: DatasetSplit, in sets: ImageSets, by model: TrainedModel
   ) throws -> [TrainedModel.Observation] {
-    let observations = try features.batches(split, of: sets).observations(by: model)
-    try DefaultDevice.current?.throwPendingError()
+    let observations = try checkingDevice { try features.batches(split, of: sets).observations(by: model) }
     guard observations.allSatisfy({ $0.logits.allSatisfy(\.isFinite) }) else {
       throw Divergence(reason: "the logits of the \(split.rawValue) images are not finite")
     }
@@ -110,19 +109,19 @@ struct ModelFitting {
 
   /// Returns the localizer that finds the slices of volumes which show the region; `nil` if masks mark no objects in
   /// volumes, or if the network has no map of features.
-  private func sliceLocalizer(for run: TrainingRun) throws -> RegionLocalizer? {
+  private func sliceLocalizer(for trainer: BranchTrainer) throws -> RegionLocalizer? {
     let format = images.training.format
     guard format.hasVolumes, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
       (try? trial.baseNetwork.locating(regionCount: 1)) != nil
     else { return nil }
-    let branch = run.branch
+    let branch = trainer.branch
     // All arms on the same frozen layers weight the slices alike.
     guard !trial.arm.isPretrained || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
-      return try run.preparation.withoutSteps(of: images).localizer(maskFraction: 1)
+      return try trainer.preparation.withoutSteps(of: images).localizer(maskFraction: 1)
     }
     if let own = RegionLocalizer(in: branch.network) { return own }
     let parameters = branch.network.parameters
     let trained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
-    return try run.preparation.localizerFit(weights: trained, areFrozen: false, maskFraction: 1).localizer()
+    return try trainer.preparation.localizerFit(weights: trained, areFrozen: false, maskFraction: 1).localizer()
   }
 }

@@ -19,19 +19,12 @@ package struct TrainingState {
   package var random: RandomGenerator
   package var epochs: [EpochResult] = []
 
-  /// The number of completed epochs without a result, in a training that neither validates nor saves them.
-  var unrecordedEpochCount = 0
-
-  var completedEpochCount: Int { epochs.count + unrecordedEpochCount }
-
   /// The progress within the current epoch; `nil` between epochs.
   package var currentEpoch: EpochProgress?
 
+  /// The times of all attempts until the state was saved.
   package var trainingSeconds = 0.0
   package var evaluationSeconds = 0.0
-
-  /// The time for computing features (see `TrialResult`). It is not stored in checkpoints.
-  var featureSeconds = 0.0
 
   package init(of trial: Trial, pretrained weights: PretrainedWeights? = nil) {
     let network = trial.network

@@ -16,29 +16,29 @@ package struct TrialProgress: Sendable, Equatable {
   }
 }
 
-/// Reports the phases of a trial, and the computations of features that interrupt them.
+/// Reports and times the phases of a trial, and the computations of features that interrupt them.
 final class ProgressReporter {
   /// The fraction of a trial at which its training ends and its evaluation begins.
   static let trainedFraction = 0.9
 
-  let isCancelled: () -> Bool
+  let delegate: any TrainerDelegate
+  let timer = PhaseTimer()
   let sharesFeatures: Bool
-  private let send: (TrialProgress) -> Void
   private var phase = TrialProgress(fraction: 0, description: "preparing the model")
 
   /// - Parameter sharesFeatures: whether other trials have the same frozen layers.
-  init(
-    isCancelled: @escaping () -> Bool, sharesFeatures: Bool = false,
-    send: @escaping (TrialProgress) -> Void = { _ in }
-  ) {
-    self.isCancelled = isCancelled
+  init(delegate: any TrainerDelegate, sharesFeatures: Bool) {
+    self.delegate = delegate
     self.sharesFeatures = sharesFeatures
-    self.send = send
+  }
+
+  func isCancelled() -> Bool {
+    delegate.isCancelled()
   }
 
   func report(_ fraction: Double, _ description: String) {
     phase = TrialProgress(fraction: fraction, description: description)
-    send(phase)
+    delegate.didProgress(phase)
   }
 
   /// - Parameter images: a phrase such as `test images`.
@@ -53,15 +53,17 @@ final class ProgressReporter {
     for title: String, _ body: (FeatureCache.ProgressHandler) throws -> Value
   ) throws -> Value {
     var isInterrupted = false
-    let value = try body { progress in
-      if isCancelled() { throw CancellationError() }
-      isInterrupted = true
-      send(
-        TrialProgress(
-          fraction: phase.fraction, description: title.isEmpty ? progress.description : "\(title): \(progress)",
-          setupFraction: sharesFeatures ? progress.fraction : nil))
+    let value = try timer.measure(.features) {
+      try body { progress in
+        if isCancelled() { throw CancellationError() }
+        isInterrupted = true
+        delegate.didProgress(
+          TrialProgress(
+            fraction: phase.fraction, description: title.isEmpty ? progress.description : "\(title): \(progress)",
+            setupFraction: sharesFeatures ? progress.fraction : nil))
+      }
     }
-    if isInterrupted { send(phase) }
+    if isInterrupted { delegate.didProgress(phase) }
     return value
   }
 }

@@ -1,3 +1,4 @@
+import Models
 import Statistics
 import TrialResults
 
@@ -18,5 +19,24 @@ struct Validation {
     accuracy = Double(isCorrect.count { $0 }) / Double(isCorrect.count)
     let balanced = TrialResults.balancedAccuracy(isCorrect, classes: heldOut.classes)
     balancedAccuracy = balanced == accuracy ? nil : balanced
+  }
+}
+
+/// Measures the accuracy on validation images with misleading regions, by which epochs and models may be chosen.
+struct RobustValidation {
+  let images: TrialImages
+  let features: StoredFeatures
+  let shared: SharedEvaluation?
+  let seed: UInt64
+
+  /// Returns `nil` if the images have no such regions.
+  func accuracy(of branches: [Branch], after validation: Validation) throws -> Double? {
+    guard images.validation.hasMask.contains(true) else { return nil }
+    var model = TrainedModel(branches: branches)
+    model.rule = validation.rule
+    let test = try RobustnessTest(
+      EditedImageClassifier(models: [model], isCancelled: features.progress.isCancelled, shared: shared),
+      on: features.batches(.validation, of: images.sets), decisions: validation.decisions, seed: seed)
+    return try checkingDevice { try test?.withMisleadingRegions().accuracy }
   }
 }

@@ -80,7 +80,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The part of `evaluationSeconds` for slow methods, `deletion` and `insertion`; `nil` if they are skipped.
   package var slowMethodSeconds: Double?
 
-  /// The time until the outputs of frozen layers were available in the last attempt; `nil` if all layers are trained.
+  /// The time until the outputs of frozen layers were available in the last attempt; `nil` if it has needed none.
   package var featureSeconds: Double?
 
   /// The time until the images were available in the last attempt.

@@ -91,7 +91,7 @@ package struct TrialWork {
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
     let regions = trial.experiment.learnsRegionsFromAttention(trial.arm) ? trial.halfOfFolds : ""
-    stored[key + ["arm", trial.arm.name, regions]] = count * TrainingStep.storedVersionCount(imageCount: count)
+    stored[key + ["arm", trial.arm.name, regions]] = count * CachedViews.storedVersionCount(imageCount: count)
   }
 
   private mutating func addEditedImages(of trial: Trial, classCount: Int, key: [String]) {

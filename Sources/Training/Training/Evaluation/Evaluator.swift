@@ -1,4 +1,5 @@
 import Attribution
+import Kernels
 import Models
 import Networks
 import Studies
@@ -31,12 +32,13 @@ package struct Evaluator {
     var logits: [Float] = []
     for batch in ImageBatch.ranges(images.count, size: Self.batchSize) {
       if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
-      let outputs = try input.outputs(of: network, parameters, batch)
+      let outputs = try input.values(batch, channels: network.imageChannels).outputs(of: network, parameters)
       let classes = images.classIndices(batch)
       lossSum += Double(classificationLoss(logits: outputs.logits, classes: classes).scalar) * Double(batch.count)
       isCorrect += zip(outputs.predictedClasses, classes).map { $0 == $1 }
       logits += outputs.logits.array
     }
+    try DefaultDevice.current?.throwPendingError()
     let loss = lossSum / Double(images.count)
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
     let balancedAccuracy = TrialResults.balancedAccuracy(isCorrect, classes: images.classIndices)

@@ -21,9 +21,6 @@ final class SharedEvaluation {
   private let stored: StoredFeatures
   private var probe: (network: FittedNetwork, regression: LogisticRegression)?
 
-  /// The time until the features of edited images were available.
-  private(set) var featureSeconds = 0.0
-
   /// Returns `nil` unless `Trial.sharesEvaluation`.
   init?(of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, stored: StoredFeatures) {
     guard trial.sharesEvaluation else { return nil }
@@ -36,9 +33,7 @@ final class SharedEvaluation {
   /// - Parameter position: the number of edited images before these, and of all, for reports of the progress.
   func features(of edited: [ImageDataset], position: (first: Int, total: Int)) -> EditedFeatures {
     EditedFeatures(of: edited) { [self] source, network in
-      let start = ContinuousClock.now
-      defer { featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
-      return try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in
+      try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in
         try stored.cache.features(ofEdited: source, from: sets, by: network) { progress in
           var whole = progress
           whole.images = progress.images.map { (position.first + $0.done, position.total) }

@@ -35,9 +35,9 @@ package final class FeatureCache: Sendable {
     }
 
     /// Returns the set of a name, which is computed if it is not in memory.
-    func set(named name: String, _ compute: () throws -> FeatureSet) rethrows -> FeatureSet {
+    func set(named name: String, _ compute: () throws -> FeatureSet) throws -> FeatureSet {
       if let cached = sets.withLock({ $0[name] }) { return cached }
-      let set = try compute()
+      let set = try checkingDevice(compute)
       sets.withLock { $0[name] = set }
       return set
     }
@@ -102,7 +102,8 @@ package final class FeatureCache: Sendable {
     forHead: Bool = false, progress: ProgressHandler
   ) throws -> FeatureSet {
     let images = sets.distinctImages
-    let request = request(FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
+    let request = try request(
+      FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
     return try features(request, forHead: forHead, progress)
       .selecting(sets.positions(of: split).map { images.indices[$0] })
   }
@@ -114,8 +115,8 @@ package final class FeatureCache: Sendable {
     for trial: Trial, in images: TrialImages, network: Network, parameters: Parameters, forHead: Bool = false,
     progress: ProgressHandler
   ) throws -> FeatureSet {
-    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
-    let request = request(source, from: images.distinctImages, network, parameters, isShared: true)
+    let (source, indices) = CachedViews.changedImages(for: trial, network: network, images: images)
+    let request = try request(source, from: images.distinctImages, network, parameters, isShared: true)
     return try features(request, forHead: forHead, progress).selecting(indices)
   }
 
@@ -134,7 +135,8 @@ package final class FeatureCache: Sendable {
     progress: ProgressHandler
   ) throws -> FeatureSet? {
     let images = sets.distinctImages
-    let request = request(FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
+    let request = try request(
+      FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
     if layer == network.featureLayerIndex { return try features(request, progress).selecting(images.indices) }
     let isKept =
       layer == network.headInputIndex && network.hasSmallHeadInput
@@ -144,10 +146,10 @@ package final class FeatureCache: Sendable {
 
   /// Returns a value that is made from features, and that the next trials of this process probably need again.
   /// - Parameter key: identifies everything that the value depends on.
-  func shared<Value: Sendable>(_ key: String, _ make: () throws -> Value) rethrows -> Value {
+  func shared<Value: Sendable>(_ key: String, _ make: () throws -> Value) throws -> Value {
     let key = "\(key) \(DefaultDevice.current != nil)"
     if let known = state.withLock({ $0.shared.first { $0.key == key }?.value }) as? Value { return known }
-    let value = try make()
+    let value = try checkingDevice(make)
     state.withLock { $0.shared = $0.shared.suffix(7) + [(key, value)] }
     return value
   }
@@ -174,8 +176,8 @@ package final class FeatureCache: Sendable {
   /// - Parameter source: the images whose outputs are needed, which are made from `images`.
   private func request(
     _ source: FeatureSource, from images: DistinctImages, _ network: Network, _ parameters: Parameters, isShared: Bool
-  ) -> Request {
-    Request(
+  ) throws -> Request {
+    try Request(
       source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
       parameters: parameters, isShared: isShared)
   }
@@ -207,7 +209,7 @@ package final class FeatureCache: Sendable {
     let network = request.network
     let imageCount = request.source.imageCount
     let layers = network.layers.prefix(index + 1).dropFirst(network.featureLayerIndex + 1)
-    let weights = digest(of: request.parameters, layers.flatMap(\.parameterDeclarations).map(\.name))
+    let weights = try digest(of: request.parameters, layers.flatMap(\.parameterDeclarations).map(\.name))
     let isHeadInput = index != network.localizerInputIndex
     let name = "\(request.source.name) \(isHeadInput) \(key(ofLayer: index, in: network)) \(weights)"
     return try request.entry.set(named: name) {
@@ -237,11 +239,12 @@ package final class FeatureCache: Sendable {
   }
 
   /// Returns the entry for some images and weights, and removes older ones from memory.
-  private func entry(for images: DistinctImages, _ network: Network, _ parameters: Parameters, isShared: Bool) -> Entry
+  private func entry(for images: DistinctImages, _ network: Network, _ parameters: Parameters, isShared: Bool) throws
+    -> Entry
   {
     let names = network.layers.prefix(network.featureLayerIndex + 1).flatMap(\.parameterDeclarations).map(\.name)
 
-    let weightDigest = digest(of: parameters, names)
+    let weightDigest = try digest(of: parameters, names)
     let source = "\(key(ofLayer: network.featureLayerIndex, in: network)) \(images.digest) \(weightDigest)"
     return state.withLock { state in
       let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
@@ -268,12 +271,12 @@ package final class FeatureCache: Sendable {
       count: extractor.imageCount, shape: extractor.shape)
   }
 
-  private func digest(of parameters: Parameters, _ names: [String]) -> String {
+  private func digest(of parameters: Parameters, _ names: [String]) throws -> String {
     let buffers = names.map { parameters[$0].buffer }
     let cached = state.withLock { state in
       state.digests.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
     }
-    let digest = cached ?? parameters.digest(of: names)
+    let digest = try cached ?? checkingDevice { parameters.digest(of: names) }
     // Five digests are kept, with the latest last: for the features, the input of a localizer, and the inputs of
     // several heads.
     state.withLock { $0.digests = $0.digests.filter { $0.digest != digest }.suffix(4) + [(buffers, digest)] }

@@ -53,7 +53,7 @@ struct FeatureExtractor: Sendable {
     let paddingCount = network.bfloat16LayerCount > 0 ? 0 : Self.batchSize - indices.count
     let padded = indices + [Int](repeating: indices[indices.count - 1], count: paddingCount)
     let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
-    return network.forwardFeatures(try source.pixels(padded), parameters).buffer.inMainMemory
+    return try checkingDevice { network.forwardFeatures(try source.pixels(padded), parameters).buffer.inMainMemory }
   }
 
   func forEachBatch(
@@ -82,6 +82,13 @@ struct FeatureExtractor: Sendable {
     hash.update("heatsweep features 4\n\(source) \(shape) \(imageCount)\n\(self.source.name) \(part)\n")
     return hash.hexDigest
   }
+}
+
+/// Returns a value that may be kept, or throws the error of the device, after which the value would be undefined.
+func checkingDevice<Value>(_ compute: () throws -> Value) throws -> Value {
+  let value = try compute()
+  try DefaultDevice.current?.throwPendingError()
+  return value
 }
 
 /// Images whose features are computed.

@@ -19,25 +19,36 @@ package struct ModelInput {
     self.resident = resident
   }
 
-  /// The network's outputs for the images at `indices`. With precomputed features, only the remaining layers are run,
-  /// and `needsInputGradients` and `transform` have no effect.
-  /// - Parameters:
-  ///   - layers: the layers whose activations are returned, in addition to the attribution layers.
-  ///   - training: `nil` for inference.
-  func outputs(
-    of network: Network, _ parameters: Parameters, _ indices: some Collection<Int>, layers: [String] = [],
-    needsInputGradients: Bool = false, training: TrainingMode? = nil, transform: (Tensor) -> Tensor = { $0 }
-  ) throws -> Network.Outputs {
-    if let features {
-      let values = try features.tensor(indices)
-      return features.areHeadInputs
-        ? network.forwardFromHeadInput(values, parameters, training: training)
-        : network.forwardFromFeatures(values, parameters, layers: layers, training: training)
+  /// The input of a network for a batch, at the layer where its forward pass begins.
+  enum Values {
+    case pixels(Tensor)
+    case features(Tensor)
+    case headInputs(Tensor)
+
+    /// Runs the remaining layers.
+    /// - Parameters:
+    ///   - layers: the layers whose activations are returned, in addition to the attribution layers.
+    ///   - training: `nil` for inference.
+    func outputs(
+      of network: Network, _ parameters: Parameters, layers: [String] = [], needsInputGradients: Bool = false,
+      training: TrainingMode? = nil
+    ) -> Network.Outputs {
+      switch self {
+      case .pixels(let pixels):
+        network(pixels, parameters, layers: layers, needsInputGradients: needsInputGradients, training: training)
+      case .features(let features):
+        network.forwardFromFeatures(features, parameters, layers: layers, training: training)
+      case .headInputs(let inputs): network.forwardFromHeadInput(inputs, parameters, training: training)
+      }
     }
-    let channels = network.imageChannels
-    let pixels = resident?.tensor(indices, channels: channels) ?? images.tensor(indices, channels: channels)
-    return network(
-      transform(pixels), parameters, layers: layers, needsInputGradients: needsInputGradients, training: training)
+  }
+
+  /// Returns the input for the images at `indices`.
+  func values(_ indices: some Collection<Int>, channels: Int) throws -> Values {
+    guard let features else {
+      return .pixels(resident?.tensor(indices, channels: channels) ?? images.tensor(indices, channels: channels))
+    }
+    return try features.areHeadInputs ? .headInputs(features.tensor(indices)) : .features(features.tensor(indices))
   }
 
   /// The inputs of the network's head for all versions of all images, a row for each.

@@ -37,11 +37,11 @@ package final class ResidentImages: Sendable {
     /// The images in the memory of the device, by split; `nil` for a split that does not fit.
     private let splits = Mutex<[DatasetSplit: ResidentImages?]>([:])
 
-    func images(_ split: DatasetSplit, of sets: ImageSets) -> ResidentImages? {
+    func images(_ split: DatasetSplit, of sets: ImageSets) throws -> ResidentImages? {
       guard let device = DefaultDevice.current else { return nil }
-      return splits.withLock { splits in
+      return try splits.withLock { splits in
         if let known = splits[split], known == nil || known?.memory.device === device { return known }
-        let images = ResidentImages(sets[split], on: device)
+        let images = try checkingDevice { ResidentImages(sets[split], on: device) }
         splits[split] = .some(images)
         return images
       }

@@ -54,8 +54,8 @@ package struct TrialImages: Sendable {
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 
   /// - Parameter features: the features of the same images; `nil` if the convolutions are trained.
-  func input(_ split: DatasetSplit, features: FeatureSet? = nil) -> ModelInput {
-    ModelInput(
+  func input(_ split: DatasetSplit, features: FeatureSet? = nil) throws -> ModelInput {
+    try ModelInput(
       sets[split], features: features, resident: features == nil ? residentImages.images(split, of: sets) : nil)
   }
 }

@@ -1,0 +1,205 @@
+import Images
+import Kernels
+import Mitigations
+import Models
+import Networks
+import Statistics
+import Studies
+import TrialResults
+
+/// Trains and validates one network of a model, as a `LinearProbe` or in a `TrainingLoop`.
+struct BranchTrainer {
+  let preparation: ModelPreparation
+  private(set) var state: TrainingState
+  private let trial: Trial
+  private let network: Network
+  private let features: StoredFeatures
+  private let recorder: TrainingRecorder
+
+  /// `nil` unless the robust accuracy is needed after each epoch.
+  private let robustValidation: RobustValidation?
+
+  /// Prepares the network, and loads its latest checkpoint.
+  /// - Parameter trial: one of `Trial.branches`.
+  init(
+    _ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, features: StoredFeatures,
+    recorder: TrainingRecorder, robustValidation: RobustValidation?
+  ) throws {
+    self.trial = trial
+    self.features = features
+    self.recorder = recorder
+    self.robustValidation = robustValidation
+    network = trial.networkForTraining
+    preparation = try ModelPreparation(trial, images: images, pretrained: weights, features: features)
+    state = try recorder.restoredState(pretrained: preparation.weights)
+  }
+
+  /// The branch with the weights that the training has kept.
+  var branch: Branch { preparation.branch(with: keptParameters) }
+
+  private var keptParameters: Parameters { state.bestParameters ?? state.evaluatedParameters }
+  private var images: TrialImages { preparation.trialImages }
+  private var delegate: any TrainerDelegate { features.progress.delegate }
+  private var probe: LinearProbe { LinearProbe(arm: trial.arm, network: network, penalties: preparation.headPenalties) }
+
+  private var evaluator: Evaluator {
+    Evaluator(
+      network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: delegate.isCancelled)
+  }
+
+  /// Completes the training, and lets the mitigations change the branch.
+  /// - Throws: `CancellationError`, `Divergence`, `Pruning`, and the errors of the delegate and the device.
+  mutating func train() throws {
+    if !state.epochs.isEmpty { try reportEpochs() }
+    // A resumed run may need no training images.
+    if !trial.arm.isComplete(after: state.epochs) {
+      let training = try input(.training, of: images)
+      let validation = try input(.validation, of: images)
+      if trial.arm.isLinearProbe {
+        try fitLinearProbe(to: training, validation: validation)
+      } else {
+        try trainEpochs(in: loop(on: images, input: training), validation: validation)
+      }
+    }
+    for mitigation in trial.arm.mitigations {
+      try mitigation.implementation.didEndTraining(&self)
+    }
+  }
+
+  private mutating func fitLinearProbe(to training: ModelInput, validation: ModelInput) throws {
+    recorder.report(epochs: 0, "solving for the head")
+    state.parameters = try probe.fit(state.parameters, to: training)
+    let result = try evaluator.validate(state.parameters, training)
+    // Stored results have their validation metrics in their learning curve, which here is a single point.
+    state.epochs = [try validate(on: validation, trainingLoss: result.loss, trainingAccuracy: result.accuracy)]
+    try recorder.save(state)
+  }
+
+  private mutating func trainEpochs(in loop: TrainingLoop, validation: ModelInput) throws {
+    let imageCount = Double(images.training.count)
+    while !trial.arm.isComplete(after: state.epochs) {
+      let epoch = state.epochs.count
+      let savedBatchCount = state.currentEpoch?.completedBatches ?? 0
+      let progress = try loop.train(epoch: epoch, &state, recorder: recorder)
+      recorder.report(epochs: Double(epoch + 1), "\(trial.arm.title(ofEpoch: epoch)), evaluating on validation images")
+      do {
+        var result = try validate(
+          on: validation, trainingLoss: progress.lossSum / imageCount,
+          trainingAccuracy: Double(progress.correctCount) / imageCount)
+        result.gradientNorms = progress.gradientNorms
+        state.epochs.append(result)
+      } catch let cancelled as CancellationError {
+        // With all batches completed, the resumed run starts with the validation.
+        if progress.completedBatches > savedBatchCount { try recorder.save(state, during: progress) }
+        throw cancelled
+      }
+      if trial.arm.keep == .best, trial.arm.keptEpoch(of: state.epochs) == epoch {
+        state.bestParameters = state.evaluatedParameters
+      }
+      try recorder.save(state)
+      try reportEpochs()
+    }
+  }
+
+  private func validate(on input: ModelInput, trainingLoss: Double, trainingAccuracy: Double) throws -> EpochResult {
+    try features.progress.timer.measure(.evaluation) {
+      let parameters = state.evaluatedParameters
+      let result = try evaluator.validate(parameters, input)
+      // Large finite weights may still overflow in the forward pass.
+      guard result.loss.isFinite else {
+        throw Divergence(
+          reason: "the loss on the validation images is not finite after epoch \(state.epochs.count + 1)")
+      }
+      let heldOut = LabeledLogits(
+        logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
+        offsets: trial.arm.mitigations.logitOffsets(of: images.validation))
+      let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
+      return EpochResult(
+        trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: result.loss,
+        validationAccuracy: validation.accuracy, balancedAccuracy: validation.balancedAccuracy,
+        robustAccuracy: try robustValidation?.accuracy(of: [preparation.branch(with: parameters)], after: validation))
+    }
+  }
+
+  /// Reports the saved epochs, and throws `Pruning` if the search stops the training after them.
+  private func reportEpochs() throws {
+    let arm = trial.arm
+    recorder.report(state.epochs)
+    // Between rungs, nothing is decided, so that the training need not wait for the coordinator.
+    guard arm.firstPrunableEpoch != nil, arm.rungs.contains(state.epochs.count) || arm.isComplete(after: state.epochs)
+    else { return }
+    if try delegate.shouldPrune(after: state.epochs) { throw Pruning() }
+  }
+
+  /// Returns the branch with a new head, which is trained on other images of the dataset. That takes seconds, so an
+  /// interrupted trial begins it again.
+  func branch(refittedTo sets: ImageSets) throws -> Branch {
+    try features.progress.timer.measure(.training) {
+      let others = images.replacingSets(by: preparation.images(of: sets.withoutUnselectedSlices))
+      let training = try input(.training, of: others)
+      if trial.arm.isLinearProbe { return preparation.branch(with: try probe.fit(keptParameters, to: training)) }
+      var refit = TrainingState(of: trial, pretrained: preparation.weights)
+      refit.parameters = keptParameters(withHeadOf: refit.parameters)
+      let loop = loop(on: others, input: training)
+      for epoch in 0..<trial.arm.epochs {
+        try loop.train(epoch: epoch, &refit, recorder: nil)
+      }
+      return preparation.branch(with: refit.evaluatedParameters)
+    }
+  }
+
+  private func keptParameters(withHeadOf other: Parameters) -> Parameters {
+    keptParameters.replacing(Dictionary(uniqueKeysWithValues: network.headParameterNames.map { ($0, other[$0]) }))
+  }
+
+  private func loop(on images: TrialImages, input: ModelInput) -> TrainingLoop {
+    let loader = DataLoader(trial: trial, network: network, images: images, input: input)
+    return TrainingLoop(trial: trial, network: network, loader: loader, delegate: delegate)
+  }
+
+  /// Returns the images of a split, with the outputs of frozen layers if these are the same in every epoch.
+  private func input(_ split: DatasetSplit, of images: TrialImages) throws -> ModelInput {
+    let plan = trial.featurePlan
+    guard plan != .recomputed else { return try images.input(split) }
+    let forHead = trial.trainsOnHeadInputs(of: network)
+    let parameters = state.parameters
+    let outputs = try features.progress.computingFeatures(for: preparation.steps.title) { progress in
+      if split == .training && plan == .cachedViews {
+        try features.cache.featuresOfChangedImages(
+          for: trial, in: images, network: network, parameters: parameters, forHead: forHead, progress: progress)
+      } else {
+        try features.cache.features(
+          of: split, in: images.sets, network: network, parameters: parameters, isShared: trial.arm.isPretrained,
+          forHead: forHead, progress: progress)
+      }
+    }
+    return try images.input(split, features: outputs)
+  }
+}
+
+extension BranchTrainer: RetrainableModel {
+  var counterexamples: ImageSets? { images.counterexamples }
+  var warn: (String) -> Void { delegate.warn }
+
+  mutating func retrainHead(on sets: ImageSets, with settings: HeadTraining) throws {
+    let initial = network.initialParameters(
+      seed: trial.weightSeed, pretrained: preparation.weights, lastLayer: .nearZero)
+    let untrained = preparation.branch(with: keptParameters(withHeadOf: initial))
+    let training = features.batches(.training, of: sets.withoutUnselectedSlices, after: preparation.steps)
+    state.parameters = try settings.run(untrained.network, on: training, seed: trial.seed, delegate: delegate)
+    state.average = nil
+    state.bestParameters = nil
+  }
+}
+
+extension Trial {
+  /// Returns whether training steps begin at the stored inputs of the head.
+  /// - Parameter network: the `networkForTraining`.
+  func trainsOnHeadInputs(of network: Network) -> Bool {
+    [.cached, .cachedViews].contains(featurePlan) && arm.trainableLayers == .head
+      && network.hasSmallHeadInput
+  }
+}
+
+/// Ends a training that the pruner of a search has stopped.
+struct Pruning: Error {}
