@@ -6,6 +6,7 @@
 // - The host cannot read device memory: a device address is an address in main memory plus `deviceBit`, with which no
 //   processor accepts it. The process ends with a segmentation fault.
 // - Operators reject operands in main memory, except single numbers, and operands on another GPU.
+// - Operators reject arguments that only the kernels of the CPU accept; see `Arguments`.
 // - New memory contains NaN, and operators reject tensors that extend beyond their memory.
 // - All processes share the memory of a GPU, which may be exhausted, and a GPU may stop working.
 //
@@ -286,11 +287,89 @@ c10::IValue replacingTensors(const c10::IValue &value, const Conversion &convert
   return list;
 }
 
+// The arguments of a call, and what CUDA's kernels require of them beyond the checks that they share with the CPU's.
+class Arguments {
+ public:
+  Arguments(const c10::FunctionSchema &schema, const torch::jit::Stack &stack)
+      : schema(schema), values(torch::jit::last(stack, schema.arguments().size())) {}
+
+  void check() const {
+    const std::string &name = schema.name();
+    if (name == "aten::native_batch_norm") checkNormalization();
+    if (name == "aten::native_batch_norm_backward") checkNormalizationGradient();
+    if (name == "aten::_fused_adamw_") checkAdam();
+    if (name == "aten::_softmax_backward_data") {
+      require(value("input_dtype").toScalarType() == tensor("grad_output").scalar_type(), "operands of one type");
+    }
+  }
+
+ private:
+  const c10::FunctionSchema &schema;
+  const c10::ArrayRef<c10::IValue> values;
+
+  const c10::IValue &value(const char *name) const { return values[schema.argumentIndexWithName(name).value()]; }
+  at::Tensor tensor(const char *name) const { return value(name).isNone() ? at::Tensor() : value(name).toTensor(); }
+  bool has(const char *name) const { return tensor(name).defined(); }
+
+  void require(bool condition, const std::string &requirement) const {
+    TORCH_CHECK(condition, "on CUDA, ", schema.name(), " requires ", requirement);
+  }
+
+  // The kernels take the first stride of such a tensor for the distance between channels.
+  void checkChannels(std::initializer_list<const char *> names) const {
+    const at::Tensor input = tensor("input");
+    for (const char *name : names) {
+      if (!has(name)) continue;
+      const at::Tensor x = tensor(name);
+      require(x.is_cuda() && x.dim() == 1 && x.numel() == input.size(1) && x.dtype() == input.dtype(),
+              std::string("a vector with one number per channel as ") + name);
+    }
+  }
+
+  void checkNormalization() const {
+    require(has("running_mean") == has("running_var"), "both running statistics or none");
+    require(value("training").toBool() || has("running_mean"), "running statistics, except in training");
+    checkChannels({"weight", "bias", "running_mean", "running_var"});
+  }
+
+  void checkNormalizationGradient() const {
+    require(has("save_mean") && has("save_invstd"), "saved statistics");
+    // Without a weight, these gradients would have no elements.
+    const c10::List<bool> mask = value("output_mask").toBoolList();
+    require(has("weight") || !(mask.get(1) || mask.get(2)), "a weight for the gradients of the weight and the bias");
+    checkChannels({"weight", "running_mean", "running_var", "save_mean", "save_invstd"});
+  }
+
+  // The kernel reads all tensors in the order of their memory, and the number of the step as a float on the GPU.
+  void checkAdam() const {
+    const std::vector<at::Tensor> parameters = value("self").toTensorVector();
+    for (const char *name : {"self", "grads", "exp_avgs", "exp_avg_sqs"}) {
+      const std::vector<at::Tensor> tensors = value(name).toTensorVector();
+      for (size_t index = 0; index < parameters.size(); ++index) {
+        require(isLaidOutLike(tensors.at(index), parameters[index]), std::string("the same dense layout in ") + name);
+      }
+    }
+    for (const at::Tensor &step : value("state_steps").toTensorVector()) {
+      require(step.is_cuda() && step.scalar_type() == at::kFloat, "steps that are floats on the GPU");
+    }
+  }
+
+  static bool isLaidOutLike(const at::Tensor &a, const at::Tensor &b) {
+    if (!a.is_cuda() || !a.is_non_overlapping_and_dense()) return false;
+    if (a.dtype() != b.dtype() || a.sizes() != b.sizes()) return false;
+    for (int axis = 0; axis < a.dim(); ++axis) {
+      if (a.size(axis) > 1 && a.stride(axis) != b.stride(axis)) return false;
+    }
+    return true;
+  }
+};
+
 // Computes any operator with the kernel of the CPU.
 void compute(const c10::OperatorHandle &op, torch::jit::Stack *stack) {
   // Tests run in parallel already.
   thread_local const bool hasOneThread = (at::set_num_threads(1), true);
   (void)hasOneThread;
+  Arguments(op.schema(), *stack).check();
   Operands operands;
   for (auto argument = stack->end() - op.schema().arguments().size(); argument != stack->end(); ++argument) {
     if (argument->isDevice()) {

@@ -85,7 +85,7 @@ extension TorchDevice {
   package func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer {
     let result = call(
       "aten::convolution", .tensor(convolutionInput(input, shape)), .tensor(convolutionWeights(weights, shape)),
-      bias.map { .some(.tensor(contiguous(tensor(of: $0)))) } ?? .none, .integers(shape.strides),
+      bias.map(perChannel) ?? .none, .integers(shape.strides),
       .integers(shape.window.symmetricPadding ?? [0, 0]), .integers(shape.dilations), .bool(false), .integers([0, 0]),
       .integer(shape.groups), results: 1)
     return buffer(images(result[0], [shape.batch, shape.outputChannels, shape.outputHeight, shape.outputWidth]))

@@ -42,11 +42,11 @@ extension TorchDevice {
     )
   }
 
-  private func rows(_ x: Buffer, _ rowLength: Int) -> TorchTensor {
+  func rows(_ x: Buffer, _ rowLength: Int) -> TorchTensor {
     view(contiguous(tensor(of: x)), [x.count / rowLength, rowLength])
   }
 
-  private func rows(_ handle: TensorHandle?, _ count: Int, _ rowLength: Int) -> Buffer {
+  func rows(_ handle: TensorHandle?, _ count: Int, _ rowLength: Int) -> Buffer {
     buffer(tensor(handle, [count / rowLength, rowLength]))
   }
 }
