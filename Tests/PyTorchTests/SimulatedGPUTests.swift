@@ -42,6 +42,61 @@ struct SimulatedGPUTests {
     #expect(throws: DeviceError.self) { try device.check() }
   }
 
+  @Test func `constants and weights are not cached after an error`() throws {
+    let shape = ConvolutionShape(batch: 1, height: 1, width: 1, inputChannels: 2, outputChannels: 2)
+    let x = device.buffer(repeating: 1, count: shape.inputCount)
+    let weights = device.buffer(repeating: 3, count: shape.weightCount)
+
+    func compute() -> [Float] {
+      device.apply(.power(2), to: device.convolution(x, weights: weights, bias: nil, shape: shape)).array
+    }
+
+    gpu.stopWorking()
+    _ = compute()
+    #expect(throws: DeviceError.self) { try device.throwPendingError() }
+    gpu.resumeWorking()
+    #expect(compute() == [36, 36])
+    try device.throwPendingError()
+  }
+
+  @Test func `failed read gives NaN, and failed upload gives no images`() throws {
+    let memory = try #require(device.buffer(repeating: 1, count: 1).deviceMemory)
+    // The GPU stops after the memory for the images has been allocated.
+    #expect(device.store(StoredImages(count: 1, valuesPerImage: 1, bits: 8)) { _, _ in gpu.stopWorking() } == nil)
+    #expect(throws: DeviceError.self) { try device.throwPendingError() }
+    var value: Float = 0
+    withUnsafeMutableBytes(of: &value) { memory.copy(to: $0) }
+    #expect(value.isNaN)
+    #expect(throws: DeviceError.self) { try device.throwPendingError() }
+  }
+
+  @Test func `each use of an invalid tensor is an error, and so is reading its result`() throws {
+    let valid = device.buffer(repeating: 1, count: 4)
+    gpu.stopWorking()
+    let invalid = device.buffer(repeating: 1, count: 4)
+    #expect(throws: DeviceError.self) { try device.throwPendingError() }
+    gpu.resumeWorking()
+    var first = valid
+    var second = valid
+    let view = StridedView(contiguous: [2, 2]).transposed([1, 0])
+    let step = AdamStep(number: 1, learningRate: 0.1, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
+    let uses: [() -> Buffer] = [
+      { device.apply(.relu, to: invalid) },
+      { device.apply(.add, to: valid, invalid) },
+      { device.elements(of: view, in: invalid) },
+      { device.add(invalid, to: valid, view) },
+      { device.add(valid, to: invalid, view) },
+      { device.apply(step, to: valid, gradient: invalid, firstMoment: &first, secondMoment: &second) },
+      { device.apply(.relu, to: first) },
+    ]
+    for (index, use) in uses.enumerated() {
+      let result = use()
+      #expect(throws: DeviceError.self, "use \(index)") { try device.throwPendingError() }
+      #expect(result[0].isNaN, "use \(index)")
+      #expect(throws: DeviceError.self, "use \(index)") { try device.throwPendingError() }
+    }
+  }
+
   @Test func `freed memory is used again`() throws {
     let before = gpu.counts.usedMemory
     _ = buffer(ofSize: 3)

@@ -79,6 +79,11 @@ package struct SimulatedGPU: @unchecked Sendable {
   package func stopWorking(afterOperators count: Int = 0) {
     state[1] = state[2] + Int64(count)
   }
+
+  /// Undoes `stopWorking`, so that an error is temporary, like exhausted memory.
+  package func resumeWorking() {
+    state[1] = 0
+  }
 }
 
 extension SimulatedGPU {

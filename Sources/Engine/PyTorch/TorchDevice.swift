@@ -81,8 +81,10 @@ package final class TorchDevice: Device {
     close(standardError)
     fclose(log)
     let reason = String(decoding: text, as: UTF8.self).firstMatch(of: /Exception in aoti_torch: (.+)/)?.1
-    guard case .failure = result, let reason else { return try result.get() }
-    throw DeviceError.failed(String(reason))
+    guard case .failure(let error) = result, let reason else { return try result.get() }
+    // The rest of the message is kept, since it may name the function that has failed.
+    throw DeviceError.failed(
+      "\(error)".replacing(DeviceError.failed(TorchLibrary.unknownError).description, with: reason))
   }
 
   package func throwPendingError() throws {
@@ -139,8 +141,21 @@ extension TorchDevice {
   func call(
     _ name: StaticString, overload: StaticString = "", _ arguments: Argument..., results: Int
   ) -> [TensorHandle?] {
-    let failed = [TensorHandle?](repeating: nil, count: results)
-    guard arguments.allSatisfy(\.isValid) else { return failed }
+    attempt(name, overload: overload, arguments, results: results) ?? Array(repeating: nil, count: results)
+  }
+
+  /// Calls an operator that changes its arguments and has no results, and returns whether it succeeded.
+  func callInPlace(_ name: StaticString, _ arguments: Argument...) -> Bool {
+    attempt(name, overload: "", arguments, results: 0) != nil
+  }
+
+  private func attempt(
+    _ name: StaticString, overload: StaticString, _ arguments: [Argument], results: Int
+  ) -> [TensorHandle?]? {
+    guard arguments.allSatisfy(\.isValid) else {
+      record(Self.invalidTensorMessage)
+      return nil
+    }
     return withUnsafeTemporaryAllocation(of: TorchLibrary.StackValue.self, capacity: max(arguments.count, results)) {
       stack in
       stack.initialize(repeating: 0)
@@ -154,7 +169,7 @@ extension TorchDevice {
           UnsafeRawPointer(overload.utf8Start).assumingMemoryBound(to: CChar.self), stack.baseAddress!,
           library.interfaceVersion)
       }
-      return hasSucceeded ? stack.prefix(results).map { TensorHandle(bitPattern: UInt($0)) } : failed
+      return hasSucceeded ? stack.prefix(results).map { TensorHandle(bitPattern: UInt($0)) } : nil
     }
   }
 
@@ -199,15 +214,29 @@ extension TorchDevice {
   /// Calls a function of PyTorch that computes, records its error, if any, and returns whether it succeeded.
   func run(_ function: () -> TorchLibrary.Status) -> Bool {
     if type == .cpu { library.limitThreads() }
-    let error = function() == 0 ? nil : library.errorMessage
+    state.withLock { $0.statistics.operators += 1 }
+    guard function() != 0 else { return true }
+    record(library.errorMessage)
+    return false
+  }
+
+  private static let invalidTensorMessage = "a tensor is invalid because of an earlier error"
+
+  /// Returns the handle of an operand. If it has none, an error is recorded, since the original error may have been
+  /// thrown already.
+  func requireHandle(of tensor: TorchTensor) -> TensorHandle? {
+    if tensor.handle == nil { record(Self.invalidTensorMessage) }
+    return tensor.handle
+  }
+
+  /// Records an error unless one is pending, since the first error is the cause of the others.
+  private func record(_ message: String) {
     state.withLock { state in
-      state.statistics.operators += 1
-      guard let error, state.error == nil else { return }
+      guard state.error == nil else { return }
       // GPUs report the first message, and the CPU reports the second.
-      let isOutOfMemory = error.contains("out of memory") || error.contains("can't allocate memory")
-      state.error = isOutOfMemory ? .outOfMemory(error) : .failed(error)
+      let isOutOfMemory = message.contains("out of memory") || message.contains("can't allocate memory")
+      state.error = isOutOfMemory ? .outOfMemory(message) : .failed(message)
     }
-    return error == nil
   }
 }
 
@@ -233,17 +262,16 @@ extension TorchDevice {
 
   func upload(_ bytes: UnsafeRawBufferPointer, count: Int, _ type: ElementType) -> TorchTensor {
     let target = empty([count], type)
-    upload(bytes, to: target)
-    return target
+    return upload(bytes, to: target) ? target : target.invalidated
   }
 
-  /// Copies elements from main memory to a tensor with one axis.
-  func upload(_ bytes: UnsafeRawBufferPointer, to target: TorchTensor) {
-    guard let handle = target.handle, let address = bytes.baseAddress, target.count > 0 else { return }
+  /// Copies elements from main memory to a tensor with one axis, and returns whether that succeeded.
+  func upload(_ bytes: UnsafeRawBufferPointer, to target: TorchTensor) -> Bool {
+    guard let address = bytes.baseAddress, target.count > 0 else { return true }
     state.withLock { $0.statistics.uploads += 1 }
     let source = tensor(on: UnsafeMutableRawPointer(mutating: address), count: target.count, target.elementType)
     // CUDA copies the bytes to a buffer of its own before it returns. Other devices may not, so the call waits.
-    _ = run { library.copy(handle, source.handle!, type == .cuda ? 1 : 0) }
+    return copy(source, to: target, waits: type != .cuda)
   }
 
   /// Copies all elements to main memory; NaN after an error.
@@ -251,22 +279,26 @@ extension TorchDevice {
     guard let address = target.baseAddress, tensor.count > 0 else { return }
     let source = view(contiguous(tensor), [tensor.count])
     state.withLock { $0.statistics.synchronizations += 1 }
-    guard let handle = source.handle else {
+    if !copy(source, to: self.tensor(on: address, count: tensor.count, tensor.elementType), waits: true) {
       // These bytes are a NaN if read as a number, and -1 if read as an index.
       target.initializeMemory(as: UInt8.self, repeating: 0xFF)
-      return
     }
-    let destination = self.tensor(on: address, count: tensor.count, tensor.elementType)
-    _ = run { library.copy(destination.handle!, handle, 0) }
+  }
+
+  /// Copies all elements, and returns whether that succeeded.
+  func copy(_ source: TorchTensor, to target: TorchTensor, waits: Bool = false) -> Bool {
+    guard let source = requireHandle(of: source), let target = requireHandle(of: target) else { return false }
+    return run { library.copy(target, source, waits ? 0 : 1) }
   }
 
   /// The same memory with other sizes and strides, and a first element at another index.
   func view(_ tensor: TorchTensor, _ sizes: [Int], strides: [Int]? = nil, offset: Int = 0) -> TorchTensor {
     var handle: TensorHandle?
-    if let original = tensor.handle {
-      _ = library.view(
+    if let original = requireHandle(of: tensor) {
+      let status = library.view(
         original, Int64(sizes.count), sizes.map(Int64.init), (strides ?? Shape(sizes).strides).map(Int64.init),
         Int64(offset), &handle)
+      if status != 0 { record(library.errorMessage) }
     }
     return TorchTensor(handle, on: self, sizes: sizes, strides: strides, tensor.elementType)
   }
@@ -276,9 +308,8 @@ extension TorchDevice {
   }
 
   func copy(_ tensor: TorchTensor, strides: [Int]?) -> TorchTensor {
-    let copy = empty(tensor.sizes, strides: strides, tensor.elementType)
-    if let target = copy.handle, let source = tensor.handle { _ = run { library.copy(target, source, 1) } }
-    return copy
+    let target = empty(tensor.sizes, strides: strides, tensor.elementType)
+    return copy(tensor, to: target) ? target : target.invalidated
   }
 
   /// The tensor of a result whose strides PyTorch has chosen.
@@ -295,6 +326,7 @@ extension TorchDevice {
     let key = Constant(value: value, sizes: sizes)
     if let known = state.withLock({ $0.constants[key] }) { return known }
     let tensor = filled(value, sizes)
+    guard tensor.handle != nil else { return tensor }
     state.withLock { state in
       // Some values, such as the number of a training step, are used only once.
       if state.constants.count >= 1000 { state.constants = [:] }
@@ -305,8 +337,8 @@ extension TorchDevice {
 
   func filled(_ value: Float, _ sizes: [Int]) -> TorchTensor {
     let tensor = empty(sizes)
-    if let handle = tensor.handle { _ = run { library.fill(handle, Double(value)) } }
-    return tensor
+    guard let handle = tensor.handle else { return tensor }
+    return run { library.fill(handle, Double(value)) } ? tensor : tensor.invalidated
   }
 
   /// A buffer in main memory is copied to this device.

@@ -127,10 +127,13 @@ final class TorchLibrary: @unchecked Sendable {
     deviceTypes = try constants("aoti_torch_device_type")
   }
 
+  /// The message of all errors unless `describesErrors` is true.
+  static let unknownError = "PyTorch reported an error"
+
   var describesErrors: Bool { lastError != nil }
 
   var errorMessage: String {
-    guard let message = lastError?() else { return "PyTorch reported an error" }
+    guard let message = lastError?() else { return Self.unknownError }
     let lines = String(cString: message).split(whereSeparator: \.isNewline)
     return String(lines.first ?? "")
   }

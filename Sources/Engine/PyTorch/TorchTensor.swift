@@ -6,8 +6,8 @@ import Synchronization
 final class TorchTensor: DeviceMemory {
   let torch: TorchDevice
 
-  /// PyTorch's handle of the tensor; `nil` after an error; operators then have no effect. Safe to share, since
-  /// PyTorch's functions can be called on any thread.
+  /// PyTorch's handle of the tensor, or `nil` if an error has left it invalid; each use is then an error, too. Safe to
+  /// share, since PyTorch's functions can be called on any thread.
   nonisolated(unsafe) let handle: TensorHandle?
 
   let sizes: [Int]
@@ -23,6 +23,9 @@ final class TorchTensor: DeviceMemory {
   var device: any Device { torch }
 
   var count: Int { sizes.reduce(1, *) }
+
+  /// An invalid tensor of the same sizes, which replaces this one if its elements could not be written.
+  var invalidated: TorchTensor { TorchTensor(nil, on: torch, sizes: sizes, strides: strides, elementType) }
 
   /// - Parameter strides: the distance between neighbours along each axis; `nil` if the tensor is contiguous.
   init(

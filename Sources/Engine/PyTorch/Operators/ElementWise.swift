@@ -66,7 +66,9 @@ extension TorchDevice {
   /// Returns a - factor * b. It is also used to add, since the C interface has no direct function for sums.
   func subtract(_ a: TorchTensor, _ b: TorchTensor, factor: Double, sizes: [Int]) -> TorchTensor {
     var handle: TensorHandle?
-    if let a = a.handle, let b = b.handle { _ = run { library.subtract(a, b, factor, &handle) } }
+    if let a = requireHandle(of: a), let b = requireHandle(of: b) {
+      _ = run { library.subtract(a, b, factor, &handle) }
+    }
     return a.isContiguous && b.isContiguous ? TorchTensor(handle, on: self, sizes: sizes) : tensor(handle, sizes)
   }
 

@@ -27,9 +27,8 @@ extension TorchDevice {
           values[index] ^= 0x8000
         }
       }
-      upload(
-        UnsafeRawBufferPointer(chunk),
-        to: view(memory, [indices.count * images.valuesPerImage], offset: first * images.valuesPerImage))
+      let target = view(memory, [indices.count * images.valuesPerImage], offset: first * images.valuesPerImage)
+      guard upload(UnsafeRawBufferPointer(chunk), to: target) else { return nil }
     }
     return memory
   }

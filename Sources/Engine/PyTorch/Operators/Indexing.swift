@@ -56,8 +56,7 @@ extension TorchDevice {
     let sizes = axes.map { view.sizes[$0] }
     let target = self.view(result, sizes, strides: axes.map { view.strides[$0] }, offset: view.offset)
     let total = subtract(target, self.view(contiguous(tensor(of: sums)), sizes), factor: -1, sizes: sizes)
-    if let target = target.handle, let total = total.handle { _ = run { library.copy(target, total, 1) } }
-    return buffer(result)
+    return buffer(copy(total, to: target) ? result : result.invalidated)
   }
 }
 

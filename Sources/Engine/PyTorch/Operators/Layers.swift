@@ -57,7 +57,7 @@ extension TorchDevice {
     let (rows, columns) = (window.rows, window.columns)
     let padding = [columns.paddingBefore, columns.paddingAfter, rows.paddingBefore, rows.paddingAfter].map(Int64.init)
     var handle: TensorHandle?
-    if let original = images.handle {
+    if let original = requireHandle(of: images) {
       _ = run { withUnsafePointer(to: value) { library.pad(original, padding, 4, "constant", $0, &handle) } }
     }
     let sizes = images.sizes
@@ -137,7 +137,7 @@ extension TorchDevice {
     if original.sizes == sizes, !original.isContiguous { return permuted(original, [3, 2, 0, 1]) }
     return original.cachedWeights.withLock { cached in
       let copy = cached ?? contiguous(permuted(view(contiguous(original), sizes), [3, 0, 1, 2]))
-      cached = copy
+      if copy.handle != nil { cached = copy }
       return permuted(copy, [0, 3, 1, 2])
     }
   }
@@ -165,11 +165,17 @@ extension TorchDevice {
     }
 
     let updated = copy(aligned(tensor(of: parameter)), strides: strides)
-    _ = call(
+    let hasSucceeded = callInPlace(
       "aten::_fused_adamw_", .tensors([updated]), .tensors([aligned(gradient)]), .tensors([unshared(&firstMoment)]),
       .tensors([unshared(&secondMoment)]), .tensors([]), .tensors([constant(Float(step.number))]),
       .double(step.learningRate), .double(Double(step.beta1)), .double(Double(step.beta2)), .double(step.weightDecay),
-      .double(Double(step.epsilon)), .bool(false), .bool(false), .none, .none, results: 0)
+      .double(Double(step.epsilon)), .bool(false), .bool(false), .none, .none)
+    guard hasSucceeded else {
+      // The old values must not pass for the results of the step.
+      firstMoment = buffer(updated.invalidated)
+      secondMoment = buffer(updated.invalidated)
+      return buffer(updated.invalidated)
+    }
     return buffer(updated)
   }
 }
