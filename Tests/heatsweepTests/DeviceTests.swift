@@ -52,10 +52,11 @@ extension EndToEndTests {
         ["run", "tiny.yaml", "--output", "output", "--device", "gpu"] + options, environment: environment)
     }
 
-    /// Two workers share each GPU. One GPU stops working during their first trials.
+    /// Two workers share each GPU. One GPU stops working during their first trials, after two self-tests of 330
+    /// operators.
     @Test(.needsSimulatedGPU) func `trials of a GPU that stops working resume on another one`() throws {
       let sandbox = try StudySandbox()
-      let run = try start(sandbox, on: [(0, 0), (0, 900)], ["--workers-per-gpu", "2"])
+      let run = try start(sandbox, on: [(0, 0), (0, 1200)], ["--workers-per-gpu", "2"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("simulated GPU 1: PyTorch: CUDA error: unspecified launch failure"), "\(run.errors)")
       #expect(!run.errors.contains(" failed on "), "\(run.errors)")

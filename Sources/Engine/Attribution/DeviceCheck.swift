@@ -2,7 +2,8 @@ import Autodiff
 import Kernels
 import Networks
 
-/// Compares a training step on a device with the same step on the CPU, since drivers and libraries can be faulty.
+/// Compares each function of a device, and then a training step, with the CPU, since drivers and libraries can be
+/// faulty.
 package enum DeviceCheck {
   package struct Failure: Error, CustomStringConvertible {
     package let description: String
@@ -12,27 +13,49 @@ package enum DeviceCheck {
   /// convolutions to 10 bits.
   private static let tolerance = 0.05
 
-  /// - Throws: `Failure` if the results differ by more than rounding, or the `DeviceError` of the device.
-  package static func run(on device: any Device) throws {
-    let expected = try DefaultDevice.$current.withValue(nil) { try gradients() }
-    let found = try device.run { try gradients() }
-    try device.throwPendingError()
+  /// The same for the result of a single function, in which rounding errors do not accumulate.
+  private static let functionTolerance = 0.01
+
+  /// - Throws: `Failure` if the device reports an error, or if its results differ by more than rounding.
+  package static func run(on device: any Device, functions: [Function] = functions) throws {
+    for function in functions {
+      let name = "`\(function.name)`"
+      let results = try results(of: name, on: device) { function.compute().map { $0?.array ?? [] } }
+      for (found, expected) in zip(results.found, results.expected) {
+        try compare(found, with: expected, tolerance: functionTolerance, subject: "the result of \(name)")
+      }
+    }
+    let (found, expected) = try results(of: "a training step", on: device, gradients)
     try compare(found, with: expected)
   }
 
+  private static func results<Value>(
+    of name: String, on device: any Device, _ compute: () throws -> Value
+  ) throws -> (found: Value, expected: Value) {
+    let found = try device.run(compute)
+    do {
+      try device.throwPendingError()
+    } catch {
+      throw Failure(description: "\(name) fails in a test: \(error)")
+    }
+    return (found, try DefaultDevice.$current.withValue(nil, operation: compute))
+  }
+
   package static func compare(_ found: [String: [Float]], with expected: [String: [Float]]) throws {
+    for (name, expected) in expected.sorted(by: { $0.key < $1.key }) {
+      try compare(found[name] ?? [], with: expected, tolerance: tolerance, subject: "the gradient of `\(name)`")
+    }
+  }
+
+  private static func compare(_ found: [Float], with expected: [Float], tolerance: Double, subject: String) throws {
     func norm(_ values: [Float]) -> Double {
       values.reduce(0) { $0 + Double($1) * Double($1) }.squareRoot()
     }
 
-    for (name, expected) in expected.sorted(by: { $0.key < $1.key }) {
-      let difference = norm(zip(found[name] ?? [], expected).map { $0 - $1 }) / norm(expected)
-      guard difference <= tolerance, found[name]?.count == expected.count else {
-        let amount = difference.isFinite ? "\(Int((100 * difference).rounded(.up))) %" : "a non-finite amount"
-        throw Failure(
-          description:
-            "it computes wrong results: the gradient of `\(name)` in a test differs from the CPU's by \(amount)")
-      }
+    let difference = norm(zip(found, expected).map { $0 - $1 }) / norm(expected)
+    guard difference <= tolerance, found.count == expected.count else {
+      let amount = Int(exactly: (100 * difference).rounded(.up)).map { "\($0) %" } ?? "a huge or non-finite amount"
+      throw Failure(description: "it computes wrong results: \(subject) in a test differs from the CPU's by \(amount)")
     }
   }
 

@@ -1,0 +1,208 @@
+import Foundation
+import Kernels
+
+extension DeviceCheck {
+  /// A small computation that calls a function of the default device, or its counterpart on the CPU if there is none.
+  package struct Function: Sendable {
+    /// The name in `Device`. That of an overloaded function includes the case, label or type of its first argument.
+    package let name: String
+
+    package let compute: @Sendable () -> [Buffer?]
+
+    package init(_ name: String, _ compute: @escaping @Sendable () -> [Buffer?]) {
+      self.name = name
+      self.compute = compute
+    }
+  }
+
+  /// All functions of `Device`. Each comes after the others that it needs, so that the first failure is the cause.
+  package static let functions: [Function] = [
+    Function("buffer(copying)") { [x] },
+    Function("buffer(repeating)") { [device?.buffer(repeating: 3, count: 2) ?? Buffer([3, 3])] },
+    unary("exponential", .exponential) { expf($0) },
+    unary("logarithm", .logarithm) { logf($0) },
+    unary("inverseSquareRoot", .inverseSquareRoot) { 1 / sqrtf($0) },
+    unary("errorFunction", .errorFunction) { erff($0) },
+    unary("power", .power(1.5)) { powf($0, 1.5) },
+    Function("apply(sigmoid)") { [ElementWise.sigmoid(x)] },
+    Function("apply(relu)") { [ElementWise.relu(x)] },
+    Function("apply(gelu)") { [ElementWise.gelu(x)] },
+    Function("apply(affine)") { [0, 1].map { ElementWise.affine(x, scale: 2, offset: $0) } },
+    Function("apply(clip)") { [ElementWise.clip(x, -0.3, 0.6)] },
+    Function("apply(isBetween)") { [ElementWise.isBetween(x, -0.3, 0.6)] },
+    Function("apply(add)") { [ElementWise.add(x, y), ElementWise.addBias(x, shift)] },
+    Function("apply(subtract)") { [ElementWise.subtract(x, y)] },
+    Function("apply(multiply)") { [ElementWise.multiply(x, y), PerChannel.affine(x, scale: scale, offset: nil)] },
+    Function("apply(divide)") { [ElementWise.divide(x, positive)] },
+    Function("apply(selectWherePositive)") { [ElementWise.select(x, wherePositive: ElementWise.relu(y))] },
+    Function("apply(geluGradient)") { [ElementWise.gelu(x, derivative: 1, times: y)] },
+    Function("sum") { [PerChannel.sum(x, channels: 4)] },
+    Function("indices") { [numbers(indices)] },
+    Function("argmax") { [numbers(maxima)] },
+    Function("gather") { [indices, maxima].map { Indexing.gather(x, indices: $0) } },
+    Function("scatterAdd") { [Indexing.scatterAdd(shift, indices: indices, count: count)] },
+    Function("concatenate") { [Indexing.concatenate([x, shift], rowLengths: [count / 2, 2])] },
+    Function("elements") { [Indexing.read(x, view)] },
+    Function("add") { [Indexing.add(y, to: x, view)] },
+    Function("softmax") { [Rows.softmax(x, rowLength: 8)] },
+    Function("softmaxGradient") { [Rows.softmaxGradient(y, output: Rows.softmax(x, rowLength: 8), rowLength: 8)] },
+    Function("standardize") { [Rows.standardize(x, rowLength: 8, epsilon: epsilon)] },
+    Function("standardizeGradient") {
+      let output = Rows.standardize(x, rowLength: 8, epsilon: epsilon)
+      return [Rows.standardizeGradient(y, output: output, x: x, rowLength: 8, epsilon: epsilon)]
+    },
+    Function("channelAffine") { [PerChannel.affine(x, scale: scale, offset: shift)] },
+    Function("channelAffineGradient") {
+      let gradients = PerChannel.affineReluGradient(y, output: positive, x: x, scale: scale, needsAddendGradient: false)
+      return [gradients.x, gradients.scale, gradients.offset, PerChannel.sumOfProducts(x, y, channels: 4)]
+    },
+    Function("channelMoments") { [moments.mean, moments.variance] },
+    Function("normalize", normalize),
+    Function("normalizationGradient", normalizationGradient),
+    // Only `images` can read what is stored, so just the errors of `store` have its name.
+    Function("store") {
+      _ = store(StoredImages(count: 3, valuesPerImage: 2, bits: 8))
+      return []
+    },
+    Function("images") { [images(bits: 8), images(bits: 16)] },
+    Function("resample") {
+      // The image moves to the left by half a pixel.
+      let image = Buffer([2, 4, 6, 8]).onDefaultDevice
+      return [device?.resample(image, size: (1, 2, 2, 1), transforms: [1, 0, 0.5, 0, 1, 0]) ?? Buffer([3, 2, 7, 4])]
+    },
+    Function("maximum") { windows.flatMap(maximum) },
+    Function("matrixProduct") {
+      [
+        DenseProduct.multiply(x, isTransposed: true, y, isTransposed: false, rows: 16, columns: 16, inner: 8),
+        DenseProduct.multiply(x, isTransposed: false, y, isTransposed: true, batch: 2, rows: 4, columns: 4, inner: 16),
+      ]
+    },
+    Function("convolution") { convolutions.flatMap(convolution) },
+    Function("convolutionGradients") { convolutions.flatMap(convolutionGradients) },
+    Function("apply(AdamStep)") {
+      let step = AdamStep(number: 2, learningRate: 0.5, beta1: 0.6, beta2: 0.8, epsilon: 1e-8, weightDecay: 0.2)
+      var first = x
+      var second = positive
+      let updated = step(parameter: x, gradient: y, firstMoment: &first, secondMoment: &second)
+      return [updated, first, second]
+    },
+  ]
+
+  /// The number of elements of an operand: two images of 4 x 4 pixels with 4 channels.
+  private static let count = 128
+
+  private static let pixels = 32
+  private static let epsilon: Float = 0.1
+  private static let view = StridedView(offset: 1, sizes: [4, 2, 16], strides: [1, 0, 5])
+
+  /// Windows with equal and unequal padding on opposite sides, for which devices need different operators.
+  private static let windows = [
+    Window(3, padding: 1), Window(rows: .init(3, stride: 2, paddingAfter: 1), columns: .init(2, stride: 2)),
+  ]
+
+  /// The last convolution is depthwise.
+  private static let convolutions = zip(windows, [1, 4]).map { window, groups in
+    ConvolutionShape(batch: 2, height: 4, width: 4, inputChannels: 4, outputChannels: 4, window: window, groups: groups)
+  }
+
+  private static var device: (any Device)? { DefaultDevice.current }
+  private static var x: Buffer { values(count, seed: 1) }
+  private static var y: Buffer { values(count, seed: 2) }
+  private static var positive: Buffer { values(count, seed: 3, from: 0.5) }
+  private static var scale: Buffer { values(4, seed: 4, from: 0.5) }
+  private static var shift: Buffer { values(4, seed: 5) }
+  private static var indices: ElementIndices { ElementIndices([7, 0, 7, 100], for: x) }
+  private static var maxima: ElementIndices { Indexing.maxima(x, rowLength: 8) }
+
+  /// Returns irregular values between `low` and `low + 2`. They are distinct, so that each maximum has one index.
+  private static func values(_ count: Int, seed: Int, from low: Float = -1) -> Buffer {
+    var level = seed * 101
+    let values = (0..<count).map { _ -> Float in
+      level = level * 374 % 1019
+      return low + Float(level) / 509.5
+    }
+    return Buffer(values).onDefaultDevice
+  }
+
+  /// Returns the indices within rows of 8 elements, since an error of 1 in a large index would pass for rounding.
+  private static func numbers(_ indices: ElementIndices) -> Buffer {
+    Buffer(indices.values.map { Float($0 % 8) }).onDefaultDevice
+  }
+
+  private static func unary(
+    _ name: String, _ function: UnaryFunction, _ formula: @escaping @Sendable (Float) -> Float
+  ) -> Function {
+    Function("apply(\(name))") { [ElementWise.mapScalars(positive, as: function, formula)] }
+  }
+
+  private static var moments: (mean: Buffer, variance: Buffer) {
+    if let device { return device.channelMoments(x, channels: 4) }
+    let factor = 1 / Float(pixels)
+    let mean = ElementWise.affine(PerChannel.sum(x, channels: 4), scale: factor, offset: 0)
+    let meanSquare = ElementWise.affine(PerChannel.sumOfProducts(x, x, channels: 4), scale: factor, offset: 0)
+    return (mean, ElementWise.subtract(meanSquare, ElementWise.multiply(mean, mean)))
+  }
+
+  private static func transposed(_ x: Buffer, rows: Int) -> Buffer {
+    Indexing.read(x, StridedView(contiguous: [rows, count / rows]).transposed([1, 0]))
+  }
+
+  /// The CPU has no kernel for batch normalization, so it standardizes one row per channel.
+  private static var standardizedChannels: Buffer {
+    Rows.standardize(transposed(x, rows: pixels), rowLength: pixels, epsilon: epsilon)
+  }
+
+  private static func normalize() -> [Buffer?] {
+    let (mean, variance) = moments
+    let result = device?.normalize(x, mean: mean, variance: variance, scale: scale, shift: shift, epsilon: epsilon)
+    return [result ?? PerChannel.affine(transposed(standardizedChannels, rows: 4), scale: scale, offset: shift)]
+  }
+
+  private static func normalizationGradient() -> [Buffer?] {
+    if let device {
+      let (mean, variance) = moments
+      let result = device.normalizationGradient(y, x: x, mean: mean, variance: variance, scale: scale, epsilon: epsilon)
+      return [result.x, result.scale, result.shift]
+    }
+    let affine = PerChannel.affineReluGradient(
+      y, output: positive, x: transposed(standardizedChannels, rows: 4), scale: scale, needsAddendGradient: false)
+    let gradient = Rows.standardizeGradient(
+      transposed(affine.x, rows: pixels), output: standardizedChannels, x: transposed(x, rows: pixels),
+      rowLength: pixels, epsilon: epsilon)
+    return [transposed(gradient, rows: 4), affine.scale, affine.offset]
+  }
+
+  /// Stores images with 0, 40 and 80 % of the full brightness.
+  private static func store(_ images: StoredImages) -> (any DeviceMemory)? {
+    device?.store(images) { index, target in target.initializeMemory(as: UInt8.self, repeating: UInt8(102 * index)) }
+  }
+
+  private static func images(bits: Int) -> Buffer? {
+    guard let device else { return Buffer([0.6, 0.6, -1, -1]) }
+    let images = StoredImages(count: 3, valuesPerImage: 2, bits: bits)
+    return store(images).map { device.images($0, images, at: [2, 0]) }
+  }
+
+  private static func maximum(_ window: Window) -> [Buffer?] {
+    let shape = PoolingShape(batch: 2, height: 4, width: 4, channels: 4, window: window)
+    let (values, indices) = MaxPooling.maximum(x, shape: shape)
+    return [values, MaxPooling.scatter(values, indices)]
+  }
+
+  private static func convolution(_ shape: ConvolutionShape) -> [Buffer?] {
+    let weights = values(shape.weightCount, seed: 6)
+    return [nil, shift].map { ConvolutionDispatch.forward(input: x, weights: weights, bias: $0, shape: shape) }
+  }
+
+  private static func convolutionGradients(_ shape: ConvolutionShape) -> [Buffer?] {
+    func gradients(_ input: Buffer?, _ weights: Buffer?) -> (input: Buffer?, weights: Buffer?) {
+      ConvolutionDispatch.gradients(
+        input: input, weights: weights, cotangent: values(shape.outputCount, seed: 7), poolingIndices: nil, shape: shape
+      )
+    }
+
+    let weights = values(shape.weightCount, seed: 6)
+    let both = gradients(x, weights)
+    return [both.input, both.weights, gradients(nil, weights).input, gradients(x, nil).weights]
+  }
+}
