@@ -1,3 +1,4 @@
+import DatasetSources
 import Foundation
 import Studies
 import StudyTestKit
@@ -17,6 +18,17 @@ struct TrialValidationTests {
       experiments: [{name: e, scenario: size}]
       """
     return try #require(try StudyFile.parse(text: text, name: "s.yaml").trials().first)
+  }
+
+  @Test func `only generated images are limited to 100,000`() throws {
+    var trial = try Self.trial()
+    trial.experiment.images.training = 200_000
+    #expect(trial.rejectionReason?.hasPrefix("images.training") == true)
+    trial.experiment.source = .custom(
+      CustomDataset(
+        settings: DatasetSettings(source: .files(.table("large.csv"))), seed: 1, format: trial.experiment.source.format,
+        counts: trial.experiment.images, digest: "abc"))
+    #expect(trial.rejectionReason == nil)
   }
 
   @Test func `trial of a study is valid`() throws {

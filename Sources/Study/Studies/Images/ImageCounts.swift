@@ -35,7 +35,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     ImageCounts(training: min(training, count), validation: min(validation, count), test: min(test, count))
   }
 
-  /// The maximum number of images in a split. That many synthetic images and their masks take 3 GB.
+  /// The maximum number of generated images in a split. With their masks, they take 3 GB.
   package static let maxCount = 100_000
 
   /// - Parameter divisor: the number of which each count must be a multiple.

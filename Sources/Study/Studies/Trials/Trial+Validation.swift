@@ -22,7 +22,9 @@ extension Trial {
   }
 
   private var imageCountError: String? {
-    DatasetSplit.allCases.map { (1...ImageCounts.maxCount).error(for: experiment.images[$0], of: "images.\($0)") }
+    // Generated images are held in memory, whereas those of a dataset are mapped from its file.
+    let allowed = experiment.source.customDataset == nil ? 1...ImageCounts.maxCount : StudyLimits.imageCount
+    return DatasetSplit.allCases.map { allowed.error(for: experiment.images[$0], of: "images.\($0)") }
       .firstError ?? (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size")
   }
 
