@@ -44,6 +44,24 @@ struct SocketTests {
     #expect(try dealer.receive() == nil)
   }
 
+  @Test func `disconnected endpoint is not reached when it begins to listen`() throws {
+    let endpoint = "ipc://@\(UUID().uuidString)"
+    let router = try Socket(.router, in: context, options: Socket.Options())
+    do {
+      // The end of this context waits for connections that linger.
+      let early = try Socket(.dealer, in: Context(), options: Socket.Options())
+      try early.connect(endpoint)
+      #expect(try early.send([Data("old".utf8)]) == .sent)
+      try early.disconnect(endpoint)
+      try router.bind(endpoint)
+      withExtendedLifetime(early) {}
+    }
+    let late = try Socket(.dealer, in: context, options: Socket.Options())
+    try late.connect(endpoint)
+    #expect(try late.send([Data("new".utf8)]) == .sent)
+    #expect(try next(router).last == Data("new".utf8))
+  }
+
   @Test func `sending to an unknown peer fails`() throws {
     let (router, _) = try pair()
     #expect(try router.send([Data("unknown".utf8), Data("x".utf8)]) == .unreachable)

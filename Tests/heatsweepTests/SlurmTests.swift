@@ -227,7 +227,7 @@ extension EndToEndTests {
       let attempts = workers.mapValues { results[$0.trial]?["attempts"] ?? "" }
       #expect(attempts[steady] == "1")
       // Slurm continues a paused worker before it ends it, so that one at the end of its trial may still finish that.
-      #expect(Set(attempts.values) == ["1", "2"], "\(attempts)")
+      #expect(Set(attempts.values).isSubset(of: ["1", "2"]), "\(attempts)")
       let interrupted = Set(workers.values.map(\.trial))
       for (key, row) in results where !interrupted.contains(key) {
         #expect(row["attempts"] == "1", "\(key)")

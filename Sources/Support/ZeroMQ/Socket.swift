@@ -78,8 +78,8 @@ package final class Socket {
     try set(ZMQ_SNDHWM, options.queueLimit)
     try set(ZMQ_RCVHWM, options.queueLimit)
     try set(ZMQ_MAXMSGSIZE, options.maxFrameBytes)
-    // Times are in milliseconds. Unsent messages are kept for a while after the socket is closed.
-    try set(ZMQ_LINGER, Int32(500))
+    // Times are in milliseconds.
+    try set(ZMQ_LINGER, Self.lingerMilliseconds)
     try set(ZMQ_RECONNECT_IVL, Int32(100))
     try set(ZMQ_RECONNECT_IVL_MAX, Int32(5000))
     // TCP keepalives detect a dead connection after 20 s. libzmq 4.3.4 can abort the process with its own heartbeats,
@@ -122,6 +122,9 @@ package final class Socket {
     }
   }
 
+  /// How long unsent messages are kept after the socket is closed.
+  private static let lingerMilliseconds: Int32 = 500
+
   /// ZMQ_ZAP_ENFORCE_DOMAIN, missing in libzmq's stable header: without an `Authenticator`, all clients are rejected.
   private static let enforceDomain: Int32 = 93
 
@@ -149,6 +152,9 @@ package final class Socket {
 
   /// Drops unsent messages. Does nothing if libzmq has closed the connection for good, as after a protocol error.
   package func disconnect(_ endpoint: String) throws {
+    // A lingering connection could still reach a router, and take the identity from the connection that replaces it.
+    try set(ZMQ_LINGER, Int32(0))
+    defer { try? set(ZMQ_LINGER, Self.lingerMilliseconds) }
     guard zmq_disconnect(handle, endpoint) == 0 || zmq_errno() == ENOENT else { throw ZeroMQError.last(endpoint) }
   }
 
