@@ -198,8 +198,9 @@ extension EndToEndTests {
         #expect(run.isRunning)
         run.signal(SIGKILL)
         try run.waitForExit()
-        for (key, report) in try runs(sandbox) where key != "." {
-          #expect(steps(report) == Array(1...max(1, steps(report).count)), "\(key)")
+        // The other worker's trial may have been killed before its first epoch was written.
+        for (key, report) in try runs(sandbox) where key != "." && !steps(report).isEmpty {
+          #expect(steps(report) == Array(1...steps(report).count), "\(key)")
           #expect(report.hparams["_hparams_/session_start_info"] != nil)
           #expect(report.hparams["_hparams_/session_end_info"] == nil)
           length = max(length, steps(report).count)
