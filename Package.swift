@@ -406,7 +406,7 @@ let package = Package(
 // since they loop over pixels, tensors, rows or simulated events. Such loops do not belong in other modules.
 let optimized = [
   "Attribution", "Autodiff", "Coordination", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
-  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
+  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics", "TrialResults",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

@@ -8,7 +8,7 @@ import Testing
 /// `SIMULATION_SEED=N scripts/test --filter SimulationTests` simulates only the cluster with this seed and prints its
 /// history.
 struct SimulationTests {
-  private static let seeds: Range<UInt64> = 0..<(isThorough ? 10_000 : 1000)
+  private static let seeds: Range<UInt64> = 0..<(isThorough ? 10_000 : 400)
 
   /// The seed requested by the environment.
   private static let requestedSeed = ProcessInfo.processInfo.environment["SIMULATION_SEED"]

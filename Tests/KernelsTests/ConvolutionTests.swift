@@ -1,5 +1,6 @@
 import Kernels
 import Randomness
+import TestKit
 import Testing
 
 @Suite struct ConvolutionTests {
@@ -30,7 +31,9 @@ import Testing
   ])
   func `large layers are accurate`(shape: ConvolutionShape) {
     var random = RandomGenerator(seed: 5)
-    let errors = errors(shape, seed: 6) { count in (0..<400).map { _ in random.uniform(below: count) } }
+    let errors = errors(shape, seed: 6) { count in
+      (0..<(isThorough ? 400 : 100)).map { _ in random.uniform(below: count) }
+    }
     #expect(errors.allSatisfy { $0 < 1e-4 }, "\(errors)")
   }
 

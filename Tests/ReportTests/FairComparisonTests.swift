@@ -77,7 +77,7 @@ import Testing
 
   @Test(arguments: RandomStudy.Effect.allCases)
   func `every display names the model that predict loads`(effect: RandomStudy.Effect) throws {
-    for (study, claims) in try outcomes(of: effect, count: isThorough ? 20 : 8) {
+    for (study, claims) in try outcomes(of: effect, count: isThorough ? 20 : 4) {
       let loaded = claims.conclusions[0].models(among: study.records).map(\.trial)
       guard let first = loaded.first else { continue }
       let report = study.report
@@ -98,7 +98,9 @@ import Testing
 
   @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column, .background])
   func `large effect is found in at least 80 percent`(effect: RandomStudy.Effect) throws {
-    let found = rate(among: try outcomes(of: effect, count: 150)) { study, claims in
+    // Only the power for arms is so close to the limit that a small sample could not tell.
+    let count: UInt64 = isThorough || effect == .arm ? 150 : 30
+    let found = rate(among: try outcomes(of: effect, count: count)) { study, claims in
       switch effect {
       case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
       case .background:

@@ -97,7 +97,7 @@ import Testing
     return shape
   }
 
-  @Test(arguments: 0..<(isThorough ? 40 : 16)) func `headline and captions agree with the data`(number: Int) throws {
+  @Test(arguments: 0..<(isThorough ? 40 : 10)) func `headline and captions agree with the data`(number: Int) throws {
     let shape = Self.shape(number)
     let (report, directory) = try PatientStudy(shape).write()
     defer { try? FileManager.default.removeItem(at: directory) }

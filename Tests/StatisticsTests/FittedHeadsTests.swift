@@ -22,15 +22,15 @@ import Testing
   }
 
   static let designs = [
-    Design(testDescription: "5 folds"),
     Design(testDescription: "5 folds, 74 patients", patientCount: 74),
     Design(testDescription: "5 folds, features that say nothing", separation: 0),
-    Design(testDescription: "5 folds, external test set", externalCount: 200),
     Design(testDescription: "one split", foldCount: nil),
   ]
 
-  /// These take as long as all others, and are tested with `--thorough`.
+  /// Tested with `--thorough`.
   static let slowDesigns = [
+    Design(testDescription: "5 folds"),
+    Design(testDescription: "5 folds, external test set", externalCount: 200),
     Design(testDescription: "10 folds", foldCount: 10),
     Design(testDescription: "10 folds, features that say nothing", foldCount: 10, separation: 0),
   ]
@@ -129,7 +129,7 @@ import Testing
   }
 
   @Test func `large difference is found in 74 patients`() {
-    let rates = Self.rates(Self.designs[1], separations: [0.5, 2.2], count: 300)
+    let rates = Self.rates(Self.designs[0], separations: [0.5, 2.2], count: 300)
     print("74 patients: \(rates)")
     #expect((0.2...0.32).contains(rates[0].difference) && rates[0].rate > 0.9)
   }

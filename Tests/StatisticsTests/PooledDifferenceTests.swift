@@ -1,6 +1,7 @@
 import Foundation
 import Randomness
 import Statistics
+import TestKit
 import Testing
 
 /// Simulated studies whose truth is known. The tests print the rates that the manual's `statistics.md` lists.
@@ -88,7 +89,7 @@ import Testing
   }
 
   @Test(arguments: designs) func `equal arms are rarely called different`(design: Design) throws {
-    for scatter in [0, 0.02, 0.05] {
+    for scatter in isThorough ? [0, 0.02, 0.05] : [0, 0.05] {
       let rates = try Self.rates(design, scatter: scatter, difference: 0, count: 2000)
       print("\(design.testDescription), scatter \(scatter): called different in \(rates.significant)")
       #expect(rates.significant <= 0.07, "scatter \(scatter)")

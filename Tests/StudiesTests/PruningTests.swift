@@ -1,6 +1,7 @@
 import Randomness
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 import TrialTestKit
 
@@ -64,7 +65,7 @@ import TrialTestKit
   }
 
   /// Three workers train folds in a random order. They are killed and repeat epochs, and the coordinator is restarted.
-  @Test(arguments: 0..<12 as Range<UInt64>)
+  @Test(arguments: 0..<UInt64(isThorough ? 12 : 6))
   func `all folds of a configuration are pruned or none, and no answer ever changes`(seed: UInt64) throws {
     let folder = try NoiseFolder()
     let fields = Self.search.replacing("trials_per_arm: 6", with: "trials_per_arm: 32\npatience: {choice: [none, 1]}")

@@ -2,6 +2,7 @@ import Foundation
 import Randomness
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 import TrialResults
 
@@ -53,7 +54,7 @@ import TrialResults
     return sweep
   }
 
-  @Test(arguments: 0..<12 as Range<UInt64>)
+  @Test(arguments: 0..<UInt64(isThorough ? 12 : 6))
   func `finished trials stay and can win, and all others are those of the new space`(seed: UInt64) throws {
     var random = RandomGenerator(seed: seed)
     var previous: Revision?

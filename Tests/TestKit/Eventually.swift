@@ -23,8 +23,8 @@ package func eventually(
     let hasTimeLeft = countdown.tick()
     try #require(hasTimeLeft, "timeout; expected that \(condition())", sourceLocation: sourceLocation)
     // Conditions that list processes or start one would otherwise occupy a core, and long waits need no precision.
-    let pause: Duration = max((now - before) * 3, (now - start) / 200)
+    let pause: Duration = max((now - before) * 3, min((now - start) / 200, .milliseconds(100)))
     let microseconds: Double = pause / Duration.microseconds(1)
-    usleep(UInt32(min(max(microseconds, 5_000), 100_000)))
+    usleep(UInt32(min(max(microseconds, 5_000), 500_000)))
   }
 }

@@ -10,6 +10,7 @@ import Models
 import Networks
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 import TrialResults
 import TrialTestKit
@@ -171,13 +172,13 @@ import TrialTestKit
     return TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
   }
 
-  @Test(
-    arguments: [
-      ([MitigationKind.regionPooling], TrainableLayers.head), ([.regionPooling], .from("conv4")),
-      ([.regionPooling], .all),
-      ([.secondPass], .head), ([.secondPass], .all), ([.secondPass, .regionPooling], .from("conv4")),
-      ([.regionEnsemble], .head),
-    ])
+  /// The first three have each mitigation and each choice of layers.
+  private static let resumedArms: [([MitigationKind], TrainableLayers)] = [
+    ([.regionPooling], .all), ([.secondPass, .regionPooling], .from("conv4")), ([.regionEnsemble], .head),
+    ([.regionPooling], .head), ([.regionPooling], .from("conv4")), ([.secondPass], .head), ([.secondPass], .all),
+  ]
+
+  @Test(arguments: resumedArms.prefix(isThorough ? .max : 3))
   func `resumed trial equals an undisturbed one, and finds the heart`(
     types: [MitigationKind], layers: TrainableLayers
   ) throws {

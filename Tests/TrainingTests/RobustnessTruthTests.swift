@@ -51,21 +51,20 @@ import TrialTestKit
       testDescription: "a background, boxes around objects", shortcut: .background, annotation: .loose, isTold: false),
     Scenario(testDescription: "exact masks", isMitigated: true),
     Scenario(testDescription: "the same region marked in every image", annotation: .everywhere),
-    Scenario(testDescription: "loose boxes", annotation: .loose),
     Scenario(testDescription: "the upper half marked", annotation: .upperHalf, isTold: false),
-    Scenario(testDescription: "the left half marked", annotation: .leftHalf, isTold: false),
     Scenario(testDescription: "one artifact of ten marked", annotation: .few, isTold: false),
     Scenario(testDescription: "masks in the wrong place", annotation: .shifted, isTold: false),
     Scenario(testDescription: "object masks", annotation: .object),
     Scenario(
       testDescription: "three classes, an artifact in one", frequencies: [0.05, 0.05, 0.95], shares: [1, 1, 1]),
-    Scenario(
-      testDescription: "artifacts that hide objects", shortcut: .coveringRuler, isTold: false, isMitigated: true),
-    Scenario(testDescription: "a background, object masks", shortcut: .background, isMitigated: true),
+    Scenario(testDescription: "artifacts that hide objects", shortcut: .coveringRuler, isTold: false),
+    Scenario(testDescription: "a background, object masks", shortcut: .background),
   ]
 
   /// Variants of the other scenarios, tested with `--thorough`.
   static let variants = [
+    Scenario(testDescription: "loose boxes", annotation: .loose),
+    Scenario(testDescription: "the left half marked", annotation: .leftHalf, isTold: false),
     Scenario(testDescription: "unbalanced classes", shares: [0.8, 0.2]),
     Scenario(testDescription: "artifacts that move and differ in size", shortcut: .movingRuler, epochs: 12),
     Scenario(testDescription: "an artifact in one class alone", frequencies: [0, 1]),

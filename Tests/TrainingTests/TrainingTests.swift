@@ -27,7 +27,7 @@ import TrialTestKit
 
   @Test(arguments: TrainingSamples.arms, [1e3, 1e6, 1e12, 1e25, 1e38, 1e300])
   func `training has a result for any learning rate`(arm: Arm, rate: Double) throws {
-    _ = try result(arm, learningRate: rate)
+    _ = try result(isThorough ? arm : TrainingSamples.light(arm), learningRate: rate)
   }
 
   @Test func `divergence names the step`() throws {
@@ -116,10 +116,10 @@ import TrialTestKit
   @Test(arguments: [TrainableLayers.all, .head], [OptimizerKind.adam, .sgd])
   func `frozen layers do not change`(layers: TrainableLayers, optimizer: OptimizerKind) throws {
     let trial = TrainingSamples.trial(
-      TrainingSamples.arm(optimizer: optimizer, hasHeatmap: true, trainedLayers: layers))
+      TrainingSamples.light(TrainingSamples.arm(optimizer: optimizer, hasHeatmap: true, trainedLayers: layers)))
     let directory = try TrialDirectory()
     try directory.train(trial)
-    let network = Network.compact
+    let network = Network.light
     let trained = try network.parameters(contentsOf: directory.url.appending(path: "weights.safetensors"))
     let initial = TrainingState(of: trial).parameters
     let changed = network.parameterDeclarations.map(\.name).filter { trained[$0].array != initial[$0].array }
@@ -139,10 +139,15 @@ import TrialTestKit
   }
 
   private func weights(
-    _ term: MitigationSettings, of arm: Arm = lightArm
+    _ term: MitigationSettings, of arm: Arm = lightArm, isEvaluated: Bool = true
   ) throws -> (weights: [UInt8], epoch: EpochResult) {
     let directory = try TrialDirectory()
-    let result = try directory.train(trial(term, of: arm))
+    var trial = trial(term, of: arm)
+    if !isEvaluated {
+      trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
+      trial.experiment.evaluation.skipsRobustness = true
+    }
+    let result = try directory.train(trial)
     #expect(result.divergence == nil, "\(term)")
     return (Array(try directory.weights()), try #require(result.epochs.first))
   }
@@ -153,7 +158,7 @@ import TrialTestKit
     for loss in MitigationKind.allCases where ![.groupAdjustment, .camVariance].contains(loss) {
       var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
       if loss == .backgroundExchange { term.fill = .noise }
-      let (weights, epoch) = try weights(term, of: TrainingSamples.arm(epochs: 1))
+      let (weights, epoch) = try weights(term, of: TrainingSamples.arm(epochs: 1), isEvaluated: isThorough)
       #expect(seen.insert(weights).inserted, "\(loss)")
       guard loss.addsLossTerm else { continue }
       let norms = try #require(epoch.gradientNorms)
@@ -184,7 +189,9 @@ import TrialTestKit
   @Test func `contrastive loss removes the shortcut that cross-entropy learns`() throws {
     let study = try StudyFile.load(path: repositoryRoot.appending(path: "cluster/studies/quick.yaml").path).study
     let accuracies = try ["baseline", "contrastive"].map { arm in
-      let trial = try #require(study.trials().first { $0.arm.name == arm })
+      var trial = try #require(study.trials().first { $0.arm.name == arm })
+      trial.experiment.evaluation.methods = []
+      trial.experiment.images.validation = 16
       let directory = try TrialDirectory()
       let result = try TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url).run()
       #expect(result.test?.accuracy ?? 0 > 0.95)

@@ -5,7 +5,7 @@ extension EndToEndTests {
   /// The commands of `heatsweep bench`.
   @Suite struct BenchTests {
     private func object(_ arguments: [String]) throws -> [String: any Sendable] {
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
       let run = try sandbox.start(["bench"] + arguments)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.output.split(separator: "\n").count == 1 && run.messages.isEmpty)

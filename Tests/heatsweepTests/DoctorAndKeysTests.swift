@@ -182,7 +182,7 @@ extension EndToEndTests {
     }
 
     @Test func `worker with a key trains over TCP`() throws {
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
       let key = try sandbox.run("keys", "make", "lab1").output.trimmingCharacters(in: .newlines)
       #expect(key.hasPrefix(sandbox.root.path + "/configuration/heatsweep/keys/workers/"))
       let coordinator = try sandbox.start([

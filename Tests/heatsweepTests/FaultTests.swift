@@ -221,9 +221,8 @@ extension EndToEndTests {
 
 extension EndToEndTests {
   @Suite struct DamagedCheckpointTests {
-    @Test(arguments: [true, false]) func `damaged checkpoint is quarantined and the trial restarts from an older one`(
-      isTruncated: Bool
-    ) throws {
+    @Test(arguments: isThorough ? [true, false] : [false])
+    func `damaged checkpoint is quarantined and the trial restarts from an older one`(isTruncated: Bool) throws {
       let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let first = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)

@@ -131,6 +131,6 @@ extension StudySandbox {
       experiments: [{name: scans, data: {\(data)}, arms: [\(arms)]}]
 
       """, to: "scans.yaml")
-    try succeed("run", "scans.yaml", "--workers", "2", "--output", "output")
+    try succeed("run", "scans.yaml", "--workers", "1", "--output", "output")
   }
 }

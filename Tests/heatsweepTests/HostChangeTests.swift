@@ -85,7 +85,7 @@ extension EndToEndTests {
     }
 
     @Test func `this machine can be a host without ssh`() throws {
-      let (sandbox, _) = try FakeHosts.sandbox(hosts: "  - local\n", tinyStudy: TinyStudy.light)
+      let (sandbox, _) = try FakeHosts.sandbox(hosts: "  - local\n", tinyStudy: TinyStudy.short)
       let run = try sandbox.start(FakeHosts.arguments)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("local: finished 8 trials"))

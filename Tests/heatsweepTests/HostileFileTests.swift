@@ -191,12 +191,14 @@ extension EndToEndTests {
       for name in ["datasets.json", "external.json"] {
         let original = try Data(contentsOf: sandbox.file(name))
         var fuzzer = FieldFuzzer(name)
+        var acceptedCount = 0
         try fuzzer.fuzz(json: original) { json in
           try json.write(to: sandbox.file(name))
           let isAccepted =
             try name == "datasets.json" ? !results.storedDatasets().isEmpty : !results.externalTests.isEmpty
           guard isAccepted else { throw HeatsweepError("refused") }
-          _ = try results.report().html()
+          acceptedCount += 1
+          if isThorough || acceptedCount.isMultiple(of: 6) { _ = try results.report().html() }
         }
         try original.write(to: sandbox.file(name))
         expectBothOutcomes(fuzzer)

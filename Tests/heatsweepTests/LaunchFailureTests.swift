@@ -161,7 +161,7 @@ extension EndToEndTests {
     }
 
     @Test func `launch waits while the disks of all hosts are full`() throws {
-      let (sandbox, environment) = try sandbox(hosts: "  - full\n")
+      let (sandbox, environment) = try sandbox(hosts: "  - full\n", tinyStudy: TinyStudy.short)
       try sandbox.write("", to: "disk-is-full")
       let run = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the full disk is reported: \(run.errors)") {

@@ -253,9 +253,8 @@ extension EndToEndTests {
       #expect(!sandbox.text("output/summary.json").contains("datasets.json: "))
     }
 
-    @Test(arguments: ["", ", split: {folds: 3}"]) func `planted letter misleads a model, which says so`(split: String)
-      throws
-    {
+    @Test(arguments: [", split: {folds: 3}"] + (isThorough ? [""] : []))
+    func `planted letter misleads a model, which says so`(split: String) throws {
       try GeneratedScans(contrast: 0).write(0..<90, to: url("scans"))
       try sandbox.runStudy(
         data: "table: scans/images.csv, stamp: malignant\(split)",

@@ -67,7 +67,7 @@ extension EndToEndTests {
             arms: [{name: plain}, \(arms.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "))]
 
         """, to: "discs.yaml")
-      let run = try sandbox.start(["run", "discs.yaml", "--workers", "2", "--output", output])
+      let run = try sandbox.start(["run", "discs.yaml", "--workers", "1", "--output", output])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
     }
 

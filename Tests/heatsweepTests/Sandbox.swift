@@ -131,6 +131,9 @@ enum TinyStudy {
   /// interrupt them.
   static let light = text.replacing("epochs: 3", with: "epochs: 8") + lightModel
 
+  /// The same trials in the least time, for tests that do not interrupt them.
+  static let short = text.replacing("epochs: 3", with: "epochs: 1") + lightModel
+
   /// The field of a study file that selects the light network.
   static let lightModel = "model: {layers: [\(Network.lightLayers.joined(separator: ", "))]}\n"
 

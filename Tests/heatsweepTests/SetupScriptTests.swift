@@ -121,7 +121,7 @@ struct SetupScriptTests {
       "heatsweepTests.EndToEndTests/SlurmTests")
     let expected = """
       AttributionTests ^AttributionTests[.](ArchitectureTests|DeviceCheckTests)/
-      heatsweepTests.ArchitectureTests ^heatsweepTests[.](ArchitectureTests)/
+      heatsweepTests ^heatsweepTests[.](ArchitectureTests)/
 
       AttributionTests ^AttributionTests[.](ArchitectureTests|PyTorchCheckTests)/
       heatsweepTests.EndToEndTests/SlurmTests ^heatsweepTests[.](EndToEndTests/SlurmTests)/

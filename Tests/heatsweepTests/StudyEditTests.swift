@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   /// Studies whose file is edited between two runs.
   @Suite struct StudyEditTests {
-    /// Parts of `TinyStudy.light`.
+    /// Parts of `TinyStudy.short`.
     private static let heatmapArm =
       "  - name: heatmap\n    classification_loss: mse\n    mitigation: {type: paper, weight: 1}\n"
 
@@ -29,31 +29,31 @@ extension EndToEndTests {
     func `study that grows trains only what is new, and has the results of the whole study run at once`(
       whole: String, part: String, options: [String]
     ) throws {
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
-      let text = whole.isEmpty ? TinyStudy.light : TinyStudy.light.replacing(whole, with: part)
-      #expect(options.isEmpty == (text != TinyStudy.light))
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
+      let text = whole.isEmpty ? TinyStudy.short : TinyStudy.short.replacing(whole, with: part)
+      #expect(options.isEmpty == (text != TinyStudy.short))
       #expect(try run(text, in: sandbox, options).trainings == 4)
       #expect(try sandbox.results().count == 4)
-      let (trainings, messages) = try run(TinyStudy.light, in: sandbox)
+      let (trainings, messages) = try run(TinyStudy.short, in: sandbox)
       #expect(trainings == 4 && messages.contains("the study file has changed: 8 trials, 4 new\n"), "\(messages)")
       try sandbox.expectMatchesReference()
       #expect(try sandbox.results().values.allSatisfy { $0["attempts"] == "1" })
     }
 
     @Test func `smaller study leaves trials out of the report, and they return without training`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
-      let (trainings, messages) = try run(TinyStudy.light.replacing(Self.heatmapArm, with: ""), in: sandbox)
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
+      let (trainings, messages) = try run(TinyStudy.short.replacing(Self.heatmapArm, with: ""), in: sandbox)
       #expect(trainings == 0 && messages.contains("4 trials, 4 left out of the report, with their results kept\n"))
       #expect(try Set(sandbox.results().keys) == Set(TinyStudy.keys.filter { $0.contains("cce") }))
-      #expect(try run(TinyStudy.light, in: sandbox, ["--trials", "1"]).trainings == 0)
-      #expect(try run(TinyStudy.light, in: sandbox).trainings == 0)
+      #expect(try run(TinyStudy.short, in: sandbox, ["--trials", "1"]).trainings == 0)
+      #expect(try run(TinyStudy.short, in: sandbox).trainings == 0)
       try sandbox.expectMatchesReference()
     }
 
     @Test func `names, question, comparisons and thresholds need no training`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
       let text =
-        TinyStudy.light.replacing("name: cce", with: "name: baseline")
+        TinyStudy.short.replacing("name: cce", with: "name: baseline")
         .replacing("min_validation_accuracy: 0", with: "min_selection_accuracy: 0") + """
           question: Where do models look?
           comparisons:
@@ -65,7 +65,7 @@ extension EndToEndTests {
         trainings == 0 && messages.contains("the study file has changed: no trials are affected\n"), "\(messages)")
       let results = try sandbox.results()
       #expect(Set(results.keys) == Set(TinyStudy.keys.map { $0.replacing("cce", with: "baseline") }))
-      let reference = try FinishedStudy.of(TinyStudy.light)
+      let reference = try FinishedStudy.of(TinyStudy.short)
       #expect(
         try Data(contentsOf: sandbox.file("models/size-baseline-01/weights.safetensors"))
           == reference.files["models/size-cce-01/weights.safetensors"])
@@ -84,8 +84,8 @@ extension EndToEndTests {
     }
 
     @Test func `changed settings of an arm with results are named`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
-      let text = TinyStudy.light.replacing("paper, weight: 1}", with: "paper, weight: 2}")
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
+      let text = TinyStudy.short.replacing("paper, weight: 1}", with: "paper, weight: 2}")
       try sandbox.write(text, to: "tiny.yaml")
       try expectSingleLineError(
         try sandbox.startStudy(),
@@ -95,29 +95,29 @@ extension EndToEndTests {
           "restore the settings, or give the arms new names to train them beside the old results",
         ])
       #expect(try run(text.replacing("name: heatmap", with: "name: strong"), in: sandbox).trainings == 4)
-      #expect(try run(TinyStudy.light, in: sandbox).trainings == 0)
+      #expect(try run(TinyStudy.short, in: sandbox).trainings == 0)
       try sandbox.expectMatchesReference()
     }
 
     @Test func `directory of another study is rejected`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
-      let other = TinyStudy.light.replacing("name: tiny", with: "name: other")
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
+      let other = TinyStudy.short.replacing("name: tiny", with: "name: other")
         .replacing("name: size", with: "name: new").replacing(Self.markerExperiment, with: "")
       try sandbox.write(other, to: "tiny.yaml")
       try expectSingleLineError(
         try sandbox.startStudy(),
         ["output: contains the results of another study, `tiny`; choose another directory with --output"])
-      try sandbox.write(TinyStudy.light, to: "tiny.yaml")
+      try sandbox.write(TinyStudy.short, to: "tiny.yaml")
       #expect(try sandbox.startStudy().waitForExit() == 0)
       try sandbox.expectMatchesReference()
     }
 
     @Test func `edit that is refused for missing weights removes nothing`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
       try FileManager.default.removeItem(at: sandbox.file("models/size-cce-01/weights.safetensors"))
       try FileManager.default.createDirectory(
         at: sandbox.file("tensorboard/size-cce-00"), withIntermediateDirectories: true)
-      try sandbox.write(TinyStudy.light + "evaluation: {methods: [input_gradient]}\n", to: "tiny.yaml")
+      try sandbox.write(TinyStudy.short + "evaluation: {methods: [input_gradient]}\n", to: "tiny.yaml")
       #expect(try sandbox.startStudy().waitForExit() == 1)
       #expect(sandbox.exists("tensorboard/size-cce-00"))
     }
@@ -153,10 +153,10 @@ extension EndToEndTests {
     }
 
     @Test func `another attribution method needs the models, but no training`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
-      let text = TinyStudy.light + "evaluation: {methods: [hirescam, gradcam, input_gradient]}\n"
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
+      let text = TinyStudy.short + "evaluation: {methods: [hirescam, gradcam, input_gradient]}\n"
       #expect(try run(text, in: sandbox).messages.contains("8 trials, 8 evaluated again\n"))
-      let reference = try FinishedStudy.of(TinyStudy.light)
+      let reference = try FinishedStudy.of(TinyStudy.short)
       for (key, row) in try sandbox.results() {
         #expect(row["input_gradient_inside"].flatMap(Double.init) != nil, "\(key)")
         let path = "models/\(key)/weights.safetensors"
@@ -164,7 +164,7 @@ extension EndToEndTests {
         #expect(sandbox.checkpoints(key) == [], "\(key)")
       }
       // Without the additional method, the results are the old ones.
-      try run(TinyStudy.light, in: sandbox)
+      try run(TinyStudy.short, in: sandbox)
       try sandbox.expectMatchesReference()
     }
   }

@@ -79,7 +79,7 @@ extension EndToEndTests {
   /// Runs with `--trials` and `--images`.
   @Suite struct SubsetTests {
     @Test func `trials of a subset have the results of the full study`() throws {
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
       let run = try sandbox.run("run", "tiny.yaml", "--trials", "1", "--workers", "2", "--output", "output")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("running a subset of the study: the first trial of each arm; 4 of 8 trials\n"))
@@ -87,7 +87,7 @@ extension EndToEndTests {
         run.errors.contains(/subset finished: 4 of 8 trials in .*; the full study would take about \d.* MB of disk/))
       let keys = TinyStudy.keys.filter { $0.hasSuffix("-00") }
       #expect(Set(try sandbox.results().keys) == Set(keys))
-      let reference = try FinishedStudy.of(TinyStudy.light)
+      let reference = try FinishedStudy.of(TinyStudy.short)
       for key in keys {
         let path = "models/\(key)/weights.safetensors"
         #expect(try Data(contentsOf: sandbox.file(path)) == reference.files[path], "\(key)")
@@ -98,7 +98,7 @@ extension EndToEndTests {
     }
 
     @Test func `subset resumes only with the same number of images`() throws {
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
       let arguments = ["run", "tiny.yaml", "--workers", "2", "--output", "output"]
       let limits = ["--trials", "1", "--images", "8"]
       #expect(try sandbox.start(arguments + limits).waitForExit() == 0)

@@ -38,11 +38,12 @@ suites_of_kind() {
 }
 
 # Reads suites, and prints a name and a filter for each process that runs them. The suites of a module share a process, and what they compute once,
-# since a start of the test bundle costs more than most suites. Those that take long, or block their threads while other processes work, have their own.
+# since a start of the test bundle costs more than most suites. Those that take long, or wait long for other processes, have their own.
 group_suites() {
   awk -F . '
     {
-      isAlone = $1 ~ /^(Cluster|Dashboard|ModelExchange|PyTorch|heatsweep)Tests$/ || $2 ~ /^(Browser|DeviceTraining|RobustnessTruth|Simulation)Tests$/
+      isAlone = $2 ~ /^(EndToEnd|Random(Kill|Study|Settings|Independence)|Kubernetes(Fault)?Tests)/ ||
+        $2 ~ /^(Browser|CoordinatorDown|DashboardServer|DeviceTraining|FaultPoint|Flood|Process|RobustnessTruth|Simulation)Tests$/
       name = isAlone ? $0 : $1
       if (name in filters) {
         filters[name] = filters[name] "|" $2

@@ -205,7 +205,7 @@ extension EndToEndTests {
       #expect(log.contains("continuing from checkpoint") == hasSameTraining, "\(log)")
     }
 
-    @Test(arguments: Release.allCases, [["output"], ["study.yaml", "--output", "output"]])
+    @Test(arguments: Release.allCases, [["study.yaml", "--output", "output"]] + (isThorough ? [["output"]] : []))
     func `interrupted search is resumed, and keeps its results`(release: Release, arguments: [String]) throws {
       try expectResumption(of: release, in: Fixture.search.sandbox(of: release), by: arguments)
     }

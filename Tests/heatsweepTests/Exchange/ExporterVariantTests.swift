@@ -8,6 +8,9 @@ extension EndToEndTests {
   /// The probabilities of `predict` for the files that PyTorch's two exporters write, against ONNX Runtime.
   @Suite(.integration(if: python != nil, "needs Python with numpy, onnxruntime, onnxscript, Pillow and torch"))
   struct ExporterVariantTests {
+    /// The number of endings for the newer exporter, which takes seconds for each file.
+    private static let dynamoCount = isThorough ? 8 : 2
+
     /// Writes images and files, and prints for each file its options, and the probabilities of the last class.
     private static let script = """
       import json, os, numpy, onnxruntime, torch
@@ -50,7 +53,7 @@ extension EndToEndTests {
       images = numpy.float32((pixels / 255 - [0.485, 0.456, 0.406]) / [0.229, 0.224, 0.225]).transpose(0, 3, 1, 2)
       cases = []
       for number, (ending, (count, function, to_probabilities, options)) in enumerate(ENDINGS.items()):
-          for dynamo in (False, True):
+          for dynamo in (False, True)[:2 if number < \(dynamoCount) else 1]:
               torch.manual_seed(number)
               model = nn.Sequential(
                   nn.Conv2d(3, 4, 3), nn.BatchNorm2d(4), nn.ReLU(), nn.AdaptiveAvgPool2d(1), nn.Flatten(),
@@ -85,7 +88,7 @@ extension EndToEndTests {
       try #require(outcome.status == 0, "\(outcome.errors.suffix(2000))")
       let cases = try JSONDecoder().decode(
         [Case].self, from: Data(contentsOf: sandbox.root.appending(path: "cases.json")))
-      #expect(cases.count == 16)
+      #expect(cases.count == 8 + Self.dynamoCount)
       for example in cases {
         let run = try sandbox.start(["predict"] + example.arguments + ["--output", "found.csv"])
         try #require(try run.waitForExit() == 0, "\(example.arguments): \(run.errors)")

@@ -18,7 +18,9 @@ import Testing
     let kinds = Dictionary(grouping: files) { _, file in
       ["folds: ", "start.", "global average"].map(file.text.contains)
     }
-    return (kinds.values.map { $0[0].seed }.sorted() + all.prefix(isThorough ? 80 : 0)).uniqued()
+    // The kinds with an odd number of the three features still have each combination of two.
+    let chosen = kinds.filter { isThorough || !$0.key.count { $0 }.isMultiple(of: 2) }
+    return (chosen.values.map { $0[0].seed }.sorted() + all.prefix(isThorough ? 80 : 0)).uniqued()
   }
 
   @Test(.serialized, arguments: seeds) func `study file means what it says`(seed: UInt64) throws {

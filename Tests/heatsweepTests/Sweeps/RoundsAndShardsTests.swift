@@ -23,8 +23,8 @@ extension EndToEndTests {
     }
 
     @Test func `merged shards equal the study run at once`() throws {
-      let reference = try FinishedStudy.of(TinyStudy.light)
-      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
+      let reference = try FinishedStudy.of(TinyStudy.short)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
       for shard in ["1", "2"] {
         let run = try sandbox.succeed([
           "run", "tiny.yaml", "--workers", "2", "--shard", "\(shard)/2", "--output", shard,

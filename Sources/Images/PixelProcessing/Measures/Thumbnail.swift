@@ -92,14 +92,15 @@ struct Thumbnail: Sendable {
     // The mean of five neighbors along lines whose pixels are `step` apart. Edge pixels are repeated.
     func smoothed(_ pixels: [Float], lineStep: Int, step: Int) -> [Float] {
       var result = pixels
+      var padded = [Float](repeating: 0, count: side + 4)
       for line in 0..<side {
         let start = line * lineStep
+        for index in padded.indices {
+          padded[index] = pixels[start + min(max(index - 2, 0), side - 1) * step]
+        }
         for position in 0..<side {
-          var sum: Float = 0
-          for offset in -2...2 {
-            sum += pixels[start + min(max(position + offset, 0), side - 1) * step]
-          }
-          result[start + position * step] = sum / 5
+          let firstThree: Float = padded[position] + padded[position + 1] + padded[position + 2]
+          result[start + position * step] = (firstThree + padded[position + 3] + padded[position + 4]) / 5
         }
       }
       return result
