@@ -91,7 +91,7 @@ let training = group(
       name: "Models",
       dependencies: [
         "Attribution", "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels",
-        "ModelExchange", "Networks", "Randomness", "Statistics",
+        "ModelExchange", "Networks", "Parallelism", "Processes", "Randomness", "Statistics",
       ]),
     .target(
       name: "Mitigations",
@@ -102,7 +102,7 @@ let training = group(
       name: "Training",
       dependencies: [
         "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "Randomness", "Statistics", "Studies", "TrialResults",
+        "Networks", "Parallelism", "Processes", "Randomness", "Statistics", "Studies", "TrialResults",
       ]),
     .target(
       name: "Masking",
@@ -229,7 +229,7 @@ let interface = group(
       dependencies: [
         "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Kernels", "Mitigations",
         "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns",
-        "TrialResults", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
+        "Training", "TrialResults", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ]),
     .target(
       name: "Commands",
@@ -338,7 +338,8 @@ let tests: [Target] = [
     name: "TrainingTests",
     dependencies: [
       "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
-      "Mitigations", "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Statistics", "Studies",
+      "Mitigations", "ModelExchange", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Randomness",
+      "Statistics", "Studies",
       "StudyTestKit", "TestKit", "Training", "TrialResults", "TrialTestKit",
     ],
     resources: [.copy("Golden")]),

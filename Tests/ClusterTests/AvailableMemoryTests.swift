@@ -20,7 +20,16 @@ import Testing
       try file.deletingLastPathComponent().makeDirectory()
       try Data("\(text)\n".utf8).write(to: file)
     }
-    let memory = withExtendedLifetime(root) { AvailableMemory(root: URL(filePath: root.path)) }
+    let memory = withExtendedLifetime(root) { AvailableMemory(root: URL(filePath: root.path), environment: [:]) }
     #expect([memory.total, memory.free] == expected)
+  }
+
+  @Test(arguments: [
+    (["SLURM_MEM_PER_NODE": "30"], 30), (["SLURM_MEM_PER_CPU": "10", "SLURM_CPUS_ON_NODE": "4"], 40),
+    (["SLURM_MEM_PER_NODE": "0"], nil), (["SLURM_MEM_PER_NODE": "1e300"], nil),
+  ])
+  func `memory of a Slurm job counts`(environment: [String: String], mebibytes: Int?) {
+    let expected = mebibytes.map { $0 << 20 } ?? AvailableMemory(environment: [:]).total
+    #expect(AvailableMemory(environment: environment).total == expected)
   }
 }

@@ -115,7 +115,18 @@ import Testing
     host.workersPerGPU = 3
     host.threads = 2
     let facts = try facts("tar yes", "tar yes\nheatsweep-host gpus 2")
-    #expect(facts.defaultWorkerCount(for: host.applyingDevice(study)) == workers)
+    #expect(facts.workers(for: host.applyingDevice(study)).count == workers)
+  }
+
+  @Test(arguments: [("64000000000", 8), ("16000000000", 4), ("1000", 1), ("", 8), ("-5", 8)])
+  func `default number of workers fits the memory`(memory: String, count: Int) throws {
+    var host = HostSettings(name: "lab1", address: "lab1")
+    host.workerMemory = WorkerMemory(withCPU: 3e9, withGPU: 1e12)
+    let facts = try facts("tar yes", "tar yes\nheatsweep-host memory \(memory)")
+    #expect(facts.workers(for: host).count == count)
+    #expect((facts.workers(for: host).note == nil) == (count == 8))
+    host.workers = 7
+    #expect(facts.workers(for: host) == (7, nil))
   }
 
   @Test func `the check script runs on this machine`() throws {
@@ -131,6 +142,7 @@ import Testing
     let facts = try #require(HostFacts(text), "\(text)")
     #expect(facts.problem(for: bundle, directory: directory.path) == nil, "\(text)")
     #expect(facts.clientAddress == "10.0.0.1")
+    #expect(facts.memory == AvailableMemory(environment: [:]).total)
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["programs"])
   }
 

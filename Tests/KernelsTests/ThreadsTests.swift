@@ -80,11 +80,12 @@ import Testing
     let results = [1, 3].map { threads in
       Threads.setCount(threads)
       defer { Threads.setCount(1) }
-      var first = Buffer(repeating: 0, count: count)
-      var second = Buffer(repeating: 0, count: count)
+      let zeros = Buffer(repeating: 0, count: count)
+      var all = [AdamStep.Operands(parameter: x, gradient: x, firstMoment: zeros, secondMoment: zeros)]
       let step = AdamStep(number: 1, learningRate: 1e-3, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
-      let updated = step(parameter: x, gradient: x, firstMoment: &first, secondMoment: &second)
-      return ([updated, ElementWise.relu(x), ElementWise.add(x, x), first, second]).map(\.array)
+      step.update(&all)
+      let updated = [all[0].parameter, all[0].firstMoment, all[0].secondMoment]
+      return (updated + [ElementWise.relu(x), ElementWise.add(x, x)]).map(\.array)
     }
     #expect(results[0] == results[1])
   }

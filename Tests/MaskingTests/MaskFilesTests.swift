@@ -106,14 +106,14 @@ import Testing
       guard case .custom(let dataset) = study.experiments[0].source else { return }
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
 
-      func region(_ split: DatasetSplit, _ index: Int) -> [Bool] {
-        (0..<32 * 40).map { sets[split].classIndices[index] == 0 && Self.isMarked($0) }
+      func region(at position: Int) -> [Bool] {
+        (0..<32 * 40).map { sets.image(at: position).classIndices[0] == 0 && Self.isMarked($0) }
       }
 
       let files = try #require(try dataset.settings.imageFiles())
       let output = folder.appending(path: Self.output)
       let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: sets, files: files)
-      let (written, markedCount) = try maskFiles.write(region: region)
+      let (written, markedCount) = try maskFiles.write(regions: { $0.map(region) })
       #expect(markedCount == 12)
       let annotations = try JSONSerialization.jsonObject(
         with: Data(contentsOf: output.appending(path: "annotations.json")))
@@ -129,7 +129,8 @@ import Testing
         // The split does not change, so that results can be compared.
         #expect(marked[split].names == sets[split].names)
         for index in 0..<marked[split].count {
-          #expect(marked[split].irrelevantPixels(of: index) == region(split, index), "\(split) \(index)")
+          #expect(
+            marked[split].irrelevantPixels(of: index) == region(at: sets.position(split, index)), "\(split) \(index)")
         }
       }
     }
@@ -143,7 +144,7 @@ import Testing
       let (written, _) = try MaskFiles(
         of: .object, directory: folder.appending(path: Self.output), sets: sets,
         files: study.experiments[0].source.customDataset?.settings.imageFiles()
-      ).write(region: { _, _ in (0..<32 * 40).map(Self.isMarked) })
+      ).write(regions: { $0.map { _ in (0..<32 * 40).map(Self.isMarked) } })
       let masked = try Self.study(with: written, values: [], in: folder)
       let images = try ImageSets(ImageSets.Source(of: masked.trials()[0])).test
       #expect(!images.format.masksMarkIrrelevantRegion)
@@ -157,7 +158,7 @@ import Testing
         training: Self.images(8, seed: 1), validation: Self.images(200, seed: 2), test: Self.images(100, seed: 3))
       let output = folder.appending(path: "output")
       let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: planted, files: nil)
-      let (written, _) = try maskFiles.write(region: { planted[$0].mask(of: .marker, image: $1) })
+      let (written, _) = try maskFiles.write(regions: { $0.map { planted.image(at: $0).mask(of: .marker, image: 0) } })
       #expect(maskFiles.irrelevantValues == [1, 255] && written == .table(output.appending(path: "images.csv").path))
       let study = try Self.study("{table: output/images.csv, irrelevant: [255]}", in: folder)
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))

@@ -59,11 +59,9 @@ struct SimulatedGPUTests {
     try device.throwPendingError()
   }
 
-  @Test func `failed read gives NaN, and failed upload gives no images`() throws {
+  @Test func `failed read gives NaN`() throws {
     let memory = try #require(device.buffer(repeating: 1, count: 1).deviceMemory)
-    // The GPU stops after the memory for the images has been allocated.
-    #expect(device.store(StoredImages(count: 1, valuesPerImage: 1, bits: 8)) { _, _ in gpu.stopWorking() } == nil)
-    #expect(throws: DeviceError.self) { try device.throwPendingError() }
+    gpu.stopWorking()
     var value: Float = 0
     withUnsafeMutableBytes(of: &value) { memory.copy(to: $0) }
     #expect(value.isNaN)
@@ -76,8 +74,7 @@ struct SimulatedGPUTests {
     let invalid = device.buffer(repeating: 1, count: 4)
     #expect(throws: DeviceError.self) { try device.throwPendingError() }
     gpu.resumeWorking()
-    var first = valid
-    var second = valid
+    var all = [AdamStep.Operands(parameter: valid, gradient: invalid, firstMoment: valid, secondMoment: valid)]
     let view = StridedView(contiguous: [2, 2]).transposed([1, 0])
     let step = AdamStep(number: 1, learningRate: 0.1, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
     let uses: [() -> Buffer] = [
@@ -86,8 +83,11 @@ struct SimulatedGPUTests {
       { device.elements(of: view, in: invalid) },
       { device.add(invalid, to: valid, view) },
       { device.add(valid, to: invalid, view) },
-      { device.apply(step, to: valid, gradient: invalid, firstMoment: &first, secondMoment: &second) },
-      { device.apply(.relu, to: first) },
+      {
+        device.apply(step, to: &all)
+        return all[0].parameter
+      },
+      { device.apply(.relu, to: all[0].firstMoment) },
     ]
     for (index, use) in uses.enumerated() {
       let result = use()
@@ -95,6 +95,15 @@ struct SimulatedGPUTests {
       #expect(result[0].isNaN, "use \(index)")
       #expect(throws: DeviceError.self, "use \(index)") { try device.throwPendingError() }
     }
+  }
+
+  @Test func `weights are uploaded once, unless that fails`() throws {
+    let weights = Buffer([1, 2])
+    gpu.stopWorking()
+    #expect(throws: DeviceError.self) { try device.run { try checkingDevice { weights.keptOnDefaultDevice } } }
+    gpu.resumeWorking()
+    let copies = (0..<2).map { _ in device.run { weights.keptOnDefaultDevice } }
+    #expect(copies[0] === copies[1] && copies[0].device != nil && copies[0].array == [1, 2])
   }
 
   @Test func `freed memory is used again`() throws {

@@ -106,40 +106,18 @@ struct TorchDeviceTests {
     try device.throwPendingError()
   }
 
-  /// In several parts of a large dataset, and in the order of the indices.
-  @Test(arguments: [8, 16]) func `stored images have the values of network input`(bits: Int) throws {
-    let images = StoredImages(count: 5, valuesPerImage: 6, bits: bits)
-
-    func value(_ image: Int, _ position: Int) -> Int {
-      (image * 6 + position) * (bits == 8 ? 8 : 2184)
-    }
-
-    let memory = try #require(
-      device.store(images) { image, target in
-        for position in 0..<6 {
-          if bits == 8 {
-            target[position] = UInt8(value(image, position))
-          } else {
-            target.storeBytes(of: UInt16(value(image, position)), toByteOffset: 2 * position, as: UInt16.self)
-          }
-        }
-      })
-    let largest: Float = bits == 8 ? 127.5 : 32767.5
-    let expected = [4, 0, 4].flatMap { image in (0..<6).map { Float(value(image, $0)) / largest - 1 } }
-    #expect(device.images(memory, images, at: [4, 0, 4]).array == expected)
-    try device.throwPendingError()
-  }
-
   /// Adam updates moments in place unless something else refers to them.
   @Test func `shared moments are not overwritten`() throws {
-    var first = buffer([1, 2])
-    var second = buffer([3, 4])
-    let held = first
+    let held = buffer([1, 2])
     let step = AdamStep(number: 3, learningRate: 0.1, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
     let parameter = buffer([5, 6])
-    let updated = step(parameter: parameter, gradient: buffer([1, -1]), firstMoment: &first, secondMoment: &second)
+    var all = [
+      AdamStep.Operands(
+        parameter: parameter, gradient: buffer([1, -1]), firstMoment: held, secondMoment: buffer([3, 4]))
+    ]
+    step.update(&all)
     #expect(held.array == [1, 2] && parameter.array == [5, 6])
-    #expect(updated.array != [5, 6] && first.array != [1, 2])
+    #expect(all[0].parameter.array != [5, 6] && all[0].firstMoment.array != [1, 2])
     try device.throwPendingError()
   }
 }

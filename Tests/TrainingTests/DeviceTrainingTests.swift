@@ -210,7 +210,7 @@ struct DeviceTrainingTests {
   }
 
   /// While a GPU computes a step, the CPU prepares the next ones. So it must not wait for the GPU, except to read the
-  /// losses of ten steps. Copied to the GPU are the positions of the images, their classes and their masks, also as the
+  /// losses of ten steps. Copied to the GPU are the images, their classes and their masks, also as the
   /// classes' one-hot vectors for the squared error. The limits of operators are 10 % above the numbers of v0.3.0.
   @Test(.needsSimulatedGPU, arguments: [(false, 2, 130), (true, 4, 225)])
   func `training steps do not wait for a GPU`(hasHeatmap: Bool, maxUploads: Int, maxOperators: Int) throws {

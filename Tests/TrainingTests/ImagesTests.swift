@@ -12,6 +12,19 @@ import Testing
 import Training
 import TrialTestKit
 
+extension Augmentation {
+  /// Returns some augmented images in 8 bits, with their masks.
+  fileprivate func apply(to images: ImageDataset, _ indices: [Int], seeds: [UInt64]) -> ImageDataset {
+    let masked = applyToMasks(of: images.subset(indices), seeds: seeds)
+    let values = zip(indices, seeds).flatMap { pixels(of: $0, in: images, channels: 1, seed: $1) }
+    var format = images.format
+    format.bits = 8
+    return ImageDataset(
+      format: format, intensities: .uint8(values.map { UInt8(($0 + 1) * 127.5 + 0.5) }), masks: Array(masked.masks),
+      classIndices: masked.classIndices, hasMask: masked.hasMask, groupIndices: masked.groupIndices)
+  }
+}
+
 /// Augmentation is a function of the seed.
 @Suite struct AugmentationTests {
   private static let images = ImageDataset(synthetic: .tag, count: 8, seed: 4)
@@ -95,6 +108,19 @@ import TrialTestKit
     // An image does not depend on the rest of the batch.
     let alone = changed(augmentation, [2], seeds: [3])
     #expect(alone.bytes(of: 0) == changed(augmentation).bytes(of: 2))
+  }
+
+  @Test func `each channel of a color image is transformed like a gray image`() {
+    var format = Self.images.format
+    format.channels = 3
+    let planes = (0..<3).map(Self.images.bytes(of:))
+    let color = ImageDataset(
+      format: format, intensities: .uint8((0..<format.valuesPerImage).map { planes[$0 % 3][$0 / 3] }),
+      masks: Self.images.mask(of: 0), classIndices: [0])
+    let augmentation = Augmentation(flips: [.vertical], shift: 0.2, rotation: 40)
+    let expected = (0..<3).map { augmentation.pixels(of: $0, in: Self.images, channels: 1, seed: 5) }
+    let found = augmentation.pixels(of: 0, in: color, channels: 3, seed: 5)
+    #expect(found.indices.allSatisfy { found[$0] == expected[$0 % 3][$0 / 3] })
   }
 
   @Test func `augmented images keep their groups`() {

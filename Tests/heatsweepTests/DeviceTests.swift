@@ -64,6 +64,34 @@ extension EndToEndTests {
       try expectResultsOfCPU(sandbox, count: 8)
     }
 
+    /// The second GPU has enough memory for the self-test only, and the third stops working near the end.
+    @Test(.needsSimulatedGPU) func `predict gives the probabilities of the CPU on a GPU, or none`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+
+      func predict(_ name: String, on gpus: [(memory: Int, operators: Int)]) throws -> ProgramRun {
+        let environment = try SimulatedGPU.makeGPUs(gpus, in: sandbox.root.appending(path: "devices-\(name)"))
+        let options = ["--output", "\(name).csv", "--heatmaps", name]
+        let run = try sandbox.start(["predict", "output", "--trial", "0"] + options, environment: environment)
+        try run.waitForExit()
+        return run
+      }
+
+      func numbers(_ name: String) throws -> [Double] {
+        try sandbox.rows("\(name).csv").flatMap { $0.sorted(by: <).compactMap { Double($0.value) } }
+      }
+
+      #expect(try !predict("cpu", on: []).errors.contains("computing on"))
+      #expect(try predict("gpu", on: [(0, 0)]).errors.contains("computing on simulated GPU 0"))
+      #expect(try predict("small", on: [(10_000_000, 0)]).errors.contains("continuing on the CPU"))
+      // The number of operators is the third member of `SharedState` in `gpu.cpp`.
+      let state = try Data(contentsOf: sandbox.root.appending(path: "devices-gpu/nvidia0"))
+      let operators = state.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 16, as: Int.self) }
+      #expect(try predict("broken", on: [(0, operators - 5)]).errors.contains("launch failure; try --device cpu"))
+      #expect(try zip(numbers("gpu"), numbers("cpu")).map { abs($0 - $1) }.max() ?? 1 < 2e-3)
+      #expect(try numbers("small") == numbers("cpu"))
+      #expect(throws: (any Error).self) { try numbers("broken") }
+    }
+
     /// A worker needs 40 MB.
     @Test(.needsSimulatedGPU) func `GPU with too little memory for two workers gets one`() throws {
       let sandbox = try StudySandbox()

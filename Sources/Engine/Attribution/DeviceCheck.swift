@@ -38,7 +38,7 @@ package enum DeviceCheck {
     } catch {
       throw Failure(description: "\(name) fails in a test: \(error)")
     }
-    return (found, try DefaultDevice.$current.withValue(nil, operation: compute))
+    return (found, try onCPU(compute))
   }
 
   package static func compare(_ found: [String: [Float]], with expected: [String: [Float]]) throws {

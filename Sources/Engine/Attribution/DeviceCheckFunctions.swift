@@ -36,6 +36,7 @@ extension DeviceCheck {
     Function("apply(divide)") { [ElementWise.divide(x, positive)] },
     Function("apply(selectWherePositive)") { [ElementWise.select(x, wherePositive: ElementWise.relu(y))] },
     Function("apply(geluGradient)") { [ElementWise.gelu(x, derivative: 1, times: y)] },
+    Function("apply(movingAverage)") { [ElementWise.movingAverage(x, adding: y, decay: 0.8)] },
     Function("sum") { [PerChannel.sum(x, channels: 4)] },
     Function("indices") { [numbers(indices)] },
     Function("argmax") { [numbers(maxima)] },
@@ -59,17 +60,6 @@ extension DeviceCheck {
     Function("channelMoments") { [moments.mean, moments.variance] },
     Function("normalize", normalize),
     Function("normalizationGradient", normalizationGradient),
-    // Only `images` can read what is stored, so just the errors of `store` have its name.
-    Function("store") {
-      _ = store(StoredImages(count: 3, valuesPerImage: 2, bits: 8))
-      return []
-    },
-    Function("images") { [images(bits: 8), images(bits: 16)] },
-    Function("resample") {
-      // The image moves to the left by half a pixel.
-      let image = Buffer([2, 4, 6, 8]).onDefaultDevice
-      return [device?.resample(image, size: (1, 2, 2, 1), transforms: [1, 0, 0.5, 0, 1, 0]) ?? Buffer([3, 2, 7, 4])]
-    },
     Function("maximum") { windows.flatMap(maximum) },
     Function("matrixProduct") {
       [
@@ -81,10 +71,12 @@ extension DeviceCheck {
     Function("convolutionGradients") { convolutions.flatMap(convolutionGradients) },
     Function("apply(AdamStep)") {
       let step = AdamStep(number: 2, learningRate: 0.5, beta1: 0.6, beta2: 0.8, epsilon: 1e-8, weightDecay: 0.2)
-      var first = x
-      var second = positive
-      let updated = step(parameter: x, gradient: y, firstMoment: &first, secondMoment: &second)
-      return [updated, first, second]
+      var all = [
+        AdamStep.Operands(parameter: x, gradient: y, firstMoment: x, secondMoment: positive),
+        AdamStep.Operands(parameter: scale, gradient: shift, firstMoment: shift, secondMoment: scale),
+      ]
+      step.update(&all)
+      return all.flatMap { [$0.parameter, $0.firstMoment, $0.secondMoment] }
     },
   ]
 
@@ -170,17 +162,6 @@ extension DeviceCheck {
       transposed(affine.x, rows: pixels), output: standardizedChannels, x: transposed(x, rows: pixels),
       rowLength: pixels, epsilon: epsilon)
     return [transposed(gradient, rows: 4), affine.scale, affine.offset]
-  }
-
-  /// Stores images with 0, 40 and 80 % of the full brightness.
-  private static func store(_ images: StoredImages) -> (any DeviceMemory)? {
-    device?.store(images) { index, target in target.initializeMemory(as: UInt8.self, repeating: UInt8(102 * index)) }
-  }
-
-  private static func images(bits: Int) -> Buffer? {
-    guard let device else { return Buffer([0.6, 0.6, -1, -1]) }
-    let images = StoredImages(count: 3, valuesPerImage: 2, bits: bits)
-    return store(images).map { device.images($0, images, at: [2, 0]) }
   }
 
   private static func maximum(_ window: Window) -> [Buffer?] {

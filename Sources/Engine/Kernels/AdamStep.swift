@@ -1,8 +1,23 @@
 import CProcessor
 import Foundation
 
-/// One step of Adam (Kingma and Ba, 2015), or with weight decay AdamW (Loshchilov and Hutter, 2019), for one parameter.
+/// One step of Adam (Kingma and Ba, 2015), or with weight decay AdamW (Loshchilov and Hutter, 2019).
 package struct AdamStep: Sendable {
+  /// A parameter with its gradient and its moments, all of the same size.
+  package struct Operands {
+    package var parameter: Buffer
+    package var gradient: Buffer
+    package var firstMoment: Buffer
+    package var secondMoment: Buffer
+
+    package init(parameter: Buffer, gradient: Buffer, firstMoment: Buffer, secondMoment: Buffer) {
+      self.parameter = parameter
+      self.gradient = gradient
+      self.firstMoment = firstMoment
+      self.secondMoment = secondMoment
+    }
+  }
+
   /// The number of the step, counted from 1.
   package let number: Int
 
@@ -37,24 +52,30 @@ package struct AdamStep: Sendable {
     stepSize = Float(learningRate) / correction1
   }
 
-  /// Updates the moments and computes the new parameter. Moments that are not shared are updated in place, since memory
-  /// bandwidth limits the speed.
-  /// - Returns: the new parameter, in the gradient's memory if that is not shared.
-  package func callAsFunction(
-    parameter: Buffer, gradient: consuming Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
-  ) -> Buffer {
-    precondition(
-      parameter.count == gradient.count && parameter.count == firstMoment.count
-        && parameter.count == secondMoment.count,
-      "a parameter, its gradient and its moments must have the same number of elements")
-    if let device = commonDevice(parameter, gradient) {
-      return device.apply(
-        self, to: parameter, gradient: gradient, firstMoment: &firstMoment, secondMoment: &secondMoment)
+  /// Replaces the parameters and their moments by those after the step. A device updates all of them at once.
+  ///
+  /// Moments and gradients that are not shared are overwritten, since memory bandwidth limits the speed.
+  package func update(_ all: inout [Operands]) {
+    if let device = all.lazy.compactMap({ commonDevice($0.parameter, $0.gradient) }).first {
+      return device.apply(self, to: &all)
     }
-    if !isKnownUniquelyReferenced(&firstMoment) { firstMoment = Buffer(copying: firstMoment) }
-    if !isKnownUniquelyReferenced(&secondMoment) { secondMoment = Buffer(copying: secondMoment) }
-    let result = Buffer.reusing(&gradient)
-    let pointers = (gradient: gradient.pointer, first: firstMoment.pointer, second: secondMoment.pointer)
+    for index in all.indices {
+      update(&all[index])
+    }
+  }
+
+  private func update(_ operands: inout Operands) {
+    if !isKnownUniquelyReferenced(&operands.firstMoment) {
+      operands.firstMoment = Buffer(copying: operands.firstMoment)
+    }
+    if !isKnownUniquelyReferenced(&operands.secondMoment) {
+      operands.secondMoment = Buffer(copying: operands.secondMoment)
+    }
+    let parameter = operands.parameter
+    let result = Buffer.reusing(&operands.gradient)
+    let pointers = (
+      gradient: operands.gradient.pointer, first: operands.firstMoment.pointer, second: operands.secondMoment.pointer
+    )
     let blockCount = (parameter.count + Self.blockSize - 1) / Self.blockSize
     // The moments of an inactive unit decay to subnormal numbers, with which x86 is slow.
     Threads.parallelFor(blockCount, flushesSubnormals: true) { blocks in
@@ -64,7 +85,7 @@ package struct AdamStep: Sendable {
         first: pointers.first + start, second: pointers.second + start,
         count: min(blocks.upperBound * Self.blockSize, parameter.count) - start)
     }
-    return result
+    operands.parameter = result
   }
 
   /// Updates `count` elements. The pointers point into buffers that the caller keeps alive.

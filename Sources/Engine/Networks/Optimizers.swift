@@ -56,21 +56,31 @@ package struct Adam: Optimizer {
     learningRate: (_ parameter: String) -> Double
   ) {
     state.steps += 1
+    // The keys are the bits of the rates, since a rate of NaN is not equal to itself.
+    var groups: [UInt64: (names: [String], operands: [AdamStep.Operands])] = [:]
     while let (name, gradient) = gradients.popLast() {
-      let step = AdamStep(
-        number: state.steps, learningRate: learningRate(name), beta1: 0.9, beta2: 0.999, epsilon: 1e-8,
-        weightDecay: weightDecay)
       let parameter = parameters[name]
       // The moments are removed from the state, so that the buffers are uniquely referenced and can be updated in
       // place.
-      var firstMoment = takeMoment("adam_m/\(name)", like: parameter)
-      var secondMoment = takeMoment("adam_v/\(name)", like: parameter)
-      let updated = step(
-        parameter: parameter.buffer, gradient: takeBuffer(of: consume gradient), firstMoment: &firstMoment,
-        secondMoment: &secondMoment)
-      parameters[name] = Tensor(parameter.shape, updated)
-      state.slots["adam_m/\(name)"] = Tensor(parameter.shape, firstMoment)
-      state.slots["adam_v/\(name)"] = Tensor(parameter.shape, secondMoment)
+      let operands = AdamStep.Operands(
+        parameter: parameter.buffer, gradient: gradient.buffer,
+        firstMoment: takeMoment("adam_m/\(name)", like: parameter),
+        secondMoment: takeMoment("adam_v/\(name)", like: parameter))
+      let rate = learningRate(name).bitPattern
+      groups[rate, default: ([], [])].names.append(name)
+      groups[rate]?.operands.append(operands)
+    }
+    while var group = groups.popFirst() {
+      let step = AdamStep(
+        number: state.steps, learningRate: Double(bitPattern: group.key), beta1: 0.9, beta2: 0.999, epsilon: 1e-8,
+        weightDecay: weightDecay)
+      step.update(&group.value.operands)
+      for (name, updated) in zip(group.value.names, group.value.operands) {
+        let shape = parameters[name].shape
+        parameters[name] = Tensor(shape, updated.parameter)
+        state.slots["adam_m/\(name)"] = Tensor(shape, updated.firstMoment)
+        state.slots["adam_v/\(name)"] = Tensor(shape, updated.secondMoment)
+      }
     }
   }
 

@@ -10,6 +10,8 @@ package enum GPUProbe {
 
     /// Advice on fixing the problem; `nil` if this machine has no GPU.
     package let fix: String?
+
+    package static let noGPU = Failure(description: "no GPU found", fix: nil)
   }
 
   /// Less is not enough to train even a small model, besides what PyTorch itself needs.
@@ -30,7 +32,7 @@ package enum GPUProbe {
   package static func run(
     python: String, devices: String = ProcessInfo.processInfo.environment["HEATSWEEP_DEVICES"] ?? "/dev"
   ) throws(Failure) -> TorchInstallation {
-    guard hasGPU(devices) else { throw Failure(description: "no GPU found", fix: nil) }
+    guard hasGPU(devices) else { throw .noGPU }
     var installation: TorchInstallation
     do {
       installation = try TorchInstallation(python: python)

@@ -10,9 +10,6 @@ package final class TorchDevice: Device {
   /// The index among the devices of the same type.
   package let index: Int
 
-  /// The maximum number of bytes that `store` uses for a set of images.
-  let maxDatasetSize: Int
-
   let library: TorchLibrary
   private let state = Mutex(State())
 
@@ -30,7 +27,7 @@ package final class TorchDevice: Device {
   }
 
   package struct Statistics: Sendable, Equatable {
-    /// Calls of PyTorch's operators. Views, which only describe memory, do not count.
+    /// Calls of PyTorch's operators. Views and allocations, which compute nothing, do not count.
     package var operators = 0
 
     /// The number of copies from main memory to the device.
@@ -55,9 +52,6 @@ package final class TorchDevice: Device {
     library = try TorchLibrary(directory: installation.libraryDirectory)
     self.type = type
     self.index = index
-    // Each of the three splits gets a sixth of the free memory at most, so that half of it remains for training.
-    let gpu = installation.gpus.first { ($0.type, $0.index) == (type, index) }
-    maxDatasetSize = gpu.map { $0.freeMemory / 6 } ?? .max
     try describingErrors(check)
   }
 
@@ -244,11 +238,10 @@ extension TorchDevice {
   /// An uninitialized tensor; contiguous if `strides` is `nil`.
   func empty(_ sizes: [Int], strides: [Int]? = nil, _ type: ElementType = .float32) -> TorchTensor {
     var handle: TensorHandle?
-    _ = run {
-      library.emptyStrided(
-        Int64(sizes.count), sizes.map(Int64.init), (strides ?? Shape(sizes).strides).map(Int64.init),
-        library.elementTypes[type]!, library.deviceTypes[self.type]!, Int32(index), &handle)
-    }
+    let status = library.emptyStrided(
+      Int64(sizes.count), sizes.map(Int64.init), (strides ?? Shape(sizes).strides).map(Int64.init),
+      library.elementTypes[type]!, library.deviceTypes[self.type]!, Int32(index), &handle)
+    if status != 0 { record(library.errorMessage) }
     return TorchTensor(handle, on: self, sizes: sizes, strides: strides, type)
   }
 
@@ -266,7 +259,7 @@ extension TorchDevice {
   }
 
   /// Copies elements from main memory to a tensor with one axis, and returns whether that succeeded.
-  func upload(_ bytes: UnsafeRawBufferPointer, to target: TorchTensor) -> Bool {
+  private func upload(_ bytes: UnsafeRawBufferPointer, to target: TorchTensor) -> Bool {
     guard let address = bytes.baseAddress, target.count > 0 else { return true }
     state.withLock { $0.statistics.uploads += 1 }
     let source = tensor(on: UnsafeMutableRawPointer(mutating: address), count: target.count, target.elementType)

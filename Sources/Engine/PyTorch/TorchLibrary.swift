@@ -146,7 +146,7 @@ final class TorchLibrary: @unchecked Sendable {
 
 /// The element types that heatsweep uses, with PyTorch's names.
 enum ElementType: String, CaseIterable {
-  case float32, int64, uint8, int16
+  case float32, int64
 }
 
 /// The kinds of processors that PyTorch supports and heatsweep uses, with PyTorch's names.

@@ -22,6 +22,8 @@ final class TorchTensor: DeviceMemory {
 
   var device: any Device { torch }
 
+  var isValid: Bool { handle != nil }
+
   var count: Int { sizes.reduce(1, *) }
 
   /// An invalid tensor of the same sizes, which replaces this one if its elements could not be written.

@@ -59,6 +59,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   package var valuesPerImage: Int { pixelsPerImage * channels }
 
+  /// The size of `ImageDataset.record(of:)` in bytes. It is even, so that values of 16 bits stay aligned.
+  package var recordSize: Int { (valuesPerImage * bits / 8 + pixelsPerImage + 1) / 2 * 2 }
+
   package var regions: Set<Region> { Set(segments.compactMap(\.region)) }
 
   /// The names of the regions that the dataset has besides `inside`, in alphabetical order.
@@ -265,16 +268,7 @@ package struct ImageDataset: Sendable {
   /// - Parameter channels: the number of channels of the format, or 3 to repeat a gray image.
   package func pixels(of index: Int, channels: Int) -> [Float] {
     precondition(format.channels == 1 || format.channels == channels, "color images need a network with 3 channels")
-    let values = intensities.normalized(in: valueRange(of: index))
-    let copies = channels / format.channels
-    guard copies > 1 else { return values }
-    var repeated = [Float](repeating: 0, count: values.count * copies)
-    for copy in 0..<copies {
-      for index in values.indices {
-        repeated[index * copies + copy] = values[index]
-      }
-    }
-    return repeated
+    return intensities.normalized(in: valueRange(of: index)).repeatingEach(channels / format.channels)
   }
 
   /// The fold of an image; 0 without a cross-validation.
@@ -286,6 +280,14 @@ package struct ImageDataset: Sendable {
   package func mask(of index: Int) -> [UInt8] {
     let range = pixelRange(of: index)
     return masks.withUnsafeBytes { Array(UnsafeRawBufferPointer(rebasing: $0[range])) }
+  }
+
+  /// Returns the pixels and then the mask of an image, padded to `ImageFormat.recordSize`.
+  package func record(of index: Int) -> Data {
+    var bytes = intensities.slice(valueRange(of: index)).withUnsafeBytes { Data($0) }
+    bytes.append(contentsOf: mask(of: index))
+    bytes.count = format.recordSize
+    return bytes
   }
 
   package func className(of index: Int) -> String {

@@ -264,31 +264,24 @@ extension ImageSets {
     return sets
   }
 
-  /// Returns the original sets with other pixels and masks, in main memory.
+  /// Returns the original sets with other pixels and masks.
   /// - Parameters:
+  ///   - records: the `ImageDataset.record(of:)` of the new image at each position.
   ///   - change: a text that identifies the change, from which the new digests are derived.
-  ///   - image: returns the image at a position with its new pixels and mask. Called for each position in order.
-  package func changingImages(
-    _ change: String, _ image: (_ position: Int) throws -> ImageDataset
-  ) rethrows -> ImageSets {
-    var file = Data()
+  package func replacingImages(by records: Data, change: String) -> ImageSets {
+    let format = training.format
     var splits: [SplitMetadata] = []
     for split in DatasetSplit.allCases {
       let images = original[split]
       var metadata = images.metadata
       metadata.digest = sha256("\(images.digest) \(change)".utf8)
       for (index, position) in original.positions(of: split).enumerated() {
-        let changed = try image(position)
-        metadata.intensityPositions[index] = file.count
-        changed.intensities.slice(changed.valueRange(of: 0)).withUnsafeBytes { file.append(contentsOf: $0) }
-        metadata.maskPositions[index] = file.count
-        file.append(contentsOf: changed.mask(of: 0))
-        // Values of 16 bits begin at an even position.
-        if !file.count.isMultiple(of: 2) { file.append(0) }
+        metadata.intensityPositions[index] = position * format.recordSize
+        metadata.maskPositions[index] = position * format.recordSize + format.valuesPerImage * format.bits / 8
       }
       splits.append(metadata)
     }
-    let datasets = splits.map { ImageDataset(format: training.format, file: file, metadata: $0) }
+    let datasets = splits.map { ImageDataset(format: format, file: records, metadata: $0) }
     return ImageSets(training: datasets[0], validation: datasets[1], test: datasets[2])
   }
 }

@@ -139,3 +139,17 @@ extension Intensities: Equatable {
       && first.withUnsafeBytes { first in second.withUnsafeBytes { first.elementsEqual($0) } }
   }
 }
+
+extension [Float] {
+  /// Returns each value several times in a row, which gives a gray image several channels.
+  func repeatingEach(_ copies: Int) -> [Float] {
+    guard copies > 1 else { return self }
+    var repeated = [Float](repeating: 0, count: count * copies)
+    for copy in 0..<copies {
+      for index in indices {
+        repeated[index * copies + copy] = self[index]
+      }
+    }
+    return repeated
+  }
+}

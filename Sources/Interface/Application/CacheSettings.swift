@@ -2,6 +2,7 @@ import Datasets
 import Files
 import Foundation
 import Processes
+import Studies
 import Terminal
 import Training
 
@@ -43,6 +44,26 @@ package struct CacheSettings {
     if let path { arguments += ["--cache", URL(filePath: path).path] }
     if let explicitLimit { arguments += ["--cache-limit", "\(explicitLimit)"] }
     return arguments
+  }
+
+  /// Returns a warning if the features and crops of a study do not fit into the cache or onto its disk.
+  func warning(for study: Study, like trials: [Trial]) -> String? {
+    let (features, crops) = study.estimatedCacheUsage(like: trials)
+    let free = directory.flatMap { DiskSpace(directory: $0).freeBytes(ifTooFewFor: features + crops) }
+    let disk = free.map {
+      """
+      the cache needs about \((features + crops).formattedBytes), and its disk has \($0.formattedBytes) free. Give \
+      `run` a --cache on another disk
+      """
+    }
+    // Without a cache, small features stay in memory.
+    guard features > Double(directory == nil ? FeatureCache.maxBytesInMemory : maxFeatureBytes) else { return disk }
+    let limit = """
+      the features of frozen layers take about \(features.formattedBytes), which exceeds the limit of the cache. Give \
+      `run` the option --cache-limit \(String(format: "%.0f", (features / 1e9).rounded(.up))), or they are computed \
+      again and again, which takes many times as long
+      """
+    return disk.map { "\(limit). With that, \($0)" } ?? limit
   }
 
   /// Returns the settings with which the study of an output directory was last run, so that other commands keep its

@@ -71,21 +71,14 @@ package enum MachineCheck {
     guard let available = AvailableMemory().free.map(Double.init) else {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
-    // The memory of a worker that trains the small CNN `compact`, or VGG16 with batch size 8, images included
-    // (`scripts/bench` prints the peak memory use).
+    // The memory of a worker that trains the small CNN `compact`. `check` estimates that of other studies.
     let compactWorkerBytes = 200_000_000.0
-    let vgg16WorkerBytes = 1_000_000_000.0
     let message = "\(available.formattedBytes) available"
     if available < compactWorkerBytes {
       return .error(
         "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
     }
-    if available >= Double(AvailableCores.count) * vgg16WorkerBytes { return .ok("memory", message) }
-    let workers = Int(available / vgg16WorkerBytes)
-    let advice = workers > 0 ? "train VGG16 with --workers \(workers)" : "close other programs before training VGG16"
-    return .warning(
-      "memory", "\(message) for \(AvailableCores.count.counted("core"))",
-      fix: "\(advice); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
+    return .ok("memory", message)
   }
 
   private static func checkLibraries() -> [CheckResult] {

@@ -9,8 +9,8 @@ struct CheckCommand: ParsableCommand {
     discussion: """
       Reads the study file and loads the images of each experiment like a run would. Prints the number of images per \
       class and split, the columns that are associated with the class, and warnings, such as duplicates across \
-      splits. Prints the plan: arms, trials, estimated time and disk space. Writes a page with example images, and \
-      a table of all images.
+      splits. Prints the plan: arms, trials, estimated time, memory and disk space. Writes a page with example \
+      images, and a table of all images.
 
       Images are \(ImageFileName.formats) files.
 
@@ -31,6 +31,6 @@ struct CheckCommand: ParsableCommand {
     let datasets = cache.settings.makeDatasetStore()
     let file = try study.source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let loadedStudy = try study.source.load(file, shard: nil, output: nil, datasets: datasets)
-    try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) })
+    try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) }, cache: cache.settings)
   }
 }

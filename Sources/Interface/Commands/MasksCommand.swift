@@ -45,6 +45,7 @@ struct MasksCommand: ParsableCommand {
   @Option(help: .value("directory", "Output directory (default: heatsweep-masks-NAME)."), completion: .directory)
   var output: String?
 
+  @OptionGroup var device: DeviceOptions
   @OptionGroup var cache: CacheOptions
 
   func validate() throws {
@@ -55,7 +56,7 @@ struct MasksCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     let session = MaskSession(
       study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
-      cache: cache.settings, command: commandLine)
+      cache: cache.settings, device: device.request, command: commandLine)
     writeOutput(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }
 
@@ -63,6 +64,8 @@ struct MasksCommand: ParsableCommand {
   private var commandLine: String {
     var words = ["heatsweep", "masks", study.path] + cache.settings.arguments
     if study.skip.skipDamaged { words.append("--skip-damaged") }
+    if let setting = device.setting { words += ["--device", setting.rawValue] }
+    if let python = device.python.path { words += ["--python", python] }
     if irrelevant { words.append("--irrelevant") }
     if let experiment { words += ["--experiment", experiment] }
     if let output { words += ["--output", output] }

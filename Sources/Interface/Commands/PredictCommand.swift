@@ -6,6 +6,7 @@ import Files
 import Foundation
 import Kernels
 import Logging
+import Models
 import Processes
 import Terminal
 
@@ -76,6 +77,7 @@ struct PredictCommand: ParsableCommand {
   @OptionGroup var skip: SkipDamagedOption
 
   @OptionGroup var selection: ModelSelectionOptions
+  @OptionGroup var device: DeviceOptions
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
@@ -103,24 +105,31 @@ struct PredictCommand: ParsableCommand {
   }
 
   private func classify() throws -> PredictionTable {
-    let writer = heatmaps.map {
-      HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass)
-    }
     switch try model.read() {
     case .file(let pipeline, _):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
       guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-      return try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input)
+      return try classify(with: pipeline)
     case .study(let results):
       let members = try selection.ensembleMembers(in: results)
       if images.isEmpty, mask.isEmpty {
         selection.logSelection(Predictor.modelsForTestImages(among: members), in: results)
-        return try Predictor.classifyTestImages(
-          count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
+        return try device.request.infer {
+          try Predictor.classifyTestImages(
+            count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
+        }
       }
       selection.logSelection(members, in: results)
-      return try Predictor(results.pipeline(of: members), sensitivity: sensitivity, heatmaps: writer).classify(input)
+      return try classify(with: results.pipeline(of: members))
     }
+  }
+
+  private func classify(with pipeline: Pipeline) throws -> PredictionTable {
+    try device.request.infer { try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input) }
+  }
+
+  private var writer: HeatmapWriter? {
+    heatmaps.map { HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass) }
   }
 
   private var input: PredictionInput {

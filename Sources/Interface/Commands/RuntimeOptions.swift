@@ -1,6 +1,7 @@
 import Application
 import ArgumentParser
 import Coordination
+import StudyRuns
 
 /// The options of all commands that run a study.
 struct RuntimeOptions: ParsableArguments {
@@ -86,10 +87,12 @@ struct DeviceOptions: ParsableArguments {
     help: .value(
       "device",
       """
-      Device to train on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
+      Device to run on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
       PyTorch on the CPU, for tests. On hosts and clusters, this applies to all workers.
       """))
   var setting: DeviceSetting?
 
   @OptionGroup var python: PythonOption
+
+  var request: DeviceRequest { DeviceRequest(setting ?? .auto, python: python.path ?? TrainingDevice.defaultPython) }
 }

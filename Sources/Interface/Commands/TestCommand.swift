@@ -39,6 +39,7 @@ struct TestCommand: ParsableCommand {
 
   @OptionGroup var mismatch: MismatchOption
   @OptionGroup var skip: SkipDamagedOption
+  @OptionGroup var device: DeviceOptions
   @OptionGroup var hosts: HostOptions
   @OptionGroup var keys: KeysOption
 
@@ -68,7 +69,7 @@ struct TestCommand: ParsableCommand {
     }
     let audit = try ModelAudit(pipeline, thirdParty: thirdParty, path: model.path, on: dataset)
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
-    let (report, summary) = try audit.run(swapPolicy: swapTest, command: command)
+    let (report, summary) = try device.request.infer { try audit.run(swapPolicy: swapTest, command: command) }
     writeOutput(summary.joined(separator: "\n"))
     writeOutput("\nreport: \(try report.write(to: audit.directory).relativePath)")
   }
@@ -87,7 +88,7 @@ struct TestCommand: ParsableCommand {
     // Closing the terminal does not stop a test on hosts, just as it does not stop a study.
     if distributed != nil { signal(SIGHUP, SIG_IGN) }
     do {
-      try results.test(on: dataset, datasets: cache.makeDatasetStore(), using: distributed)
+      try results.test(on: dataset, datasets: cache.makeDatasetStore(), device: device.request, using: distributed)
     } catch is DistributedEvaluator.Stopped {
       throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
     }

@@ -48,6 +48,7 @@ package struct StudyRun: Sendable {
     self.directory = directory
     self.datasets = datasets
     let plan = try Self.makePlan(for: study, file: file, in: directory)
+    if let reason = plan.study.rejectionReason(among: plan.trials) { throw HeatsweepError("\(file.name): \(reason)") }
     (self.study, trials, sweep) = plan
     origin = .studyFile(path: file.name, excludedTrials: try shard?.excludedTrialNumbers(among: plan.trials) ?? [])
   }

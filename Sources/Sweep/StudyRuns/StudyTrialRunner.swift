@@ -37,7 +37,7 @@ package struct StudyTrialRunner: TrialRunner {
     warnings.setSession(session)
     switch try WorkerTask(payload: session.payload) {
     case .train(let trial): return try train(trial, in: session)
-    case .classify(let chunk): return try chunkRunner.run(chunk, in: session)
+    case .classify(let chunk): return try device.infer { try chunkRunner.run(chunk, in: session) }
     }
   }
 

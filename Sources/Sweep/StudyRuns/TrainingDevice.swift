@@ -6,7 +6,7 @@ import Logging
 import PyTorch
 import Terminal
 
-/// The device on which a worker process trains.
+/// The device on which a process trains or applies models.
 package enum TrainingDevice: Sendable {
   /// The CPU, with heatsweep's own kernels.
   case cpu
@@ -84,6 +84,22 @@ package enum TrainingDevice: Sendable {
         }
         isFirstAttempt = false
       }
+    }
+  }
+
+  /// Applies trained models on this device. If they do not fit into its memory, `body` runs again on the CPU.
+  package func infer<Value>(_ body: () throws -> Value) throws -> Value {
+    guard case .torch(let device, let name, let slot) = self else { return try body() }
+    defer { withExtendedLifetime(slot) {} }
+    do {
+      let result = Result { try device.run(body) }
+      // An error of the device is the cause of any other one, such as outputs that are not finite.
+      try device.throwPendingError()
+      return try result.get()
+    } catch let error as DeviceError {
+      guard case .outOfMemory = error else { throw HeatsweepError("\(name): \(error); try --device cpu") }
+      Logger.console.warning("\(name): \(error); continuing on the CPU")
+      return try body()
     }
   }
 

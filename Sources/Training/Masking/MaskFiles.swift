@@ -64,21 +64,22 @@ package struct MaskFiles {
   package var irrelevantValues: [UInt8] { subject == .irrelevant ? keptValues + [Self.markedValue] : [] }
 
   /// Writes all files.
-  /// - Parameter region: returns whether each pixel of an image is marked. It is called on several threads.
+  /// - Parameter regions: returns whether each pixel is marked, for the images at some positions.
   /// - Returns: the files that a study reads, and the number of images with marked pixels.
   /// - Throws: `HeatsweepError` or `ImageFileError` that names the file.
   package func write(
-    region: (DatasetSplit, Int) throws -> [Bool], report: (String) -> Void = { _ in }
+    regions: ([Int]) throws -> [[Bool]], report: (String) -> Void = { _ in }
   ) throws -> (files: PseudoMaskManifest.Location, markedCount: Int) {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split, $0) } }
     var entries: [Entry] = []
     while entries.count < images.count {
       report("Writing masks: \(entries.count) of \(images.count)")
       let batch = Array(images[entries.count...].prefix(Self.batchSize))
+      let marked = try regions(batch.map(sets.position))
       // All cores write masks, since large photographs take long to compress.
       let results = Threads.map(batch.count) { position in
         let (split, index) = batch[position]
-        return Result { try writeMask(of: index, in: split, region: region(split, index)) }
+        return Result { try writeMask(of: index, in: split, region: marked[position]) }
       }
       entries += try results.map { try $0.get() }
     }

@@ -1,5 +1,7 @@
 import Autodiff
 import DatasetSources
+import Images
+import Kernels
 import Mitigations
 import Models
 import Networks
@@ -97,10 +99,18 @@ package struct ObjectMasks: Sendable {
   /// - Parameter position: see `ImageSets.positions(of:)`.
   /// - Throws: `FileError` if the features cannot be read.
   package func mask(at position: Int) throws -> [Bool] {
-    let image = features.sets.image(at: position)
+    try masks(at: [position])[0]
+  }
+
+  /// Returns the `mask(at:)` of each of a few images.
+  package func masks(at positions: [Int]) throws -> [[Bool]] {
+    let maps = try localizer.maps(in: features.batch(at: positions))
+    return Threads.map(maps.count) { mask(of: features.sets.image(at: positions[$0]), from: maps[$0]) }
+  }
+
+  private func mask(of image: ImageDataset, from predicted: RegionMap) -> [Bool] {
     let format = image.format
     let size = PixelSize(rows: format.height, columns: format.width)
-    let predicted = try localizer.maps(in: features.batch(at: [position]))[0]
     // Beyond this range, the log-odds say nothing about the position of edges.
     let scores = predicted.logOdds.map { min(max($0, -6), 6) }
     let grid = PixelSize(rows: predicted.geometry.rows.cellCount, columns: predicted.geometry.columns.cellCount)

@@ -1,6 +1,7 @@
 import Autodiff
 import DatasetSources
 import Images
+import Kernels
 import Mitigations
 import Models
 import Networks
@@ -47,7 +48,8 @@ package struct PatchFeatures: Sendable {
     let locating = try transformer.locating(regionCount: MaskRegions(sets.training.format).count)
     let pretrained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
     self.sets = sets
-    network = FittedNetwork(locating, locating.initialParameters(seed: 0, pretrained: pretrained))
+    // Only the features are worth a GPU. The editor runs the last layers on threads of its own.
+    network = onCPU { FittedNetwork(locating, locating.initialParameters(seed: 0, pretrained: pretrained)) }
     features = try cache.features(
       of: .training, in: sets.trainingWithAll, network: transformer, parameters: parameters, isShared: true
     ) { report($0.description) }
@@ -62,7 +64,7 @@ package struct PatchFeatures: Sendable {
     else { preconditionFailure("the names are valid") }
     let format = sets.training.format
     let size = PixelSize(rows: format.height, columns: format.width)
-    var model = try weights.model(architecture, size: size, channels: format.channels)
+    var model = try onCPU { try weights.model(architecture, size: size, channels: format.channels) }
     if usesBFloat16 { model.network.bfloat16LayerCount = model.network.featureLayerIndex + 1 }
     try self.init(sets, transformer: model.network, parameters: model.parameters, cache: cache, report: report)
   }

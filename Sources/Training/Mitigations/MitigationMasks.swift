@@ -1,5 +1,4 @@
 import Attribution
-import Autodiff
 import Images
 import Models
 import Networks
@@ -17,6 +16,8 @@ package struct MitigationMasks: Sendable {
   package let images: ImageDataset
 
   private let cache: Cache
+
+  let requests = BatchMasks.Requests()
 
   /// The seed of the experiment's images.
   private let imageSeed: UInt64
@@ -152,7 +153,7 @@ package struct MitigationMasks: Sendable {
   }
 
   /// Soft masks are thresholded at 0.5, since a pixel has to be either relevant or not.
-  fileprivate func irrelevantPixels(maskOf source: Int, in dataset: ImageDataset, for image: Int) -> [Bool] {
+  func irrelevantPixels(maskOf source: Int, in dataset: ImageDataset, for image: Int) -> [Bool] {
     penalties(maskOf: source, in: dataset, for: image, dataset.format.pixelGeometry).map { $0 > 0.5 }
   }
 
@@ -212,7 +213,7 @@ package struct MitigationMasks: Sendable {
   }
 
   /// The penalty of each map cell of a training image without augmentation.
-  fileprivate func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
+  func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
     let key = PenaltyKey(kind: kind, seed: seed, regionDigest: regionDigest, geometry: geometry)
     if let cached = cache.penalties.withLock({ $0[key]?[image] }) { return cached }
     let cells = penalties(maskOf: 0, in: maskedImages(sources(of: [image])), for: image, geometry)
@@ -224,7 +225,7 @@ package struct MitigationMasks: Sendable {
 
   /// The penalty of each map cell.
   /// - Parameter source: the image of `dataset` whose mask `image` gets.
-  fileprivate func penalties(
+  func penalties(
     maskOf source: Int, in dataset: ImageDataset, for image: Int, _ geometry: MapGeometry
   ) -> [Float] {
     var cells = fractionsOutside(maskOf: source, in: dataset)
@@ -238,7 +239,8 @@ package struct MitigationMasks: Sendable {
   /// Returns, for each pixel, 1 minus its weight in the mask. `MaskKind.permuted` is applied later, since it reorders
   /// cells.
   private func fractionsOutside(maskOf source: Int, in dataset: ImageDataset) -> [Float] {
-    var outside = dataset.maskWeights(of: source).map { 1 - $0 }
+    let byValue = dataset.format.maskWeights.map { 1 - $0 }
+    var outside = dataset.mask(of: source).map { byValue[Int($0)] }
     switch kind {
     case .inside, .otherImage, .permuted: return outside
     // The object excludes the background, which has mask value 0 and is `inside` if masks mark an artifact.
@@ -260,44 +262,4 @@ package struct MitigationMasks: Sendable {
 
 extension ImageFormat {
   fileprivate var pixelGeometry: MapGeometry { MapGeometry(height: height, width: width) }
-}
-
-/// The masks of the images of a batch.
-package struct BatchMasks {
-  let masks: MitigationMasks
-
-  /// The indices of the batch's images.
-  let indices: [Int]
-
-  fileprivate let augmented: ImageDataset?
-
-  /// Whether each image has a mask; `nil` if all images have a mask.
-  package let hasMask: [Bool]?
-
-  /// Returns the penalty of each cell of a map: batch x rows x columns.
-  package func penalties(_ geometry: MapGeometry) -> Tensor {
-    let cells = indices.enumerated().flatMap { position, image -> [Float] in
-      guard let augmented else { return masks.penalties(for: image, geometry) }
-      // `augmented` has an image per position in the batch.
-      return masks.penalties(maskOf: position, in: augmented, for: image, geometry)
-    }
-    return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
-  }
-
-  /// Returns the fractions of each cell of a map that show the background and each of the `MaskRegions`: batch x rows x
-  /// columns x (1 + regions).
-  package func regionFractions(_ geometry: MapGeometry) -> Tensor {
-    let regions = MaskRegions(masks.images.format)
-    let downsampling = AreaDownsampling(geometry)
-    let fractions = indices.enumerated().flatMap { position, image in
-      regions.fractions(of: augmented?.mask(of: position) ?? masks.images.mask(of: image), downsampling)
-    }
-    return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount, 1 + regions.count], fractions)
-  }
-
-  /// Whether each pixel is irrelevant according to the mask that the loss uses.
-  func irrelevantPixels(at position: Int) -> [Bool] {
-    guard let augmented else { return masks.irrelevantPixels(of: indices[position]) }
-    return masks.irrelevantPixels(maskOf: position, in: augmented, for: indices[position])
-  }
 }

@@ -37,7 +37,7 @@ package struct FittedNetwork: Sendable {
 
   /// The weights as constant tensors, which require no gradients.
   package var parameters: Parameters {
-    Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
+    Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer.keptOnDefaultDevice)) })
   }
 
   package var hasFiniteWeights: Bool { weights.allSatisfy(\.value.buffer.isFinite) }

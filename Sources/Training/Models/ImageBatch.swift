@@ -14,6 +14,7 @@ package final class ImageBatch {
   private let makeFingerprints: () -> [UInt64]
   private let stored: (any StoredOutputs)?
   private var knownImages: [ImageDataset]?
+  private var loadedPixels: PendingTensor?
   private var outputs: [(network: FittedNetwork, layer: Int, output: Tensor)] = []
   private var changes: [String: [ChangedImage]] = [:]
   private var batchesAfterSteps: [String: ImageBatch] = [:]
@@ -68,11 +69,21 @@ package final class ImageBatch {
 
   /// Returns the first images as the input of a network: count x height x width x channels, from -1 to 1.
   package func pixels(for network: Network, count: Int = .max) throws -> Tensor {
-    let images = try images().prefix(count)
-    let values = images.flatMap { $0.pixels(of: 0, channels: network.imageChannels) }
-    return Tensor(Shape([images.count] + network.inputShape.sizes), values)
+    let count = min(count, self.count)
+    return try loadPixels().tensor().sliced(0..<count, axis: 0).broadcast(to: Shape([count] + network.inputShape.sizes))
   }
 
+  /// Reads the pixels in the channels of the images, unless that was done before.
+  @discardableResult package func loadPixels() throws -> PendingTensor {
+    if let loadedPixels { return loadedPixels }
+    let images = try images()
+    let format = images[0].format
+    let pixels = PendingTensor(stacking: count, of: [format.height, format.width, format.channels]) {
+      images[$0].pixels(of: 0, channels: format.channels)
+    }
+    loadedPixels = pixels
+    return pixels
+  }
   /// Returns the output of a layer at or after `FittedNetwork.featureLayerIndex`.
   package func output(of layer: Int, in network: FittedNetwork) throws -> Tensor {
     guard layer != Network.imagesIndex else { return try pixels(for: network.network) }

@@ -25,7 +25,7 @@ package struct LogisticRegression {
   ///   - offsets: samples x classes, which are added to the logits only in this fit; empty for none.
   ///   - kernelPenalties: further terms of the loss, on the kernel for the inputs as they are given.
   package init(
-    inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int, offsets: [[Float]] = [],
+    inputs: consuming Tensor, classes: [Int], classWeights: [Double], independentCount: Int, offsets: [[Float]] = [],
     kernelPenalties: [QuadraticPenalty] = []
   ) {
     let meanWeight = classes.reduce(0) { $0 + classWeights[$1] } / Double(classes.count)
@@ -46,12 +46,16 @@ package struct LogisticRegression {
   ///   - penalty: 1 / (C x samples) in scikit-learn.
   ///   - offsets: samples x classes; `nil` for none.
   package init(
-    inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int, offsets: Tensor? = nil,
+    inputs: consuming Tensor, targets: Tensor, penalty: Float, maxIterations: Int, offsets: Tensor? = nil,
     kernelPenalties: [QuadraticPenalty] = []
   ) {
-    let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]
+    let shape = inputs.shape
+    let kernelShape: Shape = [shape[1], targets.shape[1]]
     let (mean, scales) = inputs.channelStandardization
-    let scaled = inputs.channelAffine(scale: scales, offset: -(mean * scales))
+    let offset = -(mean * scales)
+    // The inputs of a large dataset take gigabytes, and so are scaled in place.
+    let scaled = Tensor(
+      shape, PerChannel.affine(reusing: takeBuffer(of: inputs), scale: scales.buffer, offset: offset.buffer))
     let rowScales = scales.reshaped([kernelShape[0], 1])
 
     /// Splits a flat list of values into the kernel, which comes first, and the bias.
@@ -66,7 +70,7 @@ package struct LogisticRegression {
       let bias = weights(values).bias.asVariable
       let logits = matrixProduct(scaled, kernel, bias: bias)
       let logProbabilities = logSoftmax(offsets.map { logits + $0 } ?? logits)
-      let crossEntropy = (targets * logProbabilities).sum() * (-1 / Float(inputs.shape[0]))
+      let crossEntropy = (targets * logProbabilities).sum() * (-1 / Float(shape[0]))
       let ridge = (kernel * kernel).sum() * (penalty / 2)
       let loss = kernelPenalties.reduce(crossEntropy + ridge) { $0 + $1(kernel * rowScales) }
       let gradients = gradient(of: loss, wrt: [kernel, bias], isDifferentiable: false)

@@ -2,6 +2,7 @@ import Attribution
 import Datasets
 import Foundation
 import Images
+import Kernels
 import Networks
 import Statistics
 
@@ -113,12 +114,12 @@ package struct Pipeline: Codable, Sendable {
 
   /// Returns a heatmap for each class in each request, averaged over the models.
   package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
-    [[UpsampledMap?]](meanOf: try models.map { try $0.heatmaps(requests, for: batch) })
+    try checkingDevice { [[UpsampledMap?]](meanOf: try models.map { try $0.heatmaps(requests, for: batch) }) }
   }
 
   /// Returns the mean of the regions that the models find in each image; `nil` if they look for none.
   package func regions(in batch: ImageBatch) throws -> [RegionMap]? {
-    let byModel = try models.compactMap { try $0.regions(in: batch) }
+    let byModel = try checkingDevice { try models.compactMap { try $0.regions(in: batch) } }
     return byModel.isEmpty ? nil : (0..<batch.count).map { image in RegionMap(meanOf: byModel.map { $0[image] }) }
   }
 }

@@ -1,4 +1,6 @@
 import Images
+import Kernels
+import Parallelism
 import Statistics
 
 /// A model's decisions on some images and on their patients.
@@ -20,17 +22,17 @@ package struct Predictions: Sendable {
     var decisions = models.map { _ in [Decision]() }
     try input.forEachBatch { batch, range in
       for (index, model) in models.enumerated() {
-        let new = try model.observations(of: batch)
+        let new = try checkingDevice { try model.observations(of: batch) }
         decisions[index] += new.map { model.rule($0.logits) }
         if input.images.hasPatients { observations[index] += new }
       }
       try inspect(batch, range, decisions.map { Array($0[range]) })
     }
     let patients = input.images.hasPatients ? input.images.imagesByPatient : []
-    return models.enumerated().map { index, model in
+    return try models.enumerated().map { index, model in
       var byImage = patients.isEmpty ? [] : decisions[index]
       for members in patients {
-        let decision = model.decision(forPatient: members.map { observations[index][$0] })
+        let decision = try checkingDevice { model.decision(forPatient: members.map { observations[index][$0] }) }
         for image in members {
           byImage[image] = decision
         }
@@ -62,11 +64,17 @@ package struct BatchedImages {
     ImageBatch(images, indices, stored: stored(indices))
   }
 
-  /// - Throws: `CancellationError`, and the errors of `body`.
+  /// - Throws: `CancellationError`, and the errors of `body` and of the device.
   package func forEachBatch(maxImages: Int = .max, _ body: (ImageBatch, Range<Int>) throws -> Void) throws {
-    for range in ImageBatch.ranges(min(images.count, maxImages)) {
+    let prefetcher = Prefetcher.forDefaultDevice
+    try prefetcher.forEach(ImageBatch.ranges(min(images.count, maxImages))) { range in
+      let batch = batch(Array(range))
+      // A model with stored features needs no pixels, so that they are read ahead only by cores that are free.
+      if prefetcher.threads > 0 { try batch.loadPixels() }
+      return batch
+    } body: { range, batch in
       if range.lowerBound > 0, isCancelled() { throw CancellationError() }
-      try body(batch(Array(range)), range)
+      try checkingDevice { try body(batch, range) }
     }
   }
 

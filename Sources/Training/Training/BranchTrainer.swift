@@ -160,7 +160,7 @@ struct BranchTrainer {
   /// Returns the images of a split, with the outputs of frozen layers if these are the same in every epoch.
   private func input(_ split: DatasetSplit, of images: TrialImages) throws -> ModelInput {
     let plan = trial.featurePlan
-    guard plan != .recomputed else { return try images.input(split) }
+    guard plan != .recomputed else { return ModelInput(images.sets[split]) }
     let forHead = trial.trainsOnHeadInputs(of: network)
     let parameters = state.parameters
     let outputs = try features.progress.computingFeatures(for: preparation.steps.title) { progress in
@@ -173,7 +173,7 @@ struct BranchTrainer {
           forHead: forHead, progress: progress)
       }
     }
-    return try images.input(split, features: outputs)
+    return ModelInput(images.sets[split], features: outputs)
   }
 }
 

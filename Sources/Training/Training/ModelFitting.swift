@@ -100,7 +100,7 @@ struct ModelFitting {
   private func observations(
     of split: DatasetSplit, in sets: ImageSets, by model: TrainedModel
   ) throws -> [TrainedModel.Observation] {
-    let observations = try checkingDevice { try features.batches(split, of: sets).observations(by: model) }
+    let observations = try features.batches(split, of: sets).observations(by: model)
     guard observations.allSatisfy({ $0.logits.allSatisfy(\.isFinite) }) else {
       throw Divergence(reason: "the logits of the \(split.rawValue) images are not finite")
     }

@@ -1,5 +1,6 @@
 import Autodiff
 import Images
+import Kernels
 import Mitigations
 import Models
 import Networks
@@ -131,14 +132,14 @@ extension ModelPreparation: UntrainedModel {
     let count = sets.imageCount
     let shared = try features.cache.shared("\(sets.digest) \(step.identity)") {
       try features.progress.computingFeatures(for: (steps + [step]).title) { report in
-        var pending: ArraySlice<ChangedImage> = []
-        return try sets.changingImages(step.identity) { position in
-          if pending.isEmpty {
+        var changes: [ChangedImage] = []
+        return try features.cache.images(sets, after: step, progress: report) { position in
+          if position.isMultiple(of: ImageBatch.size) {
             try report(FeatureProgress(activity: "changing the images", images: (position, count)))
             let positions = Array(position..<min(position + ImageBatch.size, count))
-            pending = try features.batch(at: positions, of: sets, after: steps).changes(by: step)[...]
+            changes = try features.batch(at: positions, of: sets, after: steps).changes(by: step)
           }
-          return try pending.removeFirst().image()
+          return try checkingDevice(changes[position % ImageBatch.size].image)
         }
       }
     }

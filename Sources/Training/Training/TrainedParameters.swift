@@ -2,6 +2,7 @@ import Autodiff
 import Files
 import Foundation
 import Images
+import Kernels
 import Mitigations
 import Models
 import Networks
@@ -26,9 +27,12 @@ extension Trial {
   package func model(
     contentsOf url: URL, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> TrainedModel {
-    let file = try Safetensors(contentsOf: url)
-    let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
-    var model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
+    // The weights stay in main memory, so that the model can run on any device.
+    let file = try onCPU { try Safetensors(contentsOf: url) }
+    var model = try onCPU {
+      let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
+      return try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
+    }
     guard hasOwnLayers(model), model.fits(experiment.source.format) else {
       throw WeightsError("\(url.path): not a model of the trial \(id)")
     }

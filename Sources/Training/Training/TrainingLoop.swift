@@ -34,14 +34,14 @@ struct TrainingLoop {
     state.random = progress.random
     let firstIndex = progress.completedBatches
     var unread: [TrainingStep.Result] = []
-    for (index, indices) in loader.shuffledIndices(using: &state.random).enumerated().dropFirst(firstIndex) {
+    let batches = loader.shuffledIndices(using: &state.random).dropFirst(firstIndex)
+    try loader.forEachBatch(batches, epoch: epoch) { index, batch in
       let isCancelled = delegate.isCancelled()
       if let recorder, index > firstIndex, isCancelled || recorder.isCheckpointDue {
         try read(&unread, into: &progress, epoch: epoch)
         try recorder.save(state, during: progress)
       }
       if isCancelled { throw CancellationError() }
-      let batch = try loader.batch(indices, epoch: epoch)
       if index == 0, recorder != nil { progress.gradientNorms = step.gradientNorms(state, on: batch) }
       unread.append(step.run(&state, on: batch))
       if index.isMultiple(of: Self.stepsPerReading) {

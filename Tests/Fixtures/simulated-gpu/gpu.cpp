@@ -439,6 +439,8 @@ TORCH_LIBRARY_IMPL(aten, CUDA, library) {
   library.impl("empty_strided", &emptyStrided);
   library.impl("copy_", &copy);
   library.impl("_local_scalar_dense", &scalar);
+  // CUDA has one kernel for all tensors, whereas the default would copy them one by one.
+  library.impl("_foreach_copy_", torch::CppFunction::makeFromBoxedFunction<&compute>());
   // Without these lines, PyTorch would look for kernels of CUDA.
   library.impl("convolution", torch::CppFunction::makeFromBoxedFunction<&compute>());
   library.impl("convolution_backward", torch::CppFunction::makeFromBoxedFunction<&compute>());

@@ -46,9 +46,19 @@ extension EndToEndTests {
       try Network.sequential("layers", inputShape: [105, 135, 1], layers: layers).initialParameters(seed: 3)
         .safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
       let plan = try sandbox.succeed(["check", "small.yaml"]).output
-      #expect(plan.contains("--cache-limit 10,"), "\(plan)")
+      let limit = try #require(plan.firstMatch(of: /--cache-limit (1[0-3]),/)?.1, "\(plan)")
+      #expect(
+        try !sandbox.succeed(["check", "small.yaml", "--cache-limit", "\(limit)"]).output.contains("cache-limit"))
     }
 
+    @Test func `job with little memory gets one worker`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], "batch_size: [4, 8]"))
+      let run = try sandbox.start(
+        ["run", "small.yaml", "--output", "output"], environment: ["SLURM_MEM_PER_NODE": "100"])
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      #expect(run.errors.contains("of the 0.1 GB of memory"), "\(run.errors)")
+      #expect(try Set(sandbox.column("worker").values).count == 1)
+    }
     @Test func `lists and ranges are planned, trained, and columns of the results`() throws {
       let fields = "batch_size: [4, 8]\noptimizer: [adam, sgd]\nweight_decay: {low: 0.001, high: 0.1}"
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], fields))

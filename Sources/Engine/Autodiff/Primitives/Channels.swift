@@ -68,6 +68,7 @@ extension Tensor {
   /// The mean and the variance over all pixels, each of shape [channels].
   package var channelMoments: (mean: Tensor, variance: Tensor) {
     let channels = shape.sizes.last ?? 1
+    if let device = buffer.device { return channelMoments(on: device, channels: channels) }
     let (center, values) = PerChannel.moments(buffer, channels: channels)
     let moments = ChannelMoments(center: center).record([values.count], values, from: [self])
     // The moments are those of the differences x - center, since squares of large values would lose a small variance to
@@ -75,6 +76,19 @@ extension Tensor {
     let meanDifference = moments.sliced(0..<channels)
     let meanSquare = moments.sliced(channels..<2 * channels)
     return (meanDifference + Tensor([channels], center), meanSquare - meanDifference * meanDifference)
+  }
+
+  /// A device computes both moments with a single operator.
+  private func channelMoments(on device: any Device, channels: Int) -> (mean: Tensor, variance: Tensor) {
+    let values = device.channelMoments(buffer, channels: channels)
+    let pixels = Float(shape.count / channels)
+    let mean = result(values.mean, [channels]) { cotangent, x, _ in (cotangent / pixels).broadcast(to: x.shape) }
+    // The derivative with respect to the mean is 0. It is an input since second derivatives flow through it.
+    let variance = recorded([channels], values.variance, from: [self, mean]) { cotangent, inputs, _, _ in
+      let scale = cotangent * (2 / pixels)
+      return [inputs[0].channelAffine(scale: scale, offset: -(scale * inputs[1])), nil]
+    }
+    return (mean, variance)
   }
 }
 

@@ -73,23 +73,6 @@ package protocol Device: AnyObject, Sendable {
   /// Returns the mean and the variance of each channel over all pixels.
   func channelMoments(_ x: Buffer, channels: Int) -> (mean: Buffer, variance: Buffer)
 
-  /// Stores images in 8 or 16 bits per value, or returns `nil` if the device has not enough memory.
-  /// - Parameter copy: writes the values of the image at an index, little-endian.
-  func store(
-    _ images: StoredImages, copy: (_ index: Int, _ target: UnsafeMutableRawBufferPointer) -> Void
-  ) -> (any DeviceMemory)?
-
-  /// Returns the stored images at the given indices, with values from -1 (black) to 1 (white).
-  func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer
-
-  /// Returns the images after an affine transform, with bilinear interpolation. Positions outside an image have the
-  /// value 0.
-  /// - Parameter transforms: for each image, the 2 x 3 matrix that converts a position (x, y, 1) in the result to the
-  ///   position (x, y) in the original. Positions range from -1 to 1, the outer edges of the image.
-  func resample(
-    _ x: Buffer, size: (batch: Int, height: Int, width: Int, channels: Int), transforms: [Float]
-  ) -> Buffer
-
   /// Returns the maximum of each window and its index, like `MaxPooling.maximum`. Here, an index counts the pixels of
   /// the whole image in reading order, not those of the window.
   func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory)
@@ -108,14 +91,16 @@ package protocol Device: AnyObject, Sendable {
     input: Buffer?, weights: Buffer?, cotangent: Buffer, shape: ConvolutionShape
   ) -> (input: Buffer?, weights: Buffer?)
 
-  func apply(
-    _ step: AdamStep, to parameter: Buffer, gradient: Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
-  ) -> Buffer
+  /// See `AdamStep.update`.
+  func apply(_ step: AdamStep, to all: inout [AdamStep.Operands])
 }
 
 /// Elements in the memory of a device.
 package protocol DeviceMemory: AnyObject, Sendable {
   var device: any Device { get }
+
+  /// Whether the elements are defined, which they may not be after an error of the device.
+  var isValid: Bool { get }
 
   /// Waits until the device has computed the elements, and copies them to `target`, which must have exactly their size.
   func copy(to target: UnsafeMutableRawBufferPointer)
@@ -139,23 +124,9 @@ package enum BinaryFunction: Sendable {
 
   /// The first operand times the derivative of GELU at the second operand.
   case geluGradient
-}
 
-/// The number and size of images that a device stores.
-package struct StoredImages: Sendable, Hashable {
-  package let count: Int
-  package let valuesPerImage: Int
-
-  /// The number of bits per value: 8 or 16.
-  package let bits: Int
-
-  package init(count: Int, valuesPerImage: Int, bits: Int) {
-    self.count = count
-    self.valuesPerImage = valuesPerImage
-    self.bits = bits
-  }
-
-  package var bytesPerImage: Int { valuesPerImage * bits / 8 }
+  /// The first operand times the decay, plus the second one times 1 - decay.
+  case movingAverage(decay: Float)
 }
 
 /// The middle axis of a buffer with outer x size x inner elements.
@@ -225,6 +196,18 @@ extension Device {
   }
 }
 
+/// Calls `body` without a default device, so that new tensors are in main memory.
+package func onCPU<Result>(_ body: () throws -> Result) rethrows -> Result {
+  try DefaultDevice.$current.withValue(nil, operation: body)
+}
+
+/// Returns a value that may be kept, or throws the error of the device, after which the value would be undefined.
+package func checkingDevice<Value>(_ compute: () throws -> Value) throws -> Value {
+  let value = try compute()
+  try DefaultDevice.current?.throwPendingError()
+  return value
+}
+
 extension Buffer {
   /// The device that holds the elements; `nil` if they are in main memory.
   package var device: (any Device)? { deviceMemory?.device }
@@ -233,6 +216,12 @@ extension Buffer {
   package var onDefaultDevice: Buffer {
     guard deviceMemory == nil, let device = DefaultDevice.current else { return self }
     return withExtendedLifetime(self) { device.buffer(copying: UnsafeBufferPointer(start: pointer, count: count)) }
+  }
+
+  /// The same as `onDefaultDevice`, but the copy is kept as long as this buffer, as the weights of a model should be.
+  package var keptOnDefaultDevice: Buffer {
+    guard deviceMemory == nil, let device = DefaultDevice.current else { return self }
+    return cached(.copy(on: ObjectIdentifier(device))) { onDefaultDevice }
   }
 }
 

@@ -43,6 +43,11 @@ package enum ElementWise {
     zip(.selectWherePositive, x, gate) { Lanes.zero.replacing(with: $0, where: $1 .> 0) }
   }
 
+  /// Returns average * decay + x * (1 - decay).
+  package static func movingAverage(_ average: Buffer, adding x: Buffer, decay: Float) -> Buffer {
+    zip(.movingAverage(decay: decay), average, x) { $0 * decay + $1 * (1 - decay) }
+  }
+
   /// Returns 1 if low < x < high, otherwise 0.
   package static func isBetween(_ x: Buffer, _ low: Float, _ high: Float) -> Buffer {
     map(.isBetween(low, high), x) { Lanes.zero.replacing(with: 1, where: ($0 .> low) .& ($0 .< high)) }

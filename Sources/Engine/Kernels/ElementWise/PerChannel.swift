@@ -45,6 +45,20 @@ package enum PerChannel {
     return result
   }
 
+  /// Returns x * scale + offset, in the memory of x if that is not shared.
+  package static func affine(reusing x: consuming Buffer, scale: Buffer, offset: Buffer) -> Buffer {
+    guard commonDevice(x, scale) == nil else { return affine(x, scale: scale, offset: offset) }
+    let result = Buffer.reusing(&x)
+    let source = x.pointer
+    for start in stride(from: 0, to: result.count, by: scale.count) {
+      visitChannels(scale.count) { channel, access in
+        var value = access.load(offset.pointer + channel)
+        value.addProduct(access.load(source + start + channel), access.load(scale.pointer + channel))
+        access.store(value, to: result.pointer + start + channel)
+      }
+    }
+    return withExtendedLifetime(x) { result }
+  }
   package static func sum(_ x: Buffer, channels: Int) -> Buffer {
     if let device = x.device { return device.sum(x, from: [x.count / channels, channels], to: [channels]) }
     return Buffer(sums(x.count / channels, channels) { access, index, _ in [access.load(x.pointer + index)] })
@@ -98,13 +112,8 @@ package enum PerChannel {
   }
 
   /// Returns a center near the mean of each channel, and the first two moments of each channel around that center.
+  /// - Precondition: x is in main memory; see `Device.channelMoments`.
   package static func moments(_ x: Buffer, channels: Int) -> (center: Buffer, moments: Buffer) {
-    if let device = x.device {
-      // The center is the exact mean here, so the first moment around it is 0.
-      let (mean, variance) = device.channelMoments(x, channels: channels)
-      let zeros = device.buffer(repeating: 0, count: channels)
-      return (mean, device.concatenate([zeros, variance], rowLengths: [channels, channels]))
-    }
     let center = approximateMean(x, channels: channels)
     return (center, moments(x, around: center))
   }

@@ -105,7 +105,7 @@ extension Buffer {
   func cached(_ key: CacheKey, compute: () -> Buffer) -> Buffer {
     if let known = cache.withLock({ $0[key] }) { return known }
     let computed = compute()
-    cache.withLock { $0[key] = computed }
+    if computed.deviceMemory?.isValid != false { cache.withLock { $0[key] = computed } }
     return computed
   }
 
@@ -126,6 +126,9 @@ enum CacheKey: Hashable {
 
   /// The weights of a dense layer, rounded and arranged for one product.
   case bfloat16(BFloat16Product.Settings)
+
+  /// The same elements on a device.
+  case copy(on: ObjectIdentifier)
 }
 
 /// The memory of released buffers, kept for new ones, so that training steps after the first allocate nothing from the

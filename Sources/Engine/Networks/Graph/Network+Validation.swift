@@ -44,7 +44,7 @@ extension Network {
   }
 
   /// The largest number of values per image that a forward pass without gradients holds at once.
-  private var peakValueCount: Double {
+  package var peakValueCount: Double {
     var current = Double(inputShape.count)
     var peak = current
     for (index, layer) in layers.enumerated() {

@@ -60,8 +60,8 @@ package struct BatchNormalization: LayerOperation {
     context.record(
       batchStatistics: [mean, variance],
       runningStatistics: [
-        ("mean", parameters[2].detached * momentum + mean.detached * (1 - momentum)),
-        ("variance", parameters[3].detached * momentum + unbiased * (1 - momentum)),
+        ("mean", parameters[2].movingAverage(adding: mean, decay: momentum)),
+        ("variance", parameters[3].movingAverage(adding: unbiased, decay: momentum)),
       ])
     return (mean, variance)
   }

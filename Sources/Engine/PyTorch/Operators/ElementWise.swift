@@ -49,6 +49,10 @@ extension TorchDevice {
       case .divide: binary("aten::div", a, b)
       // The sign is 0 or 1, since gates are not negative. Other operators need a scalar or are far slower on CPUs.
       case .selectWherePositive: binary("aten::mul", a, unary("aten::sign", b))
+      case .movingAverage(let decay):
+        result(
+          call("aten::lerp", overload: "Tensor", .tensor(a), .tensor(b), .tensor(constant(1 - decay)), results: 1),
+          like: a)
       case .geluGradient:
         result(call("aten::gelu_backward", .tensor(a), .tensor(b), .string("none"), results: 1), like: a)
       }

@@ -142,41 +142,47 @@ extension TorchDevice {
     }
   }
 
-  package func apply(
-    _ step: AdamStep, to parameter: Buffer, gradient: Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
-  ) -> Buffer {
+  package func apply(_ step: AdamStep, to all: inout [AdamStep.Operands]) {
     // The operator needs the same order in memory for all four tensors. PyTorch chose the gradient's order, so the
     // others follow it.
-    let gradient = tensor(of: gradient)
-    let strides = gradient.isDense ? gradient.strides : Shape(gradient.sizes).strides
+    let gradients = all.map { tensor(of: $0.gradient) }.map { $0.isDense ? $0 : contiguous($0) }
+    let parameters = zip(all, gradients).map { laidOut($0.parameter, like: $1) }
+    let firstMoments = gradients.indices.map { unshared(&all[$0].firstMoment, like: gradients[$0]) }
+    let secondMoments = gradients.indices.map { unshared(&all[$0].secondMoment, like: gradients[$0]) }
+    let updated = gradients.map { empty($0.sizes, strides: $0.strides) }
+    let numbers = [TorchTensor](repeating: constant(Float(step.number)), count: all.count)
+    let hasSucceeded =
+      callInPlace("aten::_foreach_copy_", .tensors(updated), .tensors(parameters), .bool(false))
+      && callInPlace(
+        "aten::_fused_adamw_", .tensors(updated), .tensors(gradients), .tensors(firstMoments), .tensors(secondMoments),
+        .tensors([]), .tensors(numbers), .double(step.learningRate), .double(Double(step.beta1)),
+        .double(Double(step.beta2)), .double(step.weightDecay), .double(Double(step.epsilon)), .bool(false),
+        .bool(false), .none, .none)
 
-    func aligned(_ x: TorchTensor) -> TorchTensor {
-      let shaped = x.sizes == gradient.sizes ? x : view(contiguous(x), gradient.sizes)
-      return shaped.strides == strides ? shaped : copy(shaped, strides: strides)
+    // The old values must not pass for the results of the step.
+    func result(_ tensor: TorchTensor) -> Buffer {
+      buffer(hasSucceeded ? tensor : tensor.invalidated)
     }
 
-    /// The operator changes the moments, so those that are shared are copied.
-    func unshared(_ moment: inout Buffer) -> TorchTensor {
-      let isShared = !isKnownUniquelyReferenced(&moment)
-      let aligned = aligned(tensor(of: moment))
-      let result = isShared ? copy(aligned, strides: strides) : aligned
-      moment = buffer(result)
-      return result
+    for index in all.indices {
+      all[index].parameter = result(updated[index])
+      all[index].firstMoment = result(firstMoments[index])
+      all[index].secondMoment = result(secondMoments[index])
     }
+  }
 
-    let updated = copy(aligned(tensor(of: parameter)), strides: strides)
-    let hasSucceeded = callInPlace(
-      "aten::_fused_adamw_", .tensors([updated]), .tensors([aligned(gradient)]), .tensors([unshared(&firstMoment)]),
-      .tensors([unshared(&secondMoment)]), .tensors([]), .tensors([constant(Float(step.number))]),
-      .double(step.learningRate), .double(Double(step.beta1)), .double(Double(step.beta2)), .double(step.weightDecay),
-      .double(Double(step.epsilon)), .bool(false), .bool(false), .none, .none)
-    guard hasSucceeded else {
-      // The old values must not pass for the results of the step.
-      firstMoment = buffer(updated.invalidated)
-      secondMoment = buffer(updated.invalidated)
-      return buffer(updated.invalidated)
-    }
-    return buffer(updated)
+  /// Returns the elements of a buffer with the sizes and strides of another tensor.
+  private func laidOut(_ buffer: Buffer, like other: TorchTensor) -> TorchTensor {
+    let x = tensor(of: buffer)
+    let shaped = x.sizes == other.sizes ? x : view(contiguous(x), other.sizes)
+    return shaped.strides == other.strides ? shaped : copy(shaped, strides: other.strides)
+  }
+
+  /// Returns the same as `laidOut`, in memory that may be overwritten.
+  private func unshared(_ buffer: inout Buffer, like other: TorchTensor) -> TorchTensor {
+    let isShared = !isKnownUniquelyReferenced(&buffer)
+    let x = laidOut(buffer, like: other)
+    return isShared ? copy(x, strides: other.strides) : x
   }
 }
 

@@ -2,16 +2,16 @@ import Foundation
 import Randomness
 
 /// A random flip, rotation and shift, applied by looking up the source position of each pixel.
-package struct GeometricTransform {
-  package let height: Int
-  package let width: Int
+struct GeometricTransform {
+  private let height: Int
+  private let width: Int
   private let flipsColumns: Bool
   private let flipsRows: Bool
   private let shift: (rows: Double, columns: Double)
   private let cosine: Double
   private let sine: Double
 
-  package init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
+  init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
     self.height = height
     self.width = width
     // Five numbers are always drawn, so that one setting does not affect the randomness of another.
@@ -38,54 +38,84 @@ package struct GeometricTransform {
     return (centerRow + (flipsRows ? -rotatedY : rotatedY), centerColumn + (flipsColumns ? -rotatedX : rotatedX))
   }
 
-  /// `sourcePosition` as a 2 x 3 matrix for `Device.resample`.
-  package var matrix: [Float] {
-    let (width, height) = (Double(width), Double(height))
-    let x: Double = flipsColumns ? -1 : 1
-    let y: Double = flipsRows ? -1 : 1
-    return [
-      x * cosine, x * sine * height / width, -x * (sine * shift.rows + cosine * shift.columns) * 2 / width,
-      -y * sine * width / height, y * cosine, -y * (cosine * shift.rows - sine * shift.columns) * 2 / height,
-    ].map { Float($0) }
-  }
+  /// The number of bits after the point in the positions of `forEachPixel`. Integers are much faster to round.
+  private static let fractionBits = 32
+  private static let one = 1 << 32
 
-  /// The transformed mask by nearest-neighbor interpolation; 0 beyond the edges.
-  func transformedMask(_ mask: [UInt8]) -> [UInt8] {
-    var transformed = [UInt8](repeating: 0, count: height * width)
+  /// Calls `body` with the index of each pixel of the transformed image, and its `sourcePosition` in fixed point.
+  @inline(__always) private func forEachPixel(_ body: (_ index: Int, _ row: Int, _ column: Int) -> Void) {
+    func fixedPosition(_ row: Int, _ column: Int) -> (row: Int, column: Int) {
+      let position = sourcePosition(row, column)
+      return (Int(position.row * Double(Self.one)), Int(position.column * Double(Self.one)))
+    }
+
     for row in 0..<height {
+      let first = fixedPosition(row, 0)
+      let second = fixedPosition(row, 1)
+      let step = (row: second.row - first.row, column: second.column - first.column)
       for column in 0..<width {
-        let position = sourcePosition(row, column)
-        let y = Int(position.row.rounded())
-        let x = Int(position.column.rounded())
-        guard (0..<height).contains(y), (0..<width).contains(x) else { continue }
-        transformed[row * width + column] = mask[y * width + x]
+        body(row &* width &+ column, first.row &+ column &* step.row, first.column &+ column &* step.column)
       }
     }
-    return transformed
   }
 
-  /// The transformed pixels by bilinear interpolation; black beyond the edges.
-  func transformedIntensities(_ values: [Float], channels: Int) -> [Float] {
-    var transformed = [Float](repeating: 0, count: values.count)
-    for row in 0..<height {
-      for column in 0..<width {
-        let position = sourcePosition(row, column)
-        let top = Int(position.row.rounded(.down))
-        let left = Int(position.column.rounded(.down))
-        let rowFraction = Float(position.row - Double(top))
-        let columnFraction = Float(position.column - Double(left))
-        for (y, weightY) in [(top, 1 - rowFraction), (top + 1, rowFraction)]
-        where weightY > 0 && (0..<height).contains(y) {
-          for (x, weightX) in [(left, 1 - columnFraction), (left + 1, columnFraction)]
-          where weightX > 0 && (0..<width).contains(x) {
-            for channel in 0..<channels {
-              transformed[(row * width + column) * channels + channel] +=
-                weightY * weightX * values[(y * width + x) * channels + channel]
-            }
+  @inline(__always) private func contains(_ row: Int, _ column: Int) -> Bool {
+    row >= 0 && row < height && column >= 0 && column < width
+  }
+
+  /// Returns the transformed mask by nearest-neighbor interpolation; 0 beyond the edges.
+  func transformedMask(_ mask: [UInt8]) -> [UInt8] {
+    // Every element is initialized, without the checks that would take most of the time.
+    [UInt8](unsafeUninitializedCapacity: height * width) { transformed, count in
+      forEachPixel { [transformed] index, row, column in
+        let y = (row &+ Self.one / 2) >> Self.fractionBits
+        let x = (column &+ Self.one / 2) >> Self.fractionBits
+        transformed[index] = contains(y, x) ? mask[y &* width &+ x] : 0
+      }
+      count = height * width
+    }
+  }
+
+  /// Returns the transformed pixels by bilinear interpolation; black beyond the edges.
+  /// - Parameter values: height x width x channels, with 1 or 3 channels, from -1 (black) to 1 (white).
+  func transformedPixels(_ values: [Float]) -> [Float] {
+    let pixelCount = height * width
+    precondition([pixelCount, 3 * pixelCount].contains(values.count), "expected an image of \(height) x \(width)")
+    // Every element is initialized, and `interpolate` reads only pixels of the image.
+    return [Float](unsafeUninitializedCapacity: values.count) { transformed, count in
+      values.withUnsafeBufferPointer { [transformed] source in
+        if source.count == pixelCount {
+          interpolate(read: { SIMD4(repeating: source[$0]) }, write: { transformed[$0] = $1.x })
+        } else {
+          interpolate { pixel in
+            SIMD4(source[3 &* pixel], source[3 &* pixel &+ 1], source[3 &* pixel &+ 2], 0)
+          } write: { pixel, color in
+            transformed[3 &* pixel] = color.x
+            transformed[3 &* pixel &+ 1] = color.y
+            transformed[3 &* pixel &+ 2] = color.z
           }
         }
       }
+      count = values.count
     }
-    return transformed
+  }
+
+  /// Writes each pixel of the transformed image, with its channels in one vector.
+  @inline(__always) private func interpolate(read: (Int) -> SIMD4<Float>, write: (Int, SIMD4<Float>) -> Void) {
+    @inline(__always) func pixel(_ row: Int, _ column: Int) -> SIMD4<Float> {
+      contains(row, column) ? read(row &* width &+ column) : SIMD4(repeating: -1)
+    }
+
+    @inline(__always) func blend(_ first: SIMD4<Float>, _ second: SIMD4<Float>, at position: Int) -> SIMD4<Float> {
+      first + (second - first) * (Float(position & (Self.one - 1)) / Float(Self.one))
+    }
+
+    forEachPixel { index, row, column in
+      let top = row >> Self.fractionBits
+      let left = column >> Self.fractionBits
+      let upper = blend(pixel(top, left), pixel(top, left &+ 1), at: column)
+      let lower = blend(pixel(top &+ 1, left), pixel(top &+ 1, left &+ 1), at: column)
+      write(index, blend(upper, lower, at: row))
+    }
   }
 }

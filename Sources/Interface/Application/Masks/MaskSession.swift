@@ -26,6 +26,7 @@ package struct MaskSession {
   private let subject: MaskSubject
   private let side: Int
   private let cache: CacheSettings
+  private let device: DeviceRequest
   private let command: String
 
   /// - Parameters:
@@ -34,13 +35,15 @@ package struct MaskSession {
   ///   - side: the images are scaled to about `side` x `side` pixels, with their own aspect ratio.
   ///   - command: the command line that repeats the session, for messages.
   package init(
-    study: StudySource, experiment: String?, subject: MaskSubject, side: Int, cache: CacheSettings, command: String
+    study: StudySource, experiment: String?, subject: MaskSubject, side: Int, cache: CacheSettings,
+    device: DeviceRequest, command: String
   ) {
     source = study
     experimentName = experiment
     self.subject = subject
     self.side = side
     self.cache = cache
+    self.device = device
     self.command = command
   }
 
@@ -107,7 +110,9 @@ package struct MaskSession {
     defer { progress.update(nil) }
     let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
     let usesBFloat16 = job.experiment.precision.usesBFloat16
-    return try PatchFeatures(job.images, usesBFloat16: usesBFloat16, cache: featureCache) { progress.update($0) }
+    return try device.infer {
+      try PatchFeatures(job.images, usesBFloat16: usesBFloat16, cache: featureCache) { progress.update($0) }
+    }
   }
 
   /// Writes a file per mask, and returns the manifest of the files and the number of masks that are not empty.
@@ -118,8 +123,7 @@ package struct MaskSession {
       planes: dataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let mask = { (split: DatasetSplit, index: Int) in try masks.mask(at: job.images.position(split, index)) }
-    let (files, nonEmptyCount) = try writer.write(region: mask, report: { progress.update($0) })
+    let (files, nonEmptyCount) = try writer.write(regions: masks.masks(at:), report: { progress.update($0) })
     let manifest = PseudoMaskManifest(
       files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: source.path),
       studyText: job.studyFile.text, time: Date().timeIntervalSince1970)

@@ -7,6 +7,7 @@ import Logging
 import Processes
 import StudyRuns
 import Terminal
+import Training
 
 /// A run of a study whose coordinator is this process.
 struct CoordinatorSession {
@@ -26,13 +27,16 @@ struct CoordinatorSession {
     let launch = session.launch
     let directory = session.directory
     self.session = session
+    let memory = WorkerMemory(
+      of: session.studyRun.study, like: session.studyRun.trials, maxFeatureBytes: launch.options.cache.maxFeatureBytes)
     // A missing GPU is found before the directory is changed.
-    localWorkers = try LocalWorkers(count: launch.localWorkers, on: session.device, launch: launch)
+    localWorkers = try LocalWorkers(count: launch.localWorkers, on: session.device, memory: memory, launch: launch)
     try session.applyStudyEdits()
     isFirstRun = !StudyDirectory.containsStudy(directory)
     sshLauncher = try launch.hostFile.map {
       try SSHLauncher(
-        hostFile: $0, device: session.device, cacheLimit: launch.options.cache.explicitLimit, directory: directory,
+        hostFile: $0, device: session.device, cacheLimit: launch.options.cache.explicitLimit, memory: memory,
+        directory: directory,
         keys: launch.options.keyDirectory)
     }
     dashboard = try launch.webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
@@ -82,6 +86,10 @@ struct CoordinatorSession {
       session.logWarnings(about: datasets)
     } else if let warning = studyRun.buildMismatchWarning(current: try CurrentExecutable.buildID()) {
       Logger.console.notice("\(warning)")
+    }
+    if let note = localWorkers.memoryNote { Logger.console.notice("\(note)") }
+    if let warning = session.launch.options.cache.warning(for: studyRun.study, like: studyRun.trials) {
+      Logger.console.warning("\(warning)")
     }
     StudyRegistry.add(directory)
   }

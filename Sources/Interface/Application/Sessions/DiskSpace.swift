@@ -29,10 +29,16 @@ package struct DiskSpace {
     }
   }
 
-  /// Returns a warning if the output directory of a study cannot grow to `bytes`, counting the space that it uses.
-  package func warning(forStudyOf bytes: Double) -> String? {
+  /// Returns `freeBytes` if the directory cannot grow to `bytes`, counting the space that it uses; otherwise `nil`.
+  func freeBytes(ifTooFewFor bytes: Double) -> Double? {
     // The first comparison usually avoids walking the directory.
     guard let free = freeBytes, bytes > free, bytes > free + usedBytes else { return nil }
+    return free
+  }
+
+  /// Returns a warning if the output directory of a study cannot grow to `bytes`.
+  package func warning(forStudyOf bytes: Double) -> String? {
+    guard let free = freeBytes(ifTooFewFor: bytes) else { return nil }
     return """
       the full study needs about \(bytes.formattedBytes) of disk space, and \(nearestExistingDirectory.path) has \
       \(free.formattedBytes) free. Give `run` an --output on another disk, or lower `trials_per_arm`

@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Datasets
 import Files
 import Foundation
@@ -28,7 +29,8 @@ package struct DistributedEvaluator {
   }
 
   /// Returns the predictions by experiment, chunk of images, and model.
-  fileprivate func classify(_ workload: ExternalTestWorkload) throws -> [[[ChunkPredictions]]] {
+  fileprivate func classify(_ workload: ExternalTestWorkload, on device: DeviceSetting) throws -> [[[ChunkPredictions]]]
+  {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     options.endpoint = endpoint
     options.keyDirectory = keys
@@ -36,7 +38,7 @@ package struct DistributedEvaluator {
       "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
     options.workload = workload
     let launcher = try SSHLauncher(
-      hostFile: hostFile, device: .cpu, cacheLimit: cache.explicitLimit, directory: workload.directory, keys: keys)
+      hostFile: hostFile, device: device, cacheLimit: cache.explicitLimit, directory: workload.directory, keys: keys)
     let coordinator = try Coordinator.make(
       for: workload.sweep, in: workload.directory, options: options, observers: [makeDisplay()], launcher: launcher)
     StudyRegistry.add(workload.directory)
@@ -50,8 +52,9 @@ extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
   /// - Parameter evaluator: `nil` to test in this process.
   /// - Throws: `DistributedEvaluator.Stopped` if the user stops the test.
-  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using evaluator: DistributedEvaluator?) throws
-  {
+  package func test(
+    on dataset: ExternalDataset, datasets: DatasetStore, device: DeviceRequest, using evaluator: DistributedEvaluator?
+  ) throws {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     // This clears the progress line.
     defer { datasets.report(nil) }
@@ -61,10 +64,12 @@ extension StudyDirectory {
       Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
       let unusedFiles = jobs.compactMap { UnusedLabelFiles(of: dataset, images: $0.testSet).noteForTest?.text }
       Logger.console.log(level: .warning, lines: unusedFiles.uniqued())
-      guard let evaluator else { return try jobs.map { try $0.predictions(progress: datasets.report) } }
+      guard let evaluator else {
+        return try device.infer { try jobs.map { try $0.predictions(progress: datasets.report) } }
+      }
       let workload = try ExternalTestWorkload(jobs, of: self)
       startedWorkload = workload
-      return try evaluator.classify(workload)
+      return try evaluator.classify(workload, on: device.setting)
     }
     // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
     startedWorkload?.removeDirectory()

@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Launchers
 import Logging
+import StudyRuns
 import ZeroMQ
 
 /// The validated options that say where and how a study runs, from a command line or from its output directory.
@@ -45,6 +46,9 @@ package struct LaunchConfiguration {
 
   /// The number of workers on this machine; `nil` for the default, which depends on the device.
   var localWorkers: Int? { options.workers ?? (settings.backend == .local ? nil : 0) }
+
+  /// The interpreter on this machine that can import PyTorch.
+  var python: String { settings.value(.python) ?? TrainingDevice.defaultPython }
 
   /// Creates the configuration that a command line describes. For Kubernetes, this may run `kubectl`.
   package init(_ settings: LaunchSettings, mode: Mode) throws {

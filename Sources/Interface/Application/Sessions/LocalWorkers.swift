@@ -27,21 +27,28 @@ struct LocalWorkers {
   /// A line for the user that says on which device the workers train.
   let deviceDescription: String
 
+  /// A line for the user if the memory has lowered the default number of workers.
+  let memoryNote: String?
+
   /// Chooses the number and the device of the workers.
-  /// - Parameter count: `nil` for the default, which depends on the device.
+  /// - Parameter count: `nil` for the default, which depends on the device and the memory.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
-  init(count: Int?, on requested: DeviceSetting, launch: LaunchConfiguration) throws {
+  init(count: Int?, on requested: DeviceSetting, memory: WorkerMemory = WorkerMemory(), launch: LaunchConfiguration)
+    throws
+  {
     let threads = launch.options.threads ?? 1
-    let python = launch.settings.value(.python) ?? TrainingDevice.defaultPython
+    let python = launch.python
     // Without local workers, this machine's GPUs do not matter.
     let device = try Self.findDevice(count == 0 ? .cpu : requested, python: python)
     deviceDescription = "training on \(device.description)"
-    if device.setting == .gpu {
-      let capacity = device.gpuCount * launch.options.workersPerGPU
-      self.count = count ?? capacity
+    let usesGPU = device.setting == .gpu
+    let capacity = usesGPU ? device.gpuCount * launch.options.workersPerGPU : max(1, AvailableCores.count / threads)
+    let fitting = memory.fitting(capacity, usingGPU: usesGPU, into: AvailableMemory().total)
+    self.count = count ?? fitting.count
+    memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets their number" } : nil
+    if usesGPU {
       reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
     } else {
-      self.count = count ?? max(1, AvailableCores.count / threads)
       reservation = ResourceReservation(
         of: .cores, capacity: AvailableCores.count, unitsPerWorker: threads, isRequired: count == nil)
     }

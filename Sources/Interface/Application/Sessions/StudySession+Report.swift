@@ -9,7 +9,9 @@ extension StudySession {
   /// Evaluates the models on the pending external test sets, which may take long, then writes and logs the report.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory.readShowingProgress(at: directory)
-    results.runPendingExternalTests(datasets: studyRun.datasets, makeEvaluator: launch.makeEvaluator)
+    // The machine of the coordinator need not have a GPU, even if the workers must.
+    let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
+    results.runPendingExternalTests(datasets: studyRun.datasets, device: request, makeEvaluator: launch.makeEvaluator)
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
@@ -23,10 +25,13 @@ extension StudyDirectory {
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
-  func runPendingExternalTests(datasets: DatasetStore, makeEvaluator: () -> DistributedEvaluator? = { nil }) {
+  func runPendingExternalTests(
+    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(),
+    makeEvaluator: () -> DistributedEvaluator? = { nil }
+  ) {
     for dataset in pendingExternalTests {
       do {
-        try test(on: dataset, datasets: datasets, using: makeEvaluator())
+        try test(on: dataset, datasets: datasets, device: device, using: makeEvaluator())
       } catch is DistributedEvaluator.Stopped {
         let command = CommandHints.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")

@@ -13,7 +13,7 @@ import Terminal
 package enum StudyCheck {
   /// Prints the datasets, the trial count with the estimated duration, and the warnings; writes the data report.
   /// - Parameter reportDirectory: `nil` for a directory that is named after the study.
-  package static func run(on studyRun: StudyRun, reportDirectory: URL?) throws {
+  package static func run(on studyRun: StudyRun, reportDirectory: URL?, cache: CacheSettings) throws {
     let study = studyRun.study
     let trials = study.trials()
     let loaded = try study.experiments.compactMap { experiment in
@@ -37,7 +37,8 @@ package enum StudyCheck {
     }
     // The speed is measured with one thread, which a worker has by default.
     Threads.setCount(1)
-    writeOutput(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
+    let plan = StudyPlan(measuring: study).lines(cores: AvailableCores.count, cache: cache)
+    writeOutput(plan.joined(separator: "\n") + "\n")
     try printWarnings(about: study, datasets: studyRun.datasets)
     writeOutput("report: \(reportFile.path)")
   }

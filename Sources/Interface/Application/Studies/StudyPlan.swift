@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import Processes
 import Report
 import Studies
 import StudyRuns
@@ -35,9 +36,10 @@ struct StudyPlan {
   }
 
   /// Returns the totals, a table of the arms, and warnings, such as of too little space for the default output.
-  func lines(cores: Int) -> [String] {
+  func lines(cores: Int, cache: CacheSettings) -> [String] {
     let trials = rows.flatMap(\.trials)
-    let usedCores = min(cores, trials.count)
+    let memory = WorkerMemory(of: study, like: trials, maxFeatureBytes: cache.maxFeatureBytes)
+    let (usedCores, note) = memory.fitting(min(cores, trials.count), usingGPU: false, into: AvailableMemory().total)
     let seconds = rows.map(\.seconds).reduce(0, +) / Double(usedCores)
     let bytes = study.estimatedDiskUsage(like: trials)
     let heading = """
@@ -45,13 +47,14 @@ struct StudyPlan {
       \(usedCores.counted("core")) of this machine, about \(bytes.formattedBytes) of disk space\
       \(study.subset == nil ? "" : " for the full study")
       """
-    var lines = [heading] + study.foldNotes + searchNotes
+    let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
+    var lines = [heading, memoryLine] + study.foldNotes + searchNotes
     if trials.contains(where: { !$0.arm.rungs.isEmpty }) {
       lines.append("These figures are without pruning, which usually saves more than half.")
     }
     lines += [""] + table.lines
     let disk = DiskSpace(directory: URL(filePath: StudyDirectory.defaultName(study: study.name)))
-    for case let warning? in [cacheWarning, disk.warning(forStudyOf: bytes)] {
+    for case let warning? in [cache.warning(for: study, like: trials), disk.warning(forStudyOf: bytes)] {
       lines += ["", "warning: \(warning)"]
     }
     return lines
@@ -73,27 +76,6 @@ struct StudyPlan {
     }
     return TextTable(
       [["experiment", "arm", "sampled per trial", "trials", "time on one core"]] + cells, textColumns: 3)
-  }
-
-  /// A warning if the estimate assumes cached features that exceed the default limit of the cache.
-  private var cacheWarning: String? {
-    // All trials of an arm have the same network, unless its search space has categorical hyperparameters.
-    let representatives = rows.flatMap { row in
-      let hasCategoricalDimensions = row.arm.searchSpace.subspaces.count > 1
-      return hasCategoricalDimensions ? row.trials : Array(row.trials.prefix(1))
-    }
-    let sizes = representatives.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
-      let counts = trial.experiment.images
-      let bytesPerImage = trial.networkForTraining.featureShape.count * MemoryLayout<Float>.size
-      return bytesPerImage * (counts.training + counts.validation + counts.test)
-    }
-    guard let bytes = sizes.max(), bytes > FeatureCache.defaultMaxBytes else { return nil }
-    // This is rounded up, so that the suggested limit suffices.
-    let gigabytes = bytes / 1_000_000_000 + 1
-    return """
-      this estimate assumes \(gigabytes) GB of cached features. Give `run` the option --cache-limit \(gigabytes), or \
-      they are computed again in each epoch, which takes many times as long
-      """
   }
 }
 

@@ -21,7 +21,7 @@ extension Trial {
     return experiment.valueError ?? errors.firstError ?? experiment.valueError(of: arm)
   }
 
-  private var imageCountError: String? {
+  fileprivate var imageCountError: String? {
     // Generated images are held in memory, whereas those of a dataset are mapped from its file.
     let allowed = experiment.source.customDataset == nil ? 1...ImageCounts.maxCount : StudyLimits.imageCount
     return DatasetSplit.allCases.map { allowed.error(for: experiment.images[$0], of: "images.\($0)") }
@@ -44,6 +44,35 @@ extension Trial {
 }
 
 extension Study {
+  /// Returns a trial for each configuration that the study may train, with the upper bound of each range.
+  /// - Parameter trials: at least one trial of each experiment.
+  package func validConfigurations(like trials: [Trial]) -> [Trial] {
+    // A stored study may have others, whose networks cannot be built.
+    configurations(like: trials).filter { $0.rejectionReason == nil }
+  }
+
+  private func configurations(like trials: [Trial]) -> [Trial] {
+    experiments.flatMap { experiment -> [Trial] in
+      guard var trial = trials.first(where: { $0.experiment.name == experiment.name }) else { return [] }
+      return experiment.alternatives.map { arm in
+        trial.arm = arm
+        return trial
+      }
+    }
+  }
+
+  /// Returns the first reason for which a worker would refuse one of the study's trials; `nil` if there is none.
+  package func rejectionReason(among trials: [Trial]) -> String? {
+    func firstError(in trials: [Trial], _ error: (Trial) -> String?) -> String? {
+      trials.map { trial in
+        error(trial).map { "arm `\(trial.arm.name)` of experiment `\(trial.experiment.name)`: \($0)" }
+      }.firstError
+    }
+
+    // Only the numbers of images differ between folds. The other rules take too long for thousands of trials.
+    return firstError(in: trials, \.imageCountError) ?? firstError(in: configurations(like: trials), \.rejectionReason)
+  }
+
   /// The first value that no study file of any version can give, or `nil`. A stored study may be from another person.
   package var storedValueError: String? {
     let errors = [

@@ -4,7 +4,8 @@ import Foundation
 /// Properties of a host, determined before anything is copied to it. The host is not trusted, so numbers are clamped.
 package struct HostFacts {
   private enum Key: Substring {
-    case system, architecture, glibc, cores, gpus, instructions, connection, tar, writable, executable, free, file, end
+    case system, architecture, glibc, cores, memory, gpus, instructions
+    case connection, tar, writable, executable, free, file, end
   }
 
   private static let megabyte = 1_000_000
@@ -64,7 +65,20 @@ package struct HostFacts {
     return paths.map { "\($0) \(fileDigests[$0] == nil ? "is missing" : "has changed")" }.joined(separator: ", ")
   }
 
-  package func defaultWorkerCount(for host: HostSettings) -> Int {
+  /// The available memory in bytes; `Int.max` if it is unknown.
+  package var memory: Int {
+    let bytes = number(.memory, in: 0...Int.max)
+    return bytes > 0 ? bytes : .max
+  }
+
+  /// Returns the number of workers and, if the memory has lowered the default, a clause that says so.
+  package func workers(for host: HostSettings) -> (count: Int, note: String?) {
+    if let count = host.workers { return (count, nil) }
+    return host.workerMemory.fitting(capacity(for: host), usingGPU: host.mayUseGPU && gpus > 0, into: memory)
+  }
+
+  /// Returns the number of workers that keep all GPUs or cores busy.
+  private func capacity(for host: HostSettings) -> Int {
     host.mayUseGPU && gpus > 0 ? gpus * host.workersPerGPU : max(1, cores / host.threads)
   }
 
@@ -73,7 +87,7 @@ package struct HostFacts {
     // Workers wait for free cores or GPUs, unless the user has chosen their number.
     let mustWait = host.workers == nil
     return host.mayUseGPU && gpus > 0
-      ? ResourceReservation(of: .gpus, capacity: defaultWorkerCount(for: host), unitsPerWorker: 1, isRequired: mustWait)
+      ? ResourceReservation(of: .gpus, capacity: capacity(for: host), unitsPerWorker: 1, isRequired: mustWait)
       : ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: mustWait)
   }
 

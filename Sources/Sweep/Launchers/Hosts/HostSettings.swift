@@ -2,6 +2,7 @@ import Coordination
 import Documents
 import Files
 import Foundation
+import Processes
 
 /// A machine on which workers are started, with its settings from the host file.
 package struct HostSettings: Sendable, Equatable {
@@ -23,8 +24,11 @@ package struct HostSettings: Sendable, Equatable {
   /// Whether workers connect to the coordinator through the ssh connection; `nil` for only if they have to.
   package var tunnel: Bool?
 
-  /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkerCount`.
+  /// The number of worker processes; `nil` for the default, see `HostFacts.workers(for:)`.
   package var workers: Int?
+
+  /// What a worker needs for the study, which may lower the default number.
+  package var workerMemory = WorkerMemory()
 
   package var device = DeviceSetting.auto
 
@@ -106,7 +110,8 @@ extension HostSettings {
       "workers",
       """
       The number of worker processes. By default, `workers_per_gpu` per GPU, or without GPUs the available cores \
-      divided by `threads`. Affinity masks and CPU limits of containers and batch jobs are respected.
+      divided by `threads`. There are fewer if the memory is too small. Affinity masks and the limits of containers \
+      and batch jobs are respected.
       """),
     FieldDefinition("threads", "Threads per worker; 1 by default."),
     FieldDefinition("device", "`auto` (default), `cpu` or `gpu`."),

@@ -374,11 +374,11 @@ package struct HostStateMachine {
         "it has no route to the coordinator; remove `tunnel: false`, or --bind an IPv4 address that it reaches")
     }
     tunnel = route.tunnel
-    let count = host.workers ?? facts.defaultWorkerCount(for: host)
+    let (count, note) = facts.workers(for: host)
     phase = .starting(deadline: now + Self.setupTimeout)
     workers.reset(count: count)
     mayHaveWorkers = true
-    return [.startAgent(route, workers: count)]
+    return (note.map { [.notify($0)] } ?? []) + [.startAgent(route, workers: count)]
   }
 
   /// Stops the agent once no worker is left. Failed workers get another attempt, but not those that were told to exit.

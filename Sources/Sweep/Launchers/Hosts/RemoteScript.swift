@@ -61,6 +61,8 @@ package enum RemoteScript: String {
     emit glibc "$(getconf GNU_LIBC_VERSION 2>/dev/null)";
     \(AvailableCores.script)
     emit cores "$cores";
+    \(AvailableMemory.script)
+    emit memory "$memory";
     emit instructions "$(grep -m 1 -E "^(flags|Features)" /proc/cpuinfo | cut -d : -f 2)";
     emit connection "$SSH_CONNECTION";
     command -v tar >/dev/null && command -v gzip >/dev/null && emit tar yes;

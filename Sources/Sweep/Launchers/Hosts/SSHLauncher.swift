@@ -3,6 +3,7 @@ import Coordination
 import Documents
 import Files
 import Foundation
+import Processes
 import ZeroMQ
 
 /// Starts workers on the hosts of a host file through ssh, and applies changes of that file and of the hosts' keys.
@@ -15,6 +16,7 @@ package final class SSHLauncher: Launcher {
   /// The `--cache-limit` of the workers in GB; `nil` for their default.
   private let cacheLimit: Double?
 
+  private let memory: WorkerMemory
   private let bundle: ProgramBundle
   private let directory: URL
   private let keys: KeyDirectory
@@ -31,11 +33,13 @@ package final class SSHLauncher: Launcher {
   private var nextHostFileCheck: Duration = .zero
 
   package init(
-    hostFile: HostFile, device: DeviceSetting, cacheLimit: Double? = nil, directory: URL, keys: KeyDirectory
+    hostFile: HostFile, device: DeviceSetting, cacheLimit: Double? = nil, memory: WorkerMemory = WorkerMemory(),
+    directory: URL, keys: KeyDirectory
   ) throws {
     self.hostFile = hostFile
     self.device = device
     self.cacheLimit = cacheLimit
+    self.memory = memory
     self.directory = directory
     self.keys = keys
     bundle = try ProgramBundle.current()
@@ -117,7 +121,13 @@ package final class SSHLauncher: Launcher {
     if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
   }
 
-  private var listedHosts: [HostSettings] { hostFile.hosts.map { $0.applyingDevice(device) } }
+  private var listedHosts: [HostSettings] {
+    hostFile.hosts.map { listed in
+      var host = listed.applyingDevice(device)
+      host.workerMemory = memory
+      return host
+    }
+  }
 
   private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
     ManagedHost(settings, context: context) { [weak self] in self?.events.append($0) }

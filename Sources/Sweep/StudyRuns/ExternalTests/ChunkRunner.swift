@@ -23,7 +23,7 @@ package struct ChunkTask: Codable {
   let models: String
 }
 
-/// Classifies chunks of an external test in a worker, on the CPU as `heatsweep test` does.
+/// Classifies chunks of an external test in a worker.
 final class ChunkRunner: Sendable {
   /// The models of the latest chunk with the digest of their list. The next chunk usually needs the same models.
   private let latest = Mutex<(digest: String, models: [TrainedModel])?>(nil)

@@ -21,7 +21,7 @@ package struct PrincipalSubspace: Codable, Sendable {
   ///   - componentCount: there are fewer if the rows span fewer dimensions.
   package init(of rows: [[Float]], componentCount: Int) {
     // A device would take longer for so few numbers.
-    (mean, scale, components) = DefaultDevice.$current.withValue(nil) {
+    (mean, scale, components) = onCPU {
       let width = rows[0].count
       let features = Tensor([rows.count, width], rows.flatMap(\.self))
       let (mean, scale) = features.channelStandardization

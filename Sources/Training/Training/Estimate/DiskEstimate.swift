@@ -11,6 +11,29 @@ extension Study {
       return sum + Double(count) * Double(trial.modelBytes)
     }
   }
+
+  /// Returns the estimated bytes that the study takes in the cache, besides its prepared images.
+  /// - Parameter trials: at least one trial of each experiment.
+  package func estimatedCacheUsage(like trials: [Trial]) -> (features: Double, crops: Double) {
+    var features: [[String]: Double] = [:]
+    var crops: [[String]: Double] = [:]
+    for var trial in validConfigurations(like: trials).flatMap(\.branches) where trial.arm.isPretrained {
+      let network = trial.networkForTraining
+      let source = trial.experiment.source
+      let counts = trial.experiment.images
+      let headInputCount = trial.trainsOnHeadInputs(of: network) ? network.headInputShape.count : 0
+      let bytesPerImage = Double(MemoryLayout<Float>.size * (network.featureShape.count + headInputCount))
+      for fold in 0..<(source.foldCount ?? 1) {
+        trial.replicate = fold
+        let stored = TrialWork(of: trial, network: network).stored
+        features.merge(stored.mapValues { Double($0) * bytesPerImage }, uniquingKeysWith: max)
+        guard trial.hasStep else { continue }
+        crops[[trial.experiment.name, network.identity, trial.halfOfFolds]] =
+          Double(source.format.recordSize) * Double(counts.training + counts.validation + counts.test)
+      }
+    }
+    return (features.values.reduce(0, +), crops.values.reduce(0, +))
+  }
 }
 
 extension Trial {

@@ -128,5 +128,5 @@ extension Trial {
   var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
 
   /// A text that is equal for the folds that share a localizer.
-  fileprivate var halfOfFolds: String { "\((fold ?? 0) % 2)" }
+  var halfOfFolds: String { "\((fold ?? 0) % 2)" }
 }

@@ -1,5 +1,6 @@
 import Images
 import Models
+import Parallelism
 import Statistics
 
 /// Classifies images that an evaluation makes from validation or test images, such as by exchanging their regions.
@@ -17,19 +18,19 @@ struct EditedImageClassifier {
   private static let chunkSize = 320
 
   /// Returns the model's decision on each image after its edit.
-  /// - Parameter edit: returns the edited image at an index, as a dataset of its own. Called once per index, in
-  ///   their order.
+  /// - Parameter edit: returns the edited image for a position in `indices`, as a dataset of its own. Called on
+  ///   several threads.
   /// - Throws: `CancellationError`.
   func decisions(
-    on indices: [Int], of images: ImageDataset, edit: (Int) -> ImageDataset
+    on indices: [Int], of images: ImageDataset, edit: @escaping (_ position: Int) -> ImageDataset
   ) throws -> [Decision] {
     let chunkSize = shared == nil ? ImageBatch.size : Self.chunkSize
     var decisions: [Decision] = []
-    for first in stride(from: 0, to: indices.count, by: chunkSize) {
-      let chunk = indices[first...].prefix(chunkSize)
-      let originals = chunk.map { images.subset([$0]) }
-      let edited = chunk.map(edit)
-      let features = shared?.features(of: edited, position: (first, indices.count))
+    try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(indices.count, size: chunkSize)) { chunk in
+      chunk.map(edit)
+    } body: { chunk, edited in
+      let originals = indices[chunk].map { images.subset([$0]) }
+      let features = shared?.features(of: edited, position: (chunk.lowerBound, indices.count))
       for range in ImageBatch.ranges(edited.count) {
         if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let stored = features?.outputs(of: range)

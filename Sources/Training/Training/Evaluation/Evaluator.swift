@@ -2,6 +2,7 @@ import Attribution
 import Kernels
 import Models
 import Networks
+import Parallelism
 import Studies
 import TrialResults
 
@@ -30,9 +31,11 @@ package struct Evaluator {
     var lossSum: Double = 0
     var isCorrect: [Bool] = []
     var logits: [Float] = []
-    for batch in ImageBatch.ranges(images.count, size: Self.batchSize) {
+    try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(images.count, size: Self.batchSize)) { batch in
+      try input.load(Array(batch), channels: network.imageChannels)
+    } body: { batch, loaded in
       if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
-      let outputs = try input.values(batch, channels: network.imageChannels).outputs(of: network, parameters)
+      let outputs = try input.values(loaded).outputs(of: network, parameters)
       let classes = images.classIndices(batch)
       lossSum += Double(classificationLoss(logits: outputs.logits, classes: classes).scalar) * Double(batch.count)
       isCorrect += zip(outputs.predictedClasses, classes).map { $0 == $1 }

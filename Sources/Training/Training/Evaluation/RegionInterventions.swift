@@ -26,10 +26,10 @@ struct RegionInterventions {
   }
 
   /// Returns the model's decision on each image after the image's changes.
-  /// - Parameter changes: called once per image, in their order.
+  /// - Parameter changes: returns the changes for a position in `indices`. Called on several threads.
   /// - Throws: `CancellationError`.
-  func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [Decision] {
-    try classifier.decisions(on: indices, of: images) { image($0, after: changes($0)) }
+  func decisions(on indices: [Int], after changes: @escaping (_ position: Int) -> [Change]) throws -> [Decision] {
+    try classifier.decisions(on: indices, of: images) { image(indices[$0], after: changes($0)) }
   }
 
   /// Returns a changed image, as a dataset of its own.

@@ -145,11 +145,13 @@ package struct RobustnessTest {
   func marginsAfterExchange(
     _ indices: [Int], _ stream: String, _ extent: Extent = .exact, _ sourceClass: (Int, inout RandomGenerator) -> Int
   ) throws -> [Float] {
-    try margins(indices) { image in
+    let donors = indices.map { image in
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "exchanged", stream, "\(image)"))
       let sources = sourceImages[sourceClass(image, &random)]
-      return [exchange(of: image, with: sources[random.uniform(below: sources.count)], extent)]
+      return sources[random.uniform(below: sources.count)]
     }
+    let decisions = try interventions.decisions(on: indices) { [exchange(of: indices[$0], with: donors[$0], extent)] }
+    return margins(decisions, indices)
   }
 
   /// The margin of each image with a region of the class that misleads the model most about the image's class.
@@ -197,8 +199,10 @@ package struct RobustnessTest {
   }
 
   /// The margin of each image after its changes.
-  func margins(_ indices: [Int], after changes: (_ image: Int) -> [RegionInterventions.Change]) throws -> [Float] {
-    margins(try interventions.decisions(on: indices, after: changes), indices)
+  func margins(_ indices: [Int], after changes: @escaping (_ image: Int) -> [RegionInterventions.Change]) throws
+    -> [Float]
+  {
+    margins(try interventions.decisions(on: indices) { changes(indices[$0]) }, indices)
   }
 
   /// The score of each image's class minus the largest other score: positive if the image is classified correctly.

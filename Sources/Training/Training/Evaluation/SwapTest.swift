@@ -116,10 +116,10 @@ package struct SwapTest {
       return
     }
     let tested = swaps.map(\.image)
-    var donors = (swaps.map(\.control) + swaps.map(\.other))[...]
+    let donors = swaps.map(\.control) + swaps.map(\.other)
     let interventions = RegionInterventions(classifier, images: images)
-    let decisions = try interventions.decisions(on: tested + tested) { image in
-      [exchange(of: image, with: donors.removeFirst())]
+    let decisions = try interventions.decisions(on: tested + tested) { position in
+      [exchange(of: tested[position % tested.count], with: donors[position])]
     }
     let inControl = decisions.prefix(tested.count).map(\.classIndex)
     let inOther = decisions.suffix(tested.count).map(\.classIndex)

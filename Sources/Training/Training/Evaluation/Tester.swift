@@ -218,7 +218,7 @@ package struct Tester {
   /// Returns the classification loss of the logits before their calibration, which is comparable to the training loss.
   private func losses(_ observations: [TrainedModel.Observation], _ classes: [Int]) -> [Double] {
     // The losses are computed in main memory, since a device would take longer for so few numbers.
-    DefaultDevice.$current.withValue(nil) {
+    onCPU {
       zip(observations.map(\.logits), classes).map { logits, trueClass in
         Double(classificationLoss(logits: Tensor([1, logits.count], logits), classes: [trueClass]).scalar)
       }

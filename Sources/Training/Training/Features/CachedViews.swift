@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Models
 import Networks
 import Studies
 
@@ -31,8 +32,7 @@ enum CachedViews {
     let positions = isShared ? DatasetSplit.allCases.flatMap(sets.original.positions(of:)) : ownPositions
     let sorted = positions.map { (position: $0, key: contentKey(ofImageAt: $0, in: sets)) }.sorted { $0.key < $1.key }
     let sources = images.replacingSets(by: sets.training(on: sorted.map(\.position)))
-    // The loader is safe to share: features are computed by one thread at a time.
-    nonisolated(unsafe) let loader = DataLoader(
+    let loader = DataLoader(
       trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
     let training = sources.training
     let versions = storedVersionCount(imageCount: training.count)
@@ -50,11 +50,10 @@ enum CachedViews {
     let source = FeatureSource(
       name: "changed \(hash.hexDigest) \(trial.imageSeed) \(versions)", imageCount: versions * training.count
     ) { indices in
-      let pixels = indices.flatMap { index -> [Float] in
-        let (version, image) = index.quotientAndRemainder(dividingBy: training.count)
+      PendingTensor(stacking: indices.count, of: network.inputShape) { position in
+        let (version, image) = indices[position].quotientAndRemainder(dividingBy: training.count)
         return loader.changedPixels(of: image, epoch: version)
       }
-      return Tensor(Shape([indices.count] + network.inputShape.sizes), pixels)
     }
     let indexByPosition = Dictionary(sorted.enumerated().map { ($1.position, $0) }) { first, _ in first }
     let ownIndices = ownPositions.compactMap { indexByPosition[$0] }

@@ -57,7 +57,9 @@ final class EditedFeatures {
 
   private func source(for network: Network) -> FeatureSource {
     FeatureSource(name: name, imageCount: images.count) { [images] indices in
-      try ImageBatch(indices.map { images[$0] }).pixels(for: network)
+      PendingTensor(stacking: indices.count, of: network.inputShape) {
+        images[indices[$0]].pixels(of: 0, channels: network.imageChannels)
+      }
     }
   }
 
@@ -69,7 +71,7 @@ final class EditedFeatures {
         earlierStep == nil ? inputs.first { $0.network.sharesFeatures(with: fitted) }?.set : nil
       }
       let batch = ImageBatch(indices.map { images[$0] }, stored: stored)
-      return try withExtendedLifetime(batch) { try batch.applying(step).pixels(for: network) }
+      return PendingTensor { try withExtendedLifetime(batch) { try batch.applying(step).pixels(for: network) } }
     }
   }
 }

@@ -20,7 +20,10 @@ package final class FeatureCache: Sendable {
   package static let defaultMaxBytes = 8_000_000_000
 
   /// Larger features of a dataset without files are computed whenever they are needed.
-  private static let maxBytesInMemory = 1_500_000_000
+  package static let maxBytesInMemory = 1_500_000_000
+
+  /// Smaller outputs of the last frozen layers take less time to compute than to store.
+  private static let minStoredBytes = 4_000_000
 
   /// The data that the cache holds in memory for one combination of images and weights.
   private final class Entry: Sendable {
@@ -154,6 +157,20 @@ package final class FeatureCache: Sendable {
     return value
   }
 
+  /// Returns the images of a dataset after a step, in a file that the workers of a machine share if there is a cache.
+  /// - Parameter image: returns the changed image at a position. Called in the order of the positions, or not at all.
+  func images(
+    _ sets: ImageSets, after step: any ImageStep, progress: ProgressHandler, image: (Int) throws -> ImageDataset
+  ) throws -> ImageSets {
+    let file = ChangedImageFile(of: sets, after: step)
+    do {
+      if let directory { return try file.stored(in: directory.url, maxBytes: maxBytes, progress, image) }
+    } catch let error as FileError {
+      warnOnce("\(error); keeping the crops in memory")
+    }
+    return try file.inMemory(image)
+  }
+
   /// Returns a key that is equal for networks with equal weights only if a layer has the same output in them.
   func key(ofLayer index: Int, in network: Network) -> String {
     let layers = Network.Description(network, through: index)
@@ -187,24 +204,44 @@ package final class FeatureCache: Sendable {
     return try request.entry.set(named: request.source.name) { try load(request, progress) }
   }
 
-  /// Returns the features from their files, which are written if they are missing, or else computes them.
   private func load(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
-    let extractor = FeatureExtractor(network: request.network, parameters: request.parameters, source: request.source)
-    guard request.isShared, let directory else { return try computedFeatures(extractor, progress) }
+    let network = request.network
+    let extractor = FeatureExtractor(
+      network: network, parameters: request.parameters, source: request.source, layer: network.featureLayerIndex)
+    let files = try files(of: extractor, request, exchange: state.withLock(\.exchange), progress)
+    let storage =
+      try files ?? (extractor.size <= Self.maxBytesInMemory ? extractor.inMemory(progress) : .none(extractor))
+    return FeatureSet(storage, count: extractor.imageCount, shape: extractor.shape)
+  }
+
+  /// Returns the files of some features, which several processes create together; `nil` if they are not stored.
+  private func files(
+    of extractor: FeatureExtractor, _ request: Request, exchange: (any FileExchange)?, _ progress: ProgressHandler
+  ) throws -> FeatureSet.Storage? {
+    guard request.isShared, let directory else { return nil }
+    guard extractor.size + FeatureFile.headerSize <= maxBytes else {
+      warnOnce(
+        """
+        \(directory.url.path): features of \(extractor.size) bytes exceed the cache limit of \(maxBytes); continuing \
+        without stored features
+        """)
+      return nil
+    }
     let rounding =
       try request.entry.roundingDigest.withLock { $0 }
       ?? FeatureExtractor.roundingDigest(network: request.network, parameters: request.parameters)
     request.entry.roundingDigest.withLock { $0 = rounding }
+    let parts = FeatureParts(
+      extractor, of: "\(request.entry.source) \(rounding)", in: directory, maxBytes: maxBytes, exchange: exchange)
     do {
-      let source = "\(request.entry.source) \(rounding)"
-      if let stored = try storedFeatures(extractor, of: source, in: directory, progress) { return stored }
+      return .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize)
     } catch let error as FileError {
       warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
+      return nil
     }
-    return try computedFeatures(extractor, progress)
   }
 
-  /// Returns the outputs of a frozen layer after the features, which are kept in memory.
+  /// Returns the outputs of a frozen layer after the features.
   private func outputs(ofLayer index: Int, _ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
     let network = request.network
     let imageCount = request.source.imageCount
@@ -217,14 +254,16 @@ package final class FeatureCache: Sendable {
       let inputs =
         try start == network.featureLayerIndex
         ? features(request, progress) : outputs(ofLayer: start, request, progress)
-      var batches: [Buffer] = []
-      for range in ImageBatch.ranges(imageCount, size: FeatureExtractor.batchSize) {
-        try progress(FeatureProgress(activity: "last frozen layers", images: (range.lowerBound, imageCount)))
-        let batch = try inputs.tensor(range)
-        batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
-      }
+      // What is computed from the features of other hosts is kept apart, like those features themselves.
+      let isExchanged = state.withLock { $0.exchange != nil }
+      let source = FeatureSource(
+        name: "\(name) \(isExchanged)", imageCount: imageCount, layer: start, load: inputs.load)
+      let extractor = FeatureExtractor(network: network, parameters: request.parameters, source: source, layer: index)
+      let isStored = extractor.size >= Self.minStoredBytes
+      let files = isStored ? try files(of: extractor, request, exchange: nil, progress) : nil
       return FeatureSet(
-        .memory(batches), count: imageCount, shape: network.layers[index].shape, areHeadInputs: isHeadInput)
+        try files ?? extractor.inMemory(progress), count: imageCount, shape: extractor.shape, areHeadInputs: isHeadInput
+      )
     }
   }
 
@@ -253,24 +292,6 @@ package final class FeatureCache: Sendable {
     }
   }
 
-  /// The features in files, which several processes create together; `nil` if they would exceed the size limit.
-  private func storedFeatures(
-    _ extractor: FeatureExtractor, of source: String, in directory: CacheDirectory, _ progress: ProgressHandler
-  ) throws -> FeatureSet? {
-    let size = extractor.size
-    guard size + FeatureFile.headerSize <= maxBytes else {
-      warnOnce(
-        "\(directory.url.path): features of \(size) bytes exceed the cache limit of \(maxBytes); continuing without "
-          + "stored features")
-      return nil
-    }
-    let parts = FeatureParts(
-      extractor, of: source, in: directory, maxBytes: maxBytes, exchange: state.withLock(\.exchange))
-    return FeatureSet(
-      .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize),
-      count: extractor.imageCount, shape: extractor.shape)
-  }
-
   private func digest(of parameters: Parameters, _ names: [String]) throws -> String {
     let buffers = names.map { parameters[$0].buffer }
     let cached = state.withLock { state in
@@ -283,94 +304,9 @@ package final class FeatureCache: Sendable {
     return digest
   }
 
-  private func computedFeatures(_ extractor: FeatureExtractor, _ progress: ProgressHandler) throws -> FeatureSet {
-    guard extractor.size <= Self.maxBytesInMemory else {
-      return FeatureSet(.none(extractor), count: extractor.imageCount, shape: extractor.shape)
-    }
-    var batches: [Buffer] = []
-    try extractor.forEachBatch(0..<extractor.batchCount, progress) { batches.append($0) }
-    return FeatureSet(.memory(batches), count: extractor.imageCount, shape: extractor.shape)
-  }
-
   private func warnOnce(_ line: String) {
     let hasWarned = state.withLock { exchange(&$0.hasWarned, with: true) }
     if !hasWarned { warn(line) }
-  }
-}
-
-/// The precomputed features of a set of images.
-package final class FeatureSet: Sendable {
-  fileprivate enum Storage {
-    /// Features in memory, with one buffer per batch of the extractor.
-    case memory([Buffer])
-
-    /// Files of the same number of images, except for the last one.
-    case files([FeatureFile], imagesPerFile: Int)
-
-    /// The features are computed whenever they are needed, in the batches in which they are requested.
-    case none(FeatureExtractor)
-
-    /// The images at some indices of another set.
-    case selection(FeatureSet, [Int])
-  }
-
-  private let storage: Storage
-  private let shape: Shape
-
-  /// The number of images.
-  package let count: Int
-
-  /// Whether these are inputs of the network's head, from which no heatmaps can be computed.
-  let areHeadInputs: Bool
-
-  fileprivate init(_ storage: Storage, count: Int, shape: Shape, areHeadInputs: Bool = false) {
-    self.storage = storage
-    self.count = count
-    self.shape = shape
-    self.areHeadInputs = areHeadInputs
-  }
-
-  fileprivate func selecting(_ indices: [Int]) -> FeatureSet {
-    FeatureSet(.selection(self, indices), count: indices.count, shape: shape, areHeadInputs: areHeadInputs)
-  }
-
-  /// The features of the images at `indices`: batch x rows x columns x channels.
-  package func tensor(_ indices: some Collection<Int>) throws -> Tensor {
-    let buffer = Buffer(uninitialized: indices.count * shape.count)
-    try read(Array(indices), into: buffer)
-    return Tensor(Shape([indices.count] + shape.sizes), buffer)
-  }
-
-  /// Fills a buffer in main memory with the features of some images.
-  private func read(_ indices: [Int], into target: Buffer) throws {
-    let size = shape.count
-
-    /// Copies the features of some images, beginning with the one at `position`, to the rows from `row`.
-    func copy(_ source: Buffer, _ position: Int, to row: Int, count: Int = 1) {
-      withExtendedLifetime(source) {
-        (target.pointer + row * size).update(from: source.pointer + position * size, count: count * size)
-      }
-    }
-
-    switch storage {
-    case .memory(let batches):
-      for (row, image) in indices.enumerated() {
-        let (batch, position) = image.quotientAndRemainder(dividingBy: FeatureExtractor.batchSize)
-        copy(batches[batch], position, to: row)
-      }
-    case .files(let files, let imagesPerFile):
-      for (row, image) in indices.enumerated() {
-        let (file, position) = image.quotientAndRemainder(dividingBy: imagesPerFile)
-        let bytes = UnsafeMutableRawBufferPointer(start: target.pointer + row * size, count: 4 * size)
-        try files[file].read(into: bytes, at: 4 * size * position)
-      }
-    case .none(let extractor):
-      for range in ImageBatch.ranges(indices.count, size: FeatureExtractor.batchSize) {
-        copy(try extractor.features(of: Array(indices[range])), 0, to: range.lowerBound, count: range.count)
-      }
-    case .selection(let set, let selected):
-      try set.read(indices.map { selected[$0] }, into: target)
-    }
   }
 }
 

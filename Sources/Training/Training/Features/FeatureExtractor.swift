@@ -2,7 +2,9 @@ import Autodiff
 import Files
 import Images
 import Kernels
+import Models
 import Networks
+import Parallelism
 import Randomness
 import Studies
 
@@ -15,13 +17,20 @@ struct FeatureExtractor: Sendable {
   private let weights: [(name: String, value: Value)]
   private let source: FeatureSource
 
-  init(network: Network, parameters: Parameters, source: FeatureSource) {
+  private let layer: Int
+
+  /// The default device at the creation, which also computes features that are requested later.
+  private let device = DefaultDevice.current
+
+  /// - Parameter layer: the index of the layer whose outputs are computed.
+  init(network: Network, parameters: Parameters, source: FeatureSource, layer: Int) {
+    self.layer = layer
     self.network = network
     self.source = source
     weights = parameters.names.map { ($0, parameters[$0].value) }
   }
 
-  var shape: Shape { network.featureShape }
+  var shape: Shape { layer == Network.imagesIndex ? network.inputShape : network.layers[layer].shape }
 
   var imageCount: Int { source.imageCount }
 
@@ -41,40 +50,57 @@ struct FeatureExtractor: Sendable {
   /// A file is open for each part.
   private static let maxParts = 64
 
-  /// Returns the features of a batch, in main memory, and perhaps padding after them.
-  func features(ofBatch number: Int) throws -> Buffer {
-    let first = number * Self.batchSize
-    return try features(of: Array(first..<min(first + Self.batchSize, imageCount)))
+  /// Reads the input for at most `batchSize` images.
+  func load(_ indices: [Int]) throws -> PendingTensor {
+    // Products in bfloat16 take each image alone, and so need no padding.
+    let isPadded = source.layer == Network.imagesIndex && network.bfloat16LayerCount == 0
+    let padding = repeatElement(indices[indices.count - 1], count: isPadded ? Self.batchSize - indices.count : 0)
+    return try source.load(indices + padding)
   }
 
-  /// Returns the features of at most `batchSize` images, and perhaps padding after them.
-  func features(of indices: [Int]) throws -> Buffer {
-    // Products in bfloat16 take each image alone, and so need no padding.
-    let paddingCount = network.bfloat16LayerCount > 0 ? 0 : Self.batchSize - indices.count
-    let padded = indices + [Int](repeating: indices[indices.count - 1], count: paddingCount)
-    let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
-    return try checkingDevice { network.forwardFeatures(try source.pixels(padded), parameters).buffer.inMainMemory }
+  /// Returns the features for a result of `load`, in main memory, and perhaps padding after them.
+  func features(of input: PendingTensor) throws -> Buffer {
+    try DefaultDevice.$current.withValue(device) {
+      let parameters = Parameters(
+        weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer.keptOnDefaultDevice)) })
+      return try checkingDevice {
+        let x = try input.tensor()
+        let output = layer == source.layer ? x : network.output(of: layer, x, after: source.layer, parameters)
+        return output.buffer.inMainMemory
+      }
+    }
   }
 
   func forEachBatch(
     _ batches: Range<Int>, _ progress: FeatureCache.ProgressHandler, _ body: (Buffer) throws -> Void
   ) throws {
-    for number in batches {
+    let activity = source.layer == Network.imagesIndex ? "features of frozen layers" : "last frozen layers"
+    try Prefetcher.forDefaultDevice.forEach(batches.map { $0 * Self.batchSize }) { first in
+      try load(Array(first..<min(first + Self.batchSize, imageCount)))
+    } body: { first, input in
       // Workers take the parts in their order, so that the earlier images are done, or are with other workers.
-      try progress(
-        FeatureProgress(activity: "features of frozen layers", images: (number * Self.batchSize, imageCount)))
-      try body(features(ofBatch: number))
+      try progress(FeatureProgress(activity: activity, images: (first, imageCount)))
+      try body(features(of: input))
     }
+  }
+
+  /// Computes the features of all images.
+  func inMemory(_ progress: FeatureCache.ProgressHandler) throws -> FeatureSet.Storage {
+    var batches: [Buffer] = []
+    try forEachBatch(0..<batchCount, progress) { batches.append($0) }
+    return .memory(batches)
   }
 
   /// The digest of the features of an image of noise. Machines that round differently do not share files.
   static func roundingDigest(network: Network, parameters: Parameters) throws -> String {
     let noise = FeatureSource(name: "noise", imageCount: 1) { [shape = network.inputShape] indices in
       var random = RandomGenerator(seed: 0)
-      return Tensor(Shape([indices.count] + shape.sizes), random.uniforms(indices.count * shape.count, in: -1...1))
+      let values = random.uniforms(indices.count * shape.count, in: -1...1)
+      return PendingTensor(Shape([indices.count] + shape.sizes), Buffer(values))
     }
-    return try FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
-      .withBytes { BLAKE2b($0).hexDigest }
+    let extractor = FeatureExtractor(
+      network: network, parameters: parameters, source: noise, layer: network.featureLayerIndex)
+    return try extractor.features(of: extractor.load([0])).withBytes { BLAKE2b($0).hexDigest }
   }
 
   func key(source: String, part: Int) -> String {
@@ -84,13 +110,6 @@ struct FeatureExtractor: Sendable {
   }
 }
 
-/// Returns a value that may be kept, or throws the error of the device, after which the value would be undefined.
-func checkingDevice<Value>(_ compute: () throws -> Value) throws -> Value {
-  let value = try compute()
-  try DefaultDevice.current?.throwPendingError()
-  return value
-}
-
 /// Images whose features are computed.
 struct FeatureSource: Sendable {
   /// The name of the images, which is unique among those that are made from a dataset.
@@ -98,16 +117,19 @@ struct FeatureSource: Sendable {
 
   let imageCount: Int
 
-  /// Returns the images at some indices: batch x height x width x channels, from -1 (black) to 1 (white).
-  let pixels: @Sendable ([Int]) throws -> Tensor
+  /// The index of the layer whose outputs `load` returns; by default, it returns pixels from -1 (black) to 1 (white).
+  var layer = Network.imagesIndex
+
+  /// Reads the images at some indices: batch x height x width x channels.
+  let load: @Sendable ([Int]) throws -> PendingTensor
 }
 
 extension FeatureSource {
   init(_ images: DistinctImages, for network: Network) {
     let channels = network.imageChannels
-    let sizes = network.inputShape.sizes
+    let shape = network.inputShape
     self.init(name: "images", imageCount: images.count) { indices in
-      Tensor(Shape([indices.count] + sizes), indices.flatMap { images.pixels(of: $0, channels: channels) })
+      PendingTensor(stacking: indices.count, of: shape) { images.pixels(of: indices[$0], channels: channels) }
     }
   }
 }

@@ -8,19 +8,15 @@ package struct ModelInput {
   package let images: ImageDataset
 
   /// The outputs of the frozen layers; `nil` if all layers are run.
-  private let features: FeatureSet?
+  let features: FeatureSet?
 
-  /// The same images on the default device; `nil` if it is the CPU or has not enough memory.
-  let resident: ResidentImages?
-
-  package init(_ images: ImageDataset, features: FeatureSet? = nil, resident: ResidentImages? = nil) {
+  package init(_ images: ImageDataset, features: FeatureSet? = nil) {
     self.images = images
     self.features = features
-    self.resident = resident
   }
 
   /// The input of a network for a batch, at the layer where its forward pass begins.
-  enum Values {
+  package enum Values {
     case pixels(Tensor)
     case features(Tensor)
     case headInputs(Tensor)
@@ -43,12 +39,16 @@ package struct ModelInput {
     }
   }
 
-  /// Returns the input for the images at `indices`.
-  func values(_ indices: some Collection<Int>, channels: Int) throws -> Values {
-    guard let features else {
-      return .pixels(resident?.tensor(indices, channels: channels) ?? images.tensor(indices, channels: channels))
-    }
-    return try features.areHeadInputs ? .headInputs(features.tensor(indices)) : .features(features.tensor(indices))
+  /// Reads the pixels or the features of some images.
+  func load(_ indices: [Int], channels: Int) throws -> PendingTensor {
+    try features?.load(indices) ?? images.load(indices, channels: channels)
+  }
+
+  /// Moves the pixels or the features of a batch to the default device.
+  func values(_ loaded: PendingTensor) throws -> Values {
+    let tensor = try loaded.tensor()
+    guard let features else { return .pixels(tensor) }
+    return features.areHeadInputs ? .headInputs(tensor) : .features(tensor)
   }
 
   /// The inputs of the network's head for all versions of all images, a row for each.

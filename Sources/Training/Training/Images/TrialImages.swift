@@ -2,6 +2,7 @@ import Autodiff
 import Images
 import Kernels
 import Mitigations
+import Models
 import Studies
 
 /// The images of an experiment. Counterexamples are only among the test images.
@@ -22,7 +23,6 @@ package struct TrialImages: Sendable {
   var predictedRegions: [Double: PredictedRegions] = [:]
 
   let maskCache = MitigationMasks.Cache()
-  private let residentImages = ResidentImages.Cache()
 
   package init(_ sets: ImageSets) {
     let separated = sets.separatingCounterexamples
@@ -52,26 +52,20 @@ package struct TrialImages: Sendable {
   }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
-
-  /// - Parameter features: the features of the same images; `nil` if the convolutions are trained.
-  func input(_ split: DatasetSplit, features: FeatureSet? = nil) throws -> ModelInput {
-    try ModelInput(
-      sets[split], features: features, resident: features == nil ? residentImages.images(split, of: sets) : nil)
-  }
 }
 
 extension ImageDataset {
   /// The images as input of a network: batch x height x width x channels, from -1 (black) to 1 (white).
   package func tensor(_ indices: some Collection<Int>, channels: Int) -> Tensor {
-    let buffer = Buffer(uninitialized: indices.count * format.pixelsPerImage * channels)
-    var target = buffer.pointer
-    for image in indices {
-      let values = pixels(of: image, channels: channels)
-      // The buffer has room for the values of all images.
-      target.update(from: values, count: values.count)
-      target += values.count
+    Tensor(
+      [indices.count, format.height, format.width, channels], indices.flatMap { pixels(of: $0, channels: channels) })
+  }
+
+  /// Returns the same as `tensor`, without using the device.
+  func load(_ indices: [Int], channels: Int) -> PendingTensor {
+    PendingTensor(stacking: indices.count, of: [format.height, format.width, channels]) {
+      pixels(of: indices[$0], channels: channels)
     }
-    return Tensor([indices.count, format.height, format.width, channels], buffer)
   }
 
   func classIndices(_ indices: some Collection<Int>) -> [Int] {

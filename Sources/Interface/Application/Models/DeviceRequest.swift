@@ -1,0 +1,29 @@
+import Coordination
+import Logging
+import PyTorch
+import StudyRuns
+import Terminal
+
+/// The device on which a user wants trained models to run.
+package struct DeviceRequest {
+  let setting: DeviceSetting
+  private let python: String
+
+  /// - Parameter python: an interpreter that can import PyTorch.
+  package init(_ setting: DeviceSetting = .auto, python: String = TrainingDevice.defaultPython) {
+    self.setting = setting
+    self.python = python
+  }
+
+  /// Finds the device, and calls `body` with it; see `TrainingDevice.infer`.
+  /// - Throws: an error if a GPU is required and there is none, and the errors of `body`.
+  package func infer<Value>(_ body: () throws -> Value) throws -> Value {
+    let (device, fallbackReason) = try TrainingDevice.acquire(setting, python: python)
+    if let name = device.gpu {
+      Logger.console.info("computing on \(name)")
+    } else if let fallbackReason, fallbackReason != GPUProbe.Failure.noGPU.description {
+      Logger.console.info("computing on the CPU: \(fallbackReason)")
+    }
+    return try device.infer(body)
+  }
+}
