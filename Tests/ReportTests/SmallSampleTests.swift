@@ -103,6 +103,26 @@ import TrialResults
     #expect(MissedClass.all(in: matrix, classes: (0..<60).map { "\($0)" }).map(\.name) == (isMissed ? ["0"] : []))
   }
 
+  @Test(arguments: [([0.69], true), ([1.4, 0.68], true), ([0.3, 0.29], true), ([0.7, 0.2], false)])
+  func `advice for a model that guesses names the learning rate unless its loss fell`(losses: [Double], isNamed: Bool)
+    throws
+  {
+    var study = PatientStudy(.init(skills: [0], trials: 1, hasMasks: false))
+    var epoch = try #require(study.records[0].result?.epochs[0])
+    epoch.validationAccuracy = 0.5
+    study.records[0].result?.epochs = losses.map { loss in
+      epoch.trainingLoss = loss
+      return epoch
+    }
+    let rate = study.records[0].trial.arm.learningRate
+    #expect(study.report().conclusions[0].nextSteps == [isNamed ? .changeLearningRate(from: rate) : .checkImages])
+
+    study.study.experiments[0].arms[0].trainableLayers = .head
+    let conclusion = study.report().conclusions[0]
+    #expect(conclusion.nextSteps == [.replaceRandomLayers(arm: "arm0")])
+    #expect(conclusion.caveats.contains(.frozenRandomLayers(arms: ["arm0"])))
+  }
+
   @Test(arguments: [(300, true), (8, false)])
   func `fall from validation to test is the headline, unless the test images are too few`(count: Int, isFound: Bool) {
     var study = PatientStudy(.init(skills: [0], trials: 1, patientCount: count, hasMasks: false))

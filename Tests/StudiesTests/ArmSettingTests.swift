@@ -11,7 +11,7 @@ import Testing
     "weights": ("epochs: 2\nbatch_size: 8\nlearning_rate: 0.1", "w.safetensors"), "preprocessing": ("", "unit"),
     "augmentation": ("", "{shift: 0.1}"), "classification_loss": ("", "mse"), "class_weights": ("", "balanced"),
     "label_smoothing": ("", "0.1"), "mitigation": ("", "paper"), "trainable_layers": ("", "head"),
-    "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"),
+    "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"), "global_pool": ("model: dinov2_small", "token"),
     "optimizer": ("weight_decay: 0", "sgd"), "weight_decay": ("", "0.5"),
     "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
     "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema_decay": ("", "0.9"), "epochs": ("", "7"),

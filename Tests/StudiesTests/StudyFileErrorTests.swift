@@ -39,7 +39,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
       14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, model, \
       target_layers, weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, \
-      mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
+      mitigation, trainable_layers, global_pool, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
       lr_multipliers, lr_schedule, max_grad_norm, ema_decay, epochs, patience, keep, batch_size, refit, sampler, pruner
       """
     ),
@@ -217,7 +217,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
       12: experiments[0].arms[0]: expected a mapping with the fields name, model, target_layers, \
       weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, mitigation, \
-      trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, ..., found `a`; write `{name: a}`
+      trainable_layers, global_pool, last_layer_init, batch_norm, optimizer, ..., found `a`; write `{name: a}`
       """
     ),
     (

@@ -1,3 +1,4 @@
+import Attribution
 import Autodiff
 import Foundation
 import Images
@@ -8,6 +9,7 @@ import Networks
 import Studies
 import TestKit
 import Testing
+import Training
 
 /// The heatmap loss for linear probes. `PredictedRegionTests` mitigate a shortcut with it.
 @Suite struct CAMVarianceTests {
@@ -18,33 +20,49 @@ import Testing
     let kernel: [Double]
   }
 
-  /// A model whose cells are the pixels, and whose localizer finds the red ones.
-  private struct Model: UntrainedModel {
-    let network: Network
-    let trainingImages: BatchedImages
-    let isPretrained = true
-    let imageSeed: UInt64 = 1
-    var penalties: [QuadraticPenalty] = []
+  /// Weights with which the cells are the pixels, and the localizer finds the red ones.
+  private static var weights: [String: Tensor] {
+    [
+      "cells/kernel": Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1]),
+      Network.localizerKernel: Tensor([1, 1, 3, 2], [0, 50, 0, 0, 0, 0]), Network.localizerBias: Tensor([2], [0, 0]),
+    ]
+  }
 
-    var fitted: FittedNetwork {
-      let weights = [
-        "cells/kernel": Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1]),
-        Network.localizerKernel: Tensor([1, 1, 3, 2], [0, 50, 0, 0, 0, 0]), Network.localizerBias: Tensor([2], [0, 0]),
-      ]
-      return FittedNetwork(network, network.initialParameters(seed: 1).replacing(weights))
-    }
+  private static func masks(of images: ImageDataset) -> MitigationMasks {
+    MitigationMasks(.inside, of: TrialImages(ImageSets(training: images, validation: images, test: images)), seed: 1)
+  }
 
-    func localizer(maskFraction: Double) throws -> RegionLocalizer {
-      try #require(RegionLocalizer(in: fitted))
-    }
+  /// With pooling, the images have no masks, so that both forms take the predicted regions.
+  @Test(arguments: [(MitigationKind.variance, "conv2"), (.variance, "conv1"), (.camVariance, "conv2")])
+  func `linear probe and gradient descent get the same loss`(kind: MitigationKind, layer: String) throws {
+    let golden = try Golden<Case>.load("cam_variance", from: .module)[0]
+    let format = ImageFormat(
+      height: 4, width: 4, channels: 3, classes: ["a", "b", "c"],
+      segments: [Segment(value: 1, name: "object", region: .inside)])
+    let images = ImageDataset(
+      format: format, intensities: .uint8(golden.pixels), masks: (0..<36 * 16).map { $0 % 5 < 2 ? 1 : 0 },
+      classIndices: (0..<36).map { $0 % 3 }, hasMask: (0..<36).map { kind == .variance && $0 > 3 })
+    var settings = MitigationSettings(kind)
+    settings.targetLayers = [layer]
+    let mitigation = settings.implementation
+    let layers = ["conv 1x1x8", "conv 1x1x6", "global average", "dense 3"]
+    let network = mitigation.replacingHead(
+      of: try .sequential("tiny", inputShape: [4, 4, 3], layers: layers), for: format)
+    var parameters = network.initialParameters(seed: 1, lastLayer: .fanInUniform)
+    if kind == .camVariance { parameters[Network.localizerKernel] = parameters[Network.localizerKernel] * 30 }
+    let masks = Self.masks(of: images)
+    let penalty = try #require(
+      try mitigation.probePenalty(
+        for: FittedNetwork(network, parameters), images: BatchedImages(images), masks: masks, seed: 1))
+    let kernel = parameters[network.headParameterNames[0]]
 
-    mutating func add(_ penalty: QuadraticPenalty) {
-      penalties.append(penalty)
-    }
-
-    func setInitialWeights(_ weights: [String: Tensor]) {}
-
-    func add(_ step: any ImageStep) {}
+    let term = try #require(mitigation.lossTerm(for: network, masks: masks))
+    let all = masks.masks(of: Array(0..<36))
+    let batch = TrainingBatch(
+      network(images.tensor(0..<36, channels: 3), parameters, layers: term.loss.layers), classes: images.classIndices,
+      hasMask: all.hasMask, model: .init(network, parameters, trainedParameterNames: []), outside: all.penalties)
+    let loss = term.loss(batch, CrossEntropy(), Tensor(0)).scalar * Float(term.weight)
+    #expect(abs(penalty(kernel - kernel.mean(axes: [1], keepingAxes: true)).scalar / loss - 1) < 1e-3)
   }
 
   @Test func `head is that of an independent fit to the training images alone`() throws {
@@ -62,14 +80,14 @@ import Testing
       try backbone.add("classifier", Dense(golden.classCount))
       var settings = MitigationSettings(.camVariance)
       settings.weight = golden.weight
-      var model = Model(
-        network: settings.implementation.replacingHead(of: backbone, for: format),
-        trainingImages: BatchedImages(images))
-      try settings.implementation.willBeginTraining(&model)
+      let network = settings.implementation.replacingHead(of: backbone, for: format)
+      let fitted = FittedNetwork(network, network.initialParameters(seed: 1).replacing(Self.weights))
+      let penalty = try settings.implementation.probePenalty(
+        for: fitted, images: BatchedImages(images), masks: Self.masks(of: images), seed: 1)
       let regression = LogisticRegression(
-        inputs: try ImageBatch(images, 0..<36).output(of: model.network.headInputIndex, in: model.fitted),
+        inputs: try ImageBatch(images, 0..<36).output(of: network.headInputIndex, in: fitted),
         classes: classes, classWeights: format.classes.map { _ in 1 }, independentCount: 36,
-        kernelPenalties: model.penalties)
+        kernelPenalties: [penalty].compactMap(\.self))
       #expect(relativeError(regression.kernel.array, golden.kernel) < 5e-3, "weight \(golden.weight)")
     }
   }
@@ -111,8 +129,8 @@ import Testing
   }
 
   @Test(arguments: [
-    ("mitigation: cam_variance, optimizer: adamw", "set `optimizer: lbfgs`"),
-    ("mitigation: cam_variance, trainable_layers: all", "set `weights` and `trainable_layers: head`"),
+    ("mitigation: [cam_variance, variance]", "includes `variance`"),
+    ("mitigation: [region_pooling, {type: variance, mask: shifted}]", "uses the pooled map and region"),
     ("mitigation: [cam_variance, energy]", "cannot add a term to the loss"),
     ("mitigation: [cam_variance, region_pooling]", "includes `region_pooling`"),
   ])

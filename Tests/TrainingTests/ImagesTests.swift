@@ -123,6 +123,49 @@ extension Augmentation {
     #expect(found.indices.allSatisfy { found[$0] == expected[$0 % 3][$0 / 3] })
   }
 
+  /// An image whose red and green values are its columns and rows, with a mask on the right half.
+  private static let ramp = ImageDataset(
+    format: ImageFormat(height: 32, width: 32, channels: 3, classes: ["a", "b"], segments: []),
+    intensities: .uint8(
+      (0..<1024).flatMap { (pixel: Int) -> [Int] in [100 + pixel % 32, 100 + pixel / 32, 60] }.map { UInt8($0) }),
+    masks: (0..<1024).map { $0 % 32 < 16 ? 0 : 1 }, classIndices: [0])
+
+  private func levels(_ augmentation: Augmentation, seed: UInt64) -> [Double] {
+    augmentation.pixels(of: 0, in: Self.ramp, channels: 3, seed: seed).map { Double($0 + 1) * 127.5 }
+  }
+
+  /// The mean area of `RandomResizedCrop.get_params` with `scale=(0.3, 1)` is 0.59.
+  @Test func `crops have the areas of torchvision, lie in the image, and move the mask`() {
+    var augmentation = Augmentation()
+    augmentation.crop = 0.7
+    let areas = (0..<200).map { (seed: UInt64) -> Double in
+      let values = levels(augmentation, seed: seed)
+      let width = (values[3 * 1023] - values[0]) / 31
+      let height = (values[3 * 1023 + 1] - values[1]) / 31
+      #expect((0.749...1.334).contains(width / height) && min(values[2], values[3 * 1023 + 2]) > 59.99)
+      let mask = augmentation.applyToMasks(of: Self.ramp, seeds: [seed]).mask(of: 0)
+      #expect((0..<32).allSatisfy { (mask[$0] == 1) == (values[3 * $0] > 115.5) })
+      return width * height
+    }
+    #expect(areas.allSatisfy { $0 > 0.299 } && abs(areas.reduce(0, +) / 200 - 0.59) < 0.03)
+  }
+
+  /// `adjust_brightness` keeps black, and `adjust_contrast` the mean of `rgb_to_grayscale`.
+  @Test(arguments: [(0.4, 0.0, 0.0), (0, 0.4, 109.16)])
+  func `brightness and contrast are those of torchvision`(brightness: Double, contrast: Double, kept: Double) {
+    var augmentation = Augmentation()
+    let original = levels(augmentation, seed: 0)
+    augmentation.brightness = brightness
+    augmentation.contrast = contrast
+    let factors = (0..<40).map { (seed: UInt64) -> Double in
+      let values = levels(augmentation, seed: seed)
+      let factor = (values[2] - kept) / (original[2] - kept)
+      #expect(zip(values, original).allSatisfy { abs($0 - kept - factor * ($1 - kept)) < 0.05 })
+      return factor
+    }.sorted()
+    #expect((0.6...0.7).contains(factors[0]) && (1.3...1.4).contains(factors[39]))
+  }
+
   @Test func `augmented images keep their groups`() {
     let format = ImageFormat(height: 28, width: 28, classes: ["a", "b"], segments: [], groups: ["land", "water"])
     let images = ImageDataset(

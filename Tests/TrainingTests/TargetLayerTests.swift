@@ -40,7 +40,7 @@ import Training
 
   @Test func `loss on cells that see the whole image gets a warning`() throws {
     func warnings(_ fields: String, mitigation: String = "{type: energy}") throws -> [String] {
-      try experiment(fields, mitigation: mitigation).receptiveFieldWarnings
+      try experiment(fields, mitigation: mitigation).heatmapLossWarnings
     }
 
     #expect(try warnings("").isEmpty)
@@ -64,7 +64,7 @@ import Training
       augmentation: {flip: [horizontal]}
       experiments: [{name: one, scenario: size, arms: [{name: guided, mitigation: energy}]}]
       """
-    let warnings = try StudyFile(text: text, name: "study.yaml").unresolved.experiments[0].receptiveFieldWarnings
+    let warnings = try StudyFile(text: text, name: "study.yaml").unresolved.experiments[0].heatmapLossWarnings
     #expect(warnings.map { $0.contains("Set `mitigation: cam_variance`") } == [true])
   }
 

@@ -29,6 +29,9 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// Initial weights need other conventions, or were trained on test or validation images.
   case initialWeights(warning: DatasetWarning)
 
+  /// These arms have layers that are neither pretrained nor trained.
+  case frozenRandomLayers(arms: [String])
+
   /// Another version has chosen another model, which the user may have relied on.
   case changedChoice(earlier: EarlierChoice)
 

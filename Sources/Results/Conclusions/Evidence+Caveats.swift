@@ -11,7 +11,7 @@ extension Evidence {
     let source = experiment.source
     let lists: [[Caveat?]] = [
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
-      [mixedTrainingVersions],
+      [mixedTrainingVersions, frozenRandomLayers],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [fallFromValidation, optimism, undefinedFolds],
       [worseThanGuessing(despite: mainResult), missingFolds], omissions, harms(besides: mainResult),
@@ -58,6 +58,11 @@ extension Evidence {
 
   private var fallFromValidation: Caveat? {
     accuracies.flatMap { $0.hasFallen ? .fallFromValidation(accuracies: $0) : nil }
+  }
+
+  private var frozenRandomLayers: Caveat? {
+    let arms = experiment.settings.alternatives.filter(experiment.settings.freezesRandomWeights).map(\.baseName)
+    return arms.isEmpty ? nil : .frozenRandomLayers(arms: arms.uniqued())
   }
 
   private var optimism: Caveat? {

@@ -1,3 +1,7 @@
+import Foundation
+import Studies
+import TrialResults
+
 /// An action that a conclusion recommends.
 package enum NextStep: Codable, Sendable, Equatable {
   case resume
@@ -13,6 +17,13 @@ package enum NextStep: Codable, Sendable, Equatable {
   case compareSplits
 
   case checkImages
+
+  /// A search for the learning rate, since the training loss has not fallen at this one.
+  case changeLearningRate(from: Double)
+
+  /// The training or pretraining of an arm's frozen layers.
+  case replaceRandomLayers(arm: String)
+
   case useOwnImages
 
   /// The use of the chosen model.
@@ -51,6 +62,7 @@ extension Evidence {
     // The column explains the errors, so that the labels need no check.
     case (.checkImages, let step?) where followedColumn != nil: return [step]
     case (_, let step?): return [main, step]
+    case (.changeLearningRate, _), (.replaceRandomLayers, _): return [main]
     case (.checkImages, _), (.compareSplits, _), (.resume, _), (.trainOnExternalImages, _), (.predictInstead, _):
       return [main]
     case _ where !experiment.settings.isSearch || choice == nil: return [main]
@@ -74,7 +86,8 @@ extension Evidence {
     case _ where counts.failed > 0: .retry
     case _ where !externalLosses(of: bestArm).isEmpty: .trainOnExternalImages
     case _ where accuracies?.hasFallen == true: .compareSplits
-    case .allExcluded, .noValues, .guessing, .worseThanGuessing: .checkImages
+    case .allExcluded, .guessing: stepAboutTraining ?? .checkImages
+    case .noValues, .worseThanGuessing: .checkImages
     case .notCompared where verdict.reference.included.isEmpty: .checkImages
     case _ where verdict.isExternal && !isAboveChance(bestArm): .checkImages
     case .contradicted(let better): .predictInstead(arm: better.arm)
@@ -85,6 +98,14 @@ extension Evidence {
     case _ where verdict.isExternal: .predict
     default: revealingProperty.map { .testWithout(property: $0.property) } ?? .testExternally
     }
+  }
+
+  /// The step if the models have failed because of their settings; `nil` if the images may be the cause.
+  private var stepAboutTraining: NextStep? {
+    if experiment.settings.freezesRandomWeights(chosenArm.settings) { return .replaceRandomLayers(arm: chosenArm.name) }
+    let trained = chosenArm.records.filter { $0.state == .done }
+    let stalled = trained.filter(\.hasStalled)
+    return 2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : nil
   }
 
   var hasMitigation: Bool {
@@ -110,5 +131,18 @@ extension Evidence {
     if swapObstacle == .noObjects, !verdict.isExternal, revealingProperty == nil { return .markObjects }
     guard case .unmitigated = mainResult, !experiment.source.hasMasks else { return nil }
     return .addCounterexamples
+  }
+}
+
+extension TrialRecord {
+  /// Whether gradient descent has ended within a tenth of its first training loss, or of the loss of guessing.
+  fileprivate var hasStalled: Bool {
+    guard !trial.arm.isLinearProbe, let losses = result?.epochs.map(\.trainingLoss), let last = losses.last else {
+      return false
+    }
+    // The mean of the first epoch may be far above guessing if the rate is too high, and far below if epochs are long.
+    let guessing = log(Double(trial.experiment.source.format.classes.count))
+    let isPlain = trial.arm.classificationLoss == .crossEntropy && trial.arm.mitigations.isEmpty
+    return (isPlain && last > 0.9 * guessing) || (losses.count > 1 && last > 0.9 * losses[0])
   }
 }

@@ -35,9 +35,8 @@ package struct LossMitigation: Mitigation {
   package var loss: any ExplanationLoss {
     switch type.init() {
     case let loss as any HeatmapLoss:
-      // `method` is a class activation map in all validated trials, so the default is never used.
       MapFunctionLoss(
-        loss, method: (settings.method.method as? any ClassActivationMap) ?? HiResCAM(),
+        loss, method: settings.activationMap,
         explainsPredictedClass: settings.targetClass == .predictedClass, layers: settings.targetLayers)
     case let loss as any ExplanationLoss: loss
     default: preconditionFailure("`\(type.name)` is neither a HeatmapLoss nor an ExplanationLoss")

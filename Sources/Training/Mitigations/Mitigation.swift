@@ -32,6 +32,14 @@ package protocol Mitigation: Sendable {
   /// Returns the term that is added to the loss of each batch, or `nil` for none. Called once per training.
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss?
 
+  /// Returns the same term for a linear probe, or `nil` for none; see `MitigationKind.hasQuadraticLoss`.
+  /// - Parameters:
+  ///   - images: the training images, which `masks` belong to.
+  ///   - seed: the seed for samples of them, which all trials of an experiment share.
+  func probePenalty(
+    for network: FittedNetwork, images: BatchedImages, masks: MitigationMasks, seed: UInt64
+  ) throws -> QuadraticPenalty?
+
   /// Returns what is added to the logits of some images while the model is fitted to them, images x classes, or `nil`
   /// for nothing. The classification loss and the calibration get these offsets, and predictions never do.
   /// - Parameter images: all images of a split.
@@ -59,6 +67,12 @@ extension Mitigation {
   }
 
   package func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
+    nil
+  }
+
+  package func probePenalty(
+    for network: FittedNetwork, images: BatchedImages, masks: MitigationMasks, seed: UInt64
+  ) throws -> QuadraticPenalty? {
     nil
   }
 
@@ -155,15 +169,6 @@ package protocol UntrainedModel {
   /// It has seen no test image. On pretrained layers, all arms and half of the folds share it.
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
   func localizer(maskFraction: Double) throws -> RegionLocalizer
-
-  /// The training images, after the steps so far.
-  var trainingImages: BatchedImages { get }
-
-  /// The seed for samples of the images, which all trials of an experiment share.
-  var imageSeed: UInt64 { get }
-
-  /// Adds a term to the loss of a linear probe.
-  mutating func add(_ penalty: QuadraticPenalty)
 
   /// Replaces initial parameters of `network`, by their names.
   mutating func setInitialWeights(_ weights: [String: Tensor])

@@ -11,7 +11,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [
-      .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
+      .variance, .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
       .groupAdjustment,
     ]
 
@@ -48,7 +48,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
     /// Pools the features in the regions that a localizer predicts.
     case regionPooling
 
-    /// The same, and adds a `QuadraticPenalty`, which needs a linear probe.
+    /// The same, and adds the `VarianceLoss`.
     case penalizedRegionPooling
 
     /// Adds an `ImageStep` that crops each image to the region that a localizer predicts.
@@ -112,15 +112,16 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   package var cropsToRegion: Bool { if case .regionCropping = mechanism { true } else { false } }
 
-  package var requiresLinearProbe: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
+  /// Whether it adds the `VarianceLoss`, which is quadratic in the weights of a linear probe.
+  package var hasQuadraticLoss: Bool { self == .variance || self == .camVariance }
 
-  package var addsLossTerm: Bool { loss != nil || function != nil || requiresLinearProbe }
+  package var addsLossTerm: Bool { loss != nil || function != nil || hasQuadraticLoss }
 
-  package var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
+  package var usesActivationMaps: Bool { function?.usesActivationMaps ?? loss?.usesActivationMaps ?? false }
 
   package var explainsContrast: Bool {
     if let function { return function.maps.contains(.contrast) && !function.maps.contains(.classMap) }
-    return (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false
+    return loss?.explainsContrast ?? false
   }
 
   package var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }

@@ -48,6 +48,9 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
     scalesWeight = type.penalizesInputGradients
   }
 
+  /// The `method`, which is a class activation map in all validated trials, so that the default is never used.
+  var activationMap: any ClassActivationMap { (method.method as? any ClassActivationMap) ?? HiResCAM() }
+
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 

@@ -25,14 +25,9 @@ struct RegionPooling: Mitigation {
     let network = model.network
     // Random features change too much in the first steps for a fit to be of use.
     guard model.isPretrained || !trainsLocalizer(of: network) else { return }
-    let parameters = try localizer(of: model).parameters
+    let parameters = try model.localizer(maskFraction: settings.maskFraction).networks[0].parameters
     model.setInitialWeights(
       Dictionary(uniqueKeysWithValues: Network.localizerParameterNames.map { ($0, parameters[$0]) }))
-  }
-
-  /// Returns the network of the model's localizer.
-  func localizer(of model: some UntrainedModel) throws -> FittedNetwork {
-    try model.localizer(maskFraction: settings.maskFraction).networks[0]
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {

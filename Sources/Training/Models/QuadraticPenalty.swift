@@ -13,7 +13,7 @@ package struct QuadraticPenalty {
 
   /// Returns the penalty as a scalar.
   /// - Parameter kernel: inputs x classes. If the inputs are the channels of several regions, each is penalized alike.
-  func callAsFunction(_ kernel: Tensor) -> Tensor {
+  package func callAsFunction(_ kernel: Tensor) -> Tensor {
     let channels = matrix.shape[0]
     let terms = stride(from: 0, to: kernel.shape[0], by: channels).map { first in
       let weights = kernel.sliced(first..<first + channels, axis: 0)

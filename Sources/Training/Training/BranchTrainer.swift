@@ -14,6 +14,7 @@ struct BranchTrainer {
   private let trial: Trial
   private let network: Network
   private let features: StoredFeatures
+  private let probe: LinearProbe
   private let recorder: TrainingRecorder
 
   /// `nil` unless the robust accuracy is needed after each epoch.
@@ -32,6 +33,8 @@ struct BranchTrainer {
     network = trial.networkForTraining
     preparation = try ModelPreparation(trial, images: images, pretrained: weights, features: features)
     state = try recorder.restoredState(pretrained: preparation.weights)
+    probe = LinearProbe(
+      arm: trial.arm, network: network, penalties: try preparation.probePenalties(with: state.parameters))
   }
 
   /// The branch with the weights that the training has kept.
@@ -40,8 +43,6 @@ struct BranchTrainer {
   private var keptParameters: Parameters { state.bestParameters ?? state.evaluatedParameters }
   private var images: TrialImages { preparation.trialImages }
   private var delegate: any TrainerDelegate { features.progress.delegate }
-  private var probe: LinearProbe { LinearProbe(arm: trial.arm, network: network, penalties: preparation.headPenalties) }
-
   private var evaluator: Evaluator {
     Evaluator(
       network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: delegate.isCancelled)

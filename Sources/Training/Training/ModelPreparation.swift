@@ -16,7 +16,6 @@ struct ModelPreparation {
 
   private(set) var weights: PretrainedWeights?
   private(set) var steps: [any ImageStep] = []
-  private(set) var headPenalties: [QuadraticPenalty] = []
 
   /// Calls the hooks of the trial's mitigations.
   /// - Parameter trial: one of `Trial.branches`.
@@ -74,6 +73,16 @@ struct ModelPreparation {
     return preparation
   }
 
+  /// Returns the terms that the mitigations add to the loss of a linear probe; empty for other models.
+  func probePenalties(with parameters: Parameters) throws -> [QuadraticPenalty] {
+    let seed = trial.imageSeed
+    return try trial.arm.mitigations.filter { trial.arm.isLinearProbe && $0.type.hasQuadraticLoss }.compactMap {
+      try $0.implementation.probePenalty(
+        for: branch(with: parameters).network, images: features.batches(.training, of: trialImages.sets, after: steps),
+        masks: MitigationMasks($0.mask, of: trialImages, fraction: $0.maskFraction, seed: seed), seed: seed)
+    }
+  }
+
   /// Returns the branch with trained weights.
   func branch(with parameters: Parameters) -> Branch {
     // If all layers are trained, the features of `trial.network` save running them again for heatmaps.
@@ -105,9 +114,6 @@ struct ModelPreparation {
 extension ModelPreparation: UntrainedModel {
   var network: Network { trial.networkForTraining }
   var isPretrained: Bool { trial.arm.isPretrained }
-  var trainingImages: BatchedImages { features.batches(.training, of: trialImages.sets, after: steps) }
-  var imageSeed: UInt64 { trial.imageSeed }
-
   func localizer(maskFraction: Double) throws -> RegionLocalizer {
     func fit() throws -> LocalizerFit {
       try localizerFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
@@ -117,10 +123,6 @@ extension ModelPreparation: UntrainedModel {
     return try features.cache.shared("localizer \(localizerKey(maskFraction: maskFraction))") {
       try fit().localizer(learningFrom: trialImages.sets.positionsOfOtherHalf)
     }
-  }
-
-  mutating func add(_ penalty: QuadraticPenalty) {
-    headPenalties.append(penalty)
   }
 
   mutating func setInitialWeights(_ others: [String: Tensor]) {

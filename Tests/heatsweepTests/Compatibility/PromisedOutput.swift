@@ -69,6 +69,13 @@ struct PromisedOutput {
     return output
   }
 
+  /// Returns the promises without the advice to check the images, which may now name the learning rate instead.
+  var withoutCorrectedAdvice: PromisedOutput {
+    var output = self
+    output.values = values.filter { !$0.key.hasSuffix(".next_steps[0].check_images") }
+    return output
+  }
+
   /// Returns a line for each value that a later output lacks or has changed.
   /// - Parameter tolerance: the largest difference of numbers, relative to their size or to 1.
   func brokenPromises(in later: PromisedOutput, tolerance: Double = 1e-6) -> [String] {

@@ -126,6 +126,7 @@ struct MethodsText {
 extension Passage {
   fileprivate mutating func expectNetwork() {
     expect("with weights \(arm.weights?.title.lowercased() ?? "")", if: arm.isPretrained)
+    expect("with random initial weights", if: !arm.isPretrained)
     expect("frozen statistics", if: arm.batchNorm == .frozen)
     let normalization = arm.inputNormalization ?? .inception
     let numbers = [normalization.mean, normalization.standardDeviation].map { "\($0)".dropFirst().dropLast() }
@@ -147,6 +148,9 @@ extension Passage {
     } else {
       expect(100 * augmentation.shift, after: "shifts up to ")
       expect(augmentation.rotation, after: "rotations up to ")
+      expect(100 * augmentation.crop, after: "crops that remove up to ")
+      expect(100 * augmentation.brightness, after: "brightness changes up to ")
+      expect(100 * augmentation.contrast, after: "contrast changes up to ")
       expect("% noise", if: augmentation.noise > 0)
       if augmentation.noise > 0 { expect(" \((100 * augmentation.noise).text) % noise") }
     }

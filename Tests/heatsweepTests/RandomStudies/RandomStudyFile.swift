@@ -166,7 +166,7 @@ struct RandomStudyFile {
     var fields: YAMLFields = [:]
     let values: KeyValuePairs = [
       "flip": ["horizontal", "vertical", "[horizontal, vertical]"], "shift": ["0.2", "0.5"], "rotation": ["20", "180"],
-      "noise": ["0.1"],
+      "noise": ["0.1"], "crop": ["0.3", "1"], "brightness": ["0.4"], "contrast": ["1"],
     ]
     draw.some(of: values, 0.5, into: &fields)
     augmentations.append(fields)
@@ -200,7 +200,7 @@ struct RandomStudyFile {
       // Losses are no settings of a linear probe, unless they are quadratic in its weights.
       let suitable = MitigationKind.allCases.filter { kind in
         let needsOtherData = ["group_adjustment", "last_layer_retraining"].contains(kind.name)
-        return !needsOtherData && (isProbe ? kind.loss == nil : !kind.requiresLinearProbe)
+        return !needsOtherData && (!isProbe || kind.loss == nil || kind.hasQuadraticLoss)
       }
       kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
     }

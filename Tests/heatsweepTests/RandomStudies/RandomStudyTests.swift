@@ -82,7 +82,8 @@ import Testing
     let lists = [
       missing(Study.fields, in: files.map(\.study), besides: ["experiments"]),
       missing(Experiment.sourceFields + Experiment.fields, in: files.map(\.experiment), besides: ["arms"]),
-      missing(Arm.fields, in: files.flatMap { $0.arms + [$0.study] }),
+      // A transformer is too slow for random studies; see `FineTuningSettingTests`.
+      missing(Arm.fields, in: files.flatMap { $0.arms + [$0.study] }, besides: ["global_pool"]),
       missing(MitigationSettings.fields, in: mitigations),
       missing(Augmentation.fields, in: files.flatMap(\.augmentations)),
       missing(DatasetSettings.fields, in: files.compactMap(\.dataset?.data)),

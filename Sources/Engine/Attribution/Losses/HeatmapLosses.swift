@@ -3,9 +3,6 @@ import Kernels
 
 /// A loss on attribution maps. It penalizes attribution outside the mask, which marks the relevant region of an image.
 package protocol HeatmapLoss: NamedLoss, MapFunction {
-  /// Whether the maps explain a random contrast between the classes instead of the logit of one class.
-  static var explainsContrast: Bool { get }
-
   /// Computes the loss of each sample, finite for every finite map. It also penalizes maps without a positive value, so
   /// that a model cannot avoid it by making its maps negative (see `SafeRatio`).
   /// - Parameter outside: the fraction of each cell outside the mask, of the map's shape.
@@ -13,8 +10,6 @@ package protocol HeatmapLoss: NamedLoss, MapFunction {
 }
 
 extension HeatmapLoss {
-  package static var explainsContrast: Bool { false }
-
   package var maps: Set<LossMap> { [Self.explainsContrast ? .contrast : .classMap] }
 
   package func perSample(_ inputs: [LossMap: MaskedMap]) -> Tensor {

@@ -18,6 +18,12 @@ package protocol NamedLoss: Sendable {
   /// `reference`. They take the place of the plain citation, and so cite `reference` themselves.
   static var origin: String? { get }
 
+  /// Whether the loss is computed from class activation maps.
+  static var usesActivationMaps: Bool { get }
+
+  /// Whether these maps explain contrasts between the classes instead of the logit of one class.
+  static var explainsContrast: Bool { get }
+
   /// Whether heatmaps are computed by Grad-CAM instead of HiResCAM by default, as in the publication.
   static var usesGradCAM: Bool { get }
 
@@ -43,6 +49,10 @@ extension NamedLoss {
 
   package static var origin: String? { nil }
 
+  package static var usesActivationMaps: Bool { self is any HeatmapLoss.Type }
+
+  package static var explainsContrast: Bool { false }
+
   package static var usesGradCAM: Bool { false }
 
   package static var defaultWeight: Double { 1 }
@@ -56,7 +66,7 @@ extension NamedLoss {
   }
 }
 
-/// All losses against shortcuts, in the order in which they are listed.
+/// The losses that need no other hook of a mitigation, in the order in which they are listed.
 package let namedLosses: [any NamedLoss.Type] = [
   ContrastiveLoss.self,
   PaperLoss.self,

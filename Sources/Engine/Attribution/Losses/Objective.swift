@@ -67,7 +67,7 @@ package struct TrainingBatch {
   /// A network with the weights of the current step, of which the trained ones require gradients.
   package struct Model {
     let network: Network
-    let parameters: Parameters
+    package let parameters: Parameters
     let trainedParameterNames: [String]
     let mode: TrainingMode?
 
@@ -112,7 +112,7 @@ package struct TrainingBatch {
     optionalModel = model
   }
 
-  var model: Model {
+  package var model: Model {
     guard let optionalModel else { preconditionFailure("this loss requires a batch with a model") }
     return optionalModel
   }

@@ -24,6 +24,12 @@ package struct Architecture: Sendable {
 
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
+  /// Adds the head of a transformer; `nil` if `addLayers` adds the only possible head.
+  var addPooledHead: (@Sendable (_ network: inout Network, GlobalPool, _ classCount: Int) throws -> Void)?
+
+  /// Whether the head depends on a `GlobalPool`.
+  package var hasGlobalPool: Bool { addPooledHead != nil }
+
   /// The architectures that the program adds.
   package static let registry = Registry<Architecture>()
 
@@ -71,17 +77,21 @@ extension Architecture {
     let name: String
     let imageSizes: [Int]
     let classCount: Int
+    let globalPool: GlobalPool
   }
 
   /// A cache, since trials request networks often, and a transformer has hundreds of layers.
   private static let networks = Mutex<[NetworkKey: Network]>([:])
 
-  package func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {
+  package func network(
+    imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int, globalPool: GlobalPool = .tokenAndAverage
+  ) throws -> Network {
     let sizes = [imageHeight, imageWidth, requiredChannels ?? imageChannels]
-    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount)
+    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount, globalPool: globalPool)
     if let network = Self.networks.withLock({ $0[key] }) { return network }
     var network = Network(name: name, inputShape: Shape(sizes))
     try addLayers(&network, classCount)
+    try addPooledHead?(&network, globalPool, classCount)
     Self.networks.withLock { [network] in $0[key] = network }
     return network
   }

@@ -2,18 +2,20 @@ import Autodiff
 import Kernels
 
 extension Architecture {
-  /// Layers are named as in the library transformers. The classifier takes the class token and the mean of the patches.
-  /// Remaining pixels at the border are cropped.
+  /// Layers are named as in the library transformers. Remaining pixels at the border are cropped.
   static let dinov2Small = Architecture(
     name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
     reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
       + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
-    sizeUnit: 14, addLayers: { try $0.addDINOv2Small(classCount: $1) })
+    sizeUnit: 14, addLayers: { network, _ in try network.addDINOv2Small() },
+    addPooledHead: { try $0.addHead(reading: $1, classCount: $2) })
 }
 
 extension Network {
-  fileprivate mutating func addDINOv2Small(classCount: Int) throws {
-    let patchSize = 14
+  private static let patchSize = 14
+
+  fileprivate mutating func addDINOv2Small() throws {
+    let patchSize = Self.patchSize
     let width = 384
     // The rows and columns of the position embedding, for images of 518 x 518 pixels.
     let embeddedPatches = 37
@@ -31,12 +33,6 @@ extension Network {
         name: name, shape: [count, width], isTrainable: true, storedSizes: [1, count, width])
       return try add(
         "embeddings.\(name)", LearnedTensor(parameter), [Network.imagesIndex], aliases: ["embeddings"])
-    }
-
-    /// Adds a layer that reads the tokens from a position on.
-    func addSlice(_ name: String, of input: Int, from start: Int, shape: [Int]) throws -> Int {
-      let view = StridedView(offset: start * width, sizes: [shape.reduce(1, *) / width, width], strides: [width, 1])
-      return try add(name, Rearrangement(view, shape: shape), [input])
     }
 
     let positions = try addParameter("position_embeddings", count: 1 + embeddedPatches * embeddedPatches)
@@ -86,12 +82,28 @@ extension Network {
       try add("\(layer).mlp.fc2", Dense(width))
       try addResidual("\(layer).layer_scale2")
     }
-    let output = try add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
-    _ = try addSlice("patches", of: output, from: 1, shape: [rows, columns, width])
-    try add("pooler", AveragePool.global)
-    let mean = try add("mean", Reshaping([width]))
-    let summary = try addSlice("class_token", of: output, from: 0, shape: [width])
-    try add("features", Concatenation(), [summary, mean])
+    try add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
+  }
+
+  /// Adds a classifier to tokens, of which the first one is the class token.
+  fileprivate mutating func addHead(reading pool: GlobalPool, classCount: Int) throws {
+    let output = layers.count - 1
+    let width = layers[output].shape[1]
+    if pool != .token {
+      let shape = [imageHeight / Self.patchSize, imageWidth / Self.patchSize, width]
+      _ = try addSlice("patches", of: output, from: 1, shape: shape)
+      try add("pooler", AveragePool.global)
+      try add("mean", Reshaping([width]))
+    }
+    if pool != .average { _ = try addSlice("class_token", of: output, from: 0, shape: [width]) }
+    if pool == .tokenAndAverage { try add("features", Concatenation(), [layers.count - 1, layers.count - 2]) }
     try add("classifier", Dense(classCount, initializer: .nearZero))
+  }
+
+  /// Adds a layer that reads the tokens from a position on.
+  private mutating func addSlice(_ name: String, of input: Int, from start: Int, shape: [Int]) throws -> Int {
+    let width = shape[shape.count - 1]
+    let view = StridedView(offset: start * width, sizes: [shape.reduce(1, *) / width, width], strides: [width, 1])
+    return try add(name, Rearrangement(view, shape: shape), [input])
   }
 }

@@ -29,6 +29,9 @@ extension Network {
     return Attention(layerIndices: indices, grid: grid, geometry: geometry)
   }
 
+  /// Whether any layer computes attention weights, also within windows.
+  package var isTransformer: Bool { layers.contains { $0.operation is Softmax && $0.shape.rank > 1 && $0.grid == nil } }
+
   /// Whether the network has attention among the cells that a localizer takes.
   package var hasAttentionOverFeatureMap: Bool {
     guard let grid = attention?.grid, let cells = (try? throughFeatureMap())?.layers.last?.shape else { return false }

@@ -98,6 +98,19 @@ extension Network {
     output(of: headInputIndex, features, after: featureLayerIndex, parameters)
   }
 
+  /// Returns the input of the head as a function of a layer's activations, batch x rows x columns x channels.
+  /// - Parameter x: the output of the layer `start`, which is not after `layer`.
+  package func headInput(
+    _ x: Tensor, after start: Int, _ parameters: Parameters, exposing layer: Int
+  ) -> (input: Tensor, activations: Tensor) {
+    let end = headInputIndex
+    let results = run(x, after: start, to: end, parameters, exposing: [layer], ForwardContext())
+    guard let input = results[end], let activations = results[layer] else {
+      preconditionFailure("`\(layers[layer].name)` is not between the input and the head")
+    }
+    return (input, activations)
+  }
+
   /// Runs the head. No class activation map can be computed from the result.
   package func forwardFromHeadInput(_ input: Tensor, _ parameters: Parameters, training: TrainingMode? = nil) -> Outputs
   {

@@ -10,6 +10,9 @@ extension Network {
   /// The softmax of the localizer's logits.
   package static let regionLayer = "regions"
 
+  /// The dense layer that takes the mean features of all regions.
+  package static let regionClassifierLayer = "region_classifier"
+
   package static let localizerKernel = "\(localizerLayer)/kernel"
   package static let localizerBias = "\(localizerLayer)/bias"
   package static let localizerParameterNames = [localizerKernel, localizerBias]
@@ -58,7 +61,7 @@ extension Network {
     let cells = try network.add("pooling_cells", Reshaping([cellCount, map[2]]), [mapIndex])
     try network.add("pooling_means", MatrixMultiplication(transposesLeft: true), [weights, cells])
     try network.add("pooling_features", Reshaping([regionCount * map[2]]))
-    try network.add("region_classifier", Dense(classCount, initializer: .nearZero))
+    try network.add(Self.regionClassifierLayer, Dense(classCount, initializer: .nearZero))
     return network
   }
 

@@ -16,8 +16,33 @@ extension Augmentation {
     var generator = RandomGenerator(seed: seed)
     let transform = GeometricTransform(self, height: format.height, width: format.width, using: &generator)
     var pixels = transform.transformedPixels(dataset.pixels(of: index, channels: format.channels))
+    jitter(&pixels, channels: format.channels, using: &generator)
     if noise > 0 { addNoise(to: &pixels, using: &generator) }
     return pixels.repeatingEach(channels / format.channels)
+  }
+
+  /// Changes the brightness and the contrast in a random order. The first blends with black, and the second with the
+  /// mean gray level.
+  private func jitter(_ pixels: inout [Float], channels: Int, using generator: inout RandomGenerator) {
+    var changes = [(range: brightness, isContrast: false), (contrast, true)].map { range, isContrast in
+      (factor: Float(1 + range * generator.uniform(in: -1.0...1)), isContrast: isContrast)
+    }
+    if generator.uniform() < 0.5 { changes.reverse() }
+    for (factor, isContrast) in changes where factor != 1 {
+      let level = isContrast ? Self.meanLuma(of: pixels, channels: channels) : -1
+      for index in pixels.indices {
+        pixels[index] = min(max(level + factor * (pixels[index] - level), -1), 1)
+      }
+    }
+  }
+
+  /// Returns the mean gray level, with the weights of ITU-R BT.601.
+  private static func meanLuma(of pixels: [Float], channels: Int) -> Float {
+    let weights = channels == 1 ? [1] : [0.299, 0.587, 0.114]
+    let sums = weights.enumerated().map { channel, weight in
+      weight * stride(from: channel, to: pixels.count, by: channels).reduce(0) { $0 + Double(pixels[$1]) }
+    }
+    return Float(sums.reduce(0, +) / Double(pixels.count / channels))
   }
 
   private func addNoise(to pixels: inout [Float], using generator: inout RandomGenerator) {

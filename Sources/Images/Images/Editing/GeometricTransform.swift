@@ -1,7 +1,7 @@
 import Foundation
 import Randomness
 
-/// A random flip, rotation and shift, applied by looking up the source position of each pixel.
+/// A random crop, flip, rotation and shift, applied by looking up the source position of each pixel.
 struct GeometricTransform {
   private let height: Int
   private let width: Int
@@ -10,6 +10,8 @@ struct GeometricTransform {
   private let shift: (rows: Double, columns: Double)
   private let cosine: Double
   private let sine: Double
+
+  private let crop: RandomCrop
 
   init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
     self.height = height
@@ -25,6 +27,7 @@ struct GeometricTransform {
     let angle = (2 * samples[4] - 1) * augmentation.rotation * .pi / 180
     cosine = cos(angle)
     sine = sin(angle)
+    crop = RandomCrop(minArea: 1 - augmentation.crop, seed: generator.next())
   }
 
   /// The position in the original image of a pixel of the transformed one. The center of the first pixel is (0, 0).
@@ -35,7 +38,10 @@ struct GeometricTransform {
     let x = Double(column) - centerColumn - shift.columns
     let rotatedY = cosine * y - sine * x
     let rotatedX = sine * y + cosine * x
-    return (centerRow + (flipsRows ? -rotatedY : rotatedY), centerColumn + (flipsColumns ? -rotatedX : rotatedX))
+    return (
+      centerRow * (1 + crop.rows.offset) + crop.rows.size * (flipsRows ? -rotatedY : rotatedY),
+      centerColumn * (1 + crop.columns.offset) + crop.columns.size * (flipsColumns ? -rotatedX : rotatedX)
+    )
   }
 
   /// The number of bits after the point in the positions of `forEachPixel`. Integers are much faster to round.

@@ -35,6 +35,10 @@ extension ConclusionText {
         that read it are wrong.
         """)
     case .initialWeights(let warning): return CaveatText(warning.problem, warning.details)
+    case .frozenRandomLayers(let arms):
+      return CaveatText(
+        "The frozen layers of \(arms.map(\.inQuotes).list("and")) have random weights, and not pretrained ones.",
+        "These results do not show what the network can learn.")
     case .changedChoice(let earlier): return CaveatText(earlier.sentence(chosenArm: conclusion.choice?.arm))
     case .fallFromValidation(let accuracies):
       let (validation, test) = MetricUnit.fraction.texts(accuracies.validation, accuracies.test)

@@ -1,6 +1,7 @@
 import Conclusions
 import Documents
 import Files
+import Foundation
 
 extension ConclusionText {
   /// Returns the purpose of a step as a phrase, and its command, which has placeholders for paths that are `nil`.
@@ -10,6 +11,7 @@ extension ConclusionText {
     let option = hasOtherExperiments ? " --experiment \(experiment.name.shellWord)" : ""
     let predict = "heatsweep predict \(directory) IMAGES\(option)"
     let run = "heatsweep run \(studyFile) --output \(directory)"
+    let runAgain = "heatsweep run \(studyFile) --output NEW_DIRECTORY"
     let retrain = "heatsweep run FOLDER --counterexamples IMAGES"
     switch step {
     case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
@@ -25,6 +27,11 @@ extension ConclusionText {
       return ("find out how the test images differ from the training images", "heatsweep check \(studyFile)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
+    case .changeLearningRate(let rate):
+      let rates = [rate / 30, rate / 5, min(rate * 5, 1)].map { String(format: "%.1g", $0) }.joined(separator: ", ")
+      return ("since the training loss has not fallen, try `learning_rate: [\(rates)]`", runAgain)
+    case .replaceRandomLayers(let arm):
+      return ("set \(experiment.arms.first { $0.name == arm }?.fixForRandomWeights ?? "`weights`")", runAgain)
     case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
     case .predict: return ("classify new images", predict)
     case .export: return ("export the model", "heatsweep export \(directory)\(option)")

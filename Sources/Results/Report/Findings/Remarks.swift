@@ -210,7 +210,7 @@ extension ExperimentAnalysis {
         "HiResCAM and Grad-CAM give identical heatmaps, because only global average pooling and a dense layer follow "
           + "the target layer. Their results are not independent evidence.")
     }
-    texts += settings.receptiveFieldWarnings.map { "\($0)." }
+    texts += settings.heatmapLossWarnings.map { "\($0)." }
     if let (rows, columns) = settings.coarseMapSize {
       texts.append(
         "heatmaps have only \(rows) x \(columns) cells, too few to localize attributions. Set `target_layers` to an "

@@ -138,6 +138,7 @@ extension Experiment {
   fileprivate var hasCommonInitialWeights: Bool {
     alternatives.allSatisfy { arm in
       !arm.isLinearProbe && !arm.usesPredictedRegion && arm.model == arms[0].model
+        && arm.globalPool == arms[0].globalPool
         && arm.weights?.digest == arms[0].weights?.digest && arm.lastLayerInit == arms[0].lastLayerInit
     }
   }

@@ -13,6 +13,10 @@ extension StudyReport {
     sentences += sentencesByArm { arm, _ in
       arm.text(of: \.lastLayerInit).map { "the initial weights of the last layer were \($0)" }
     }
+    sentences += sentencesByArm { arm, _ in
+      // Region pooling replaces the head.
+      arm.alternatives.allSatisfy(\.poolsRegions) ? nil : arm.text(of: \.globalPool).map { "the head read \($0)" }
+    }
     if study.experiments.flatMap(\.arms).allSatisfy({ $0.pruner == .none && $0.text(of: \.patience) == nil }) {
       sentences.append("Trials were not stopped early.")
     }

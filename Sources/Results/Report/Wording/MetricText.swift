@@ -86,6 +86,9 @@ extension Augmentation {
       shift > 0 ? "shifts up to \(NumberText.shortPercent(shift))" : nil,
       rotation > 0 ? "rotations up to \(NumberText.short(rotation))°" : nil,
       noise > 0 ? "\(NumberText.shortPercent(noise)) noise" : nil,
+      crop > 0 ? "random resized crops that remove up to \(NumberText.shortPercent(crop)) of the area" : nil,
+      brightness > 0 ? "brightness changes up to \(NumberText.shortPercent(brightness))" : nil,
+      contrast > 0 ? "contrast changes up to \(NumberText.shortPercent(contrast))" : nil,
     ].compactMap { $0 }
     return transforms.isEmpty ? "no augmentation" : "augmentation by \(transforms.joined(separator: ", "))"
   }

@@ -125,6 +125,11 @@ extension Arm {
     case \Arm.classWeights: return classWeights.title
     case \Arm.trainableLayers: return trainableLayers.title
     case \Arm.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
+    case \Arm.globalPool:
+      let parts = [
+        globalPool == .average ? nil : "the class token", globalPool == .token ? nil : "the mean of the patches",
+      ]
+      return parts.compactMap(\.self).list("and")
     case \Arm.batchNorm: return batchNorm == .frozen ? "frozen" : nil
     case \Arm.optimizer: return optimizer.title
     case \Arm.learningRate: return NumberText.setting(learningRate, isScientific: true)
@@ -147,7 +152,9 @@ extension Arm {
 
   /// The network, its initial weights and its input as phrases.
   var modelDescriptions: [String] {
-    let networks = alternatives.map { arm in arm.model.title + (arm.weights.map { " with weights \($0.title)" } ?? "") }
+    let networks = alternatives.map { arm in
+      arm.model.title + (arm.weights.map { " with weights \($0.title)" } ?? " with random initial weights")
+    }
     let label = distributionText(within: "augmentation") == nil ? "" : "augmentation "
     let augmentation = text(of: \.augmentation).map { label + $0 }
     return [networks.uniqued().joined(separator: " or "), text(of: \.inputNormalization), augmentation]

@@ -7,6 +7,9 @@ extension Arm {
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
   package var usesPredictedRegion: Bool { !regionPredictors.isEmpty }
 
+  /// Whether a head that pools predicted regions replaces that of the network.
+  package var poolsRegions: Bool { regionPredictors.contains { !$0.type.cropsToRegion } }
+
   /// Whether a mitigation is group logit adjustment, which offsets the logits by the class priors of an image's group
   /// (its value in a metadata column, such as the scanner).
   var usesGroupAdjustment: Bool { mitigations.contains { $0.type == .groupAdjustment } }
@@ -20,9 +23,6 @@ extension Arm {
 
   /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
-
-  /// The mitigation that adds a penalty to the objective of L-BFGS, and so needs a linear probe; `nil` if none does.
-  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.requiresLinearProbe) }
 
   /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
   package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }

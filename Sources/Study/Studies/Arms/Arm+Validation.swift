@@ -31,15 +31,6 @@ extension Arm {
         \(loss)`; set `classification_loss: cross_entropy`
         """
     }
-    if let name = mitigationRequiringLinearProbe?.name, !isLinearProbe {
-      guard trainsPretrainedHead else {
-        return "`\(name)` needs a linear probe; set `weights` and `trainable_layers: head` for all arms"
-      }
-      return """
-        `\(name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs` for all arms. \
-        If others need gradient descent, set it for this arm and a second baseline, or use `mitigation: region_pooling`
-        """
-    }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
     }
@@ -124,10 +115,6 @@ extension Arm {
   /// Checks that L-BFGS can fit the head as a linear probe: a logistic regression on cached features.
   private func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
     guard let problem = linearProbeProblem(on: backbone, format: format) else { return nil }
-    // If a mitigation works only with L-BFGS, changing the optimizer is no remedy: the mitigation has to be replaced.
-    if let mitigation = mitigationRequiringLinearProbe {
-      return "`\(mitigation.name)` \(problem); use `mitigation: region_pooling`, with `optimizer: adamw` for all arms"
-    }
     return "a linear probe (`optimizer: lbfgs`) \(problem); set `optimizer: adamw` for all arms"
   }
 
@@ -138,7 +125,13 @@ extension Arm {
     let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
     guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
-    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
+    let network = network(from: backbone, for: format)
+    guard network.hasLinearHead else { return "needs a linear head" }
+    // The penalty is a square matrix of this size.
+    let maxInputs = 8192
+    let isTooWide = !poolsRegions && network.headInputShape.count > maxInputs
+    return isTooWide && mitigations.contains { $0.type == .variance }
+      ? "with `variance` takes at most \(maxInputs) inputs" : nil
   }
 
   /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks: it leaves none to learn from.
@@ -158,11 +151,18 @@ extension Arm {
     return other.map { "`\(ensemble.type.name)` includes `\($0.type.name)`; remove one of them" }
   }
 
-  /// Rejects `mitigation: [region_pooling, cam_variance]`, since the latter is region pooling with a penalty.
+  /// Rejects `mitigation: [region_pooling, cam_variance]`, since the latter is region pooling with `variance`, and
+  /// settings of `variance` that the pooling overrides.
   private var duplicatePoolingError: String? {
     let types = mitigations.map(\.type)
-    let hasBoth = types.contains(.regionPooling) && types.contains(.camVariance)
-    return hasBoth ? "`cam_variance` includes `region_pooling`; remove one of them" : nil
+    if types.contains(.camVariance), let part = types.first(where: { $0 == .regionPooling || $0 == .variance }) {
+      return "`cam_variance` includes `\(part.name)`; remove one of them"
+    }
+    guard poolsRegions,
+      let variance = mitigations.first(where: { $0.type == .variance }),
+      variance.method != .hirescam || !variance.targetLayers.isEmpty || variance.mask != .inside
+    else { return nil }
+    return "with region pooling, `variance` uses the pooled map and region; remove `method`, `target_layers` and `mask`"
   }
 
   /// Checks that cropping to a predicted region has pretrained features, and precedes all other region predictors.

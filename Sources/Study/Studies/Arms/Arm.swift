@@ -45,6 +45,15 @@ package struct Arm: Codable, Sendable, Equatable {
   /// range from -1 to 1.
   package var inputNormalization: InputNormalization?
 
+  /// What the head reads, if the model is a built-in transformer.
+  package var globalPool: GlobalPool {
+    get { otherGlobalPool ?? .tokenAndAverage }
+    set { otherGlobalPool = newValue == .tokenAndAverage ? nil : newValue }
+  }
+
+  /// The storage of `globalPool`; `nil` for the only value of version 2.0, whose stored arms lack it.
+  private var otherGlobalPool: GlobalPool?
+
   package var trainableLayers: TrainableLayers
   package var lastLayerInit = LastLayerInit.nearZero
   package var batchNorm = BatchNormMode.batch

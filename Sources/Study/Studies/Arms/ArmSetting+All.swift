@@ -13,6 +13,20 @@ extension ArmSetting {
   static let learningRateName = "learning_rate"
   static let mitigationName = "mitigation"
 
+  static let globalPool: ArmSetting = {
+    var setting = ArmSetting(
+      "global_pool", \.globalPool, title: "input of the head",
+      """
+      What the head of a built-in transformer reads: `avg` (the mean of the patches), `token` (the class token) or \
+      `token_avg` (both). The default is `token_avg` with `trainable_layers: head`, and otherwise `avg`, with which \
+      the heatmap accounts for the whole prediction.
+      """,
+      columns: [.text("global_pool") { $0.globalPool.rawValue }], checkedBy: { _ = try $0.choice(GlobalPool.self) })
+    setting.appliesToModel = { $0.architecture?.hasGlobalPool == true }
+    setting.isHashed = { $0.globalPool != .tokenAndAverage }
+    return setting
+  }()
+
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
       "model", \.model,
@@ -60,11 +74,17 @@ extension ArmSetting {
         .number("augmentation.shift") { $0.augmentation.shift },
         .number("augmentation.rotation") { $0.augmentation.rotation },
         .number("augmentation.noise") { $0.augmentation.noise },
+        .number("augmentation.crop") { $0.augmentation.crop },
+        .number("augmentation.brightness") { $0.augmentation.brightness },
+        .number("augmentation.contrast") { $0.augmentation.contrast },
       ],
       numericSettings: [
         NumericSetting("augmentation.shift", \.augmentation.shift, in: StudyLimits.shift),
         NumericSetting("augmentation.rotation", \.augmentation.rotation, in: StudyLimits.rotation),
         NumericSetting("augmentation.noise", \.augmentation.noise, in: StudyLimits.fraction),
+        NumericSetting("augmentation.crop", \.augmentation.crop, in: StudyLimits.fraction),
+        NumericSetting("augmentation.brightness", \.augmentation.brightness, in: StudyLimits.fraction),
+        NumericSetting("augmentation.contrast", \.augmentation.contrast, in: StudyLimits.fraction),
       ], parsedBy: { try Augmentation($0) }),
   ]
 
@@ -100,6 +120,7 @@ extension ArmSetting {
       later ones. Other layers are frozen.
       """,
       columns: [.text("trainable_layers") { $0.trainableLayers.rawValue }], parsedBy: { try TrainableLayers($0) }),
+    globalPool,
     .choice(
       "last_layer_init", \.lastLayerInit, title: "last-layer initialization", requiresGradientDescent: true,
       """
@@ -127,12 +148,15 @@ extension ArmSetting {
       """),
     .hyperparameter(
       learningRateName, \.learningRate, in: StudyLimits.learningRate,
-      "The default is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network."),
+      """
+      The default is 1e-3 for random weights, and 2e-2 for the head of a pretrained network. For fine-tuning, it is \
+      1e-5 for a transformer, 1e-3 for a network with batch normalization, and 3e-4 for others.
+      """),
     ArmSetting(
       "lr_multipliers", \.learningRateMultipliers, title: "learning rate by layer", requiresGradientDescent: true,
       """
       Factors of the learning rate, such as `{all: 0.1, layer4: 0.3, head: 1}`. Each applies from its layer to the \
-      next one that is listed.
+      next one that is listed. The default is `{head: 100}` for fine-tuning a transformer; `{all: 1}` removes it.
       """,
       columns: [
         .list("lr_multipliers", ifEmpty: "none") { arm in

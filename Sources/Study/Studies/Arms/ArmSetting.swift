@@ -34,6 +34,13 @@ package struct ArmSetting: Sendable {
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
   let hashInput: HashInput
 
+  /// Returns whether the value is hashed at all. That of a setting which was added later must not be while it is the
+  /// one that stored arms have.
+  var isHashed: @Sendable (Arm) -> Bool = { _ in true }
+
+  /// Returns whether the setting has an effect on a model.
+  var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
+
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
 
   /// The name of the field, such as `weight_decay`.
@@ -106,7 +113,7 @@ package struct ArmSetting: Sendable {
 extension Arm {
   /// Returns whether a setting has an effect on this arm.
   package func uses(_ setting: ArmSetting) -> Bool {
-    !(setting.requiresGradientDescent && isLinearProbe)
+    !(setting.requiresGradientDescent && isLinearProbe) && setting.appliesToModel(model)
   }
 
   /// Returns whether both arms have the same value and sampling ranges of a setting, or one of them ignores it.

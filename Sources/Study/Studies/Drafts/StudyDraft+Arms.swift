@@ -54,7 +54,7 @@ extension StudyDraft {
 
   /// The arms whose mitigations need to know the relevant region of each image.
   private var regionArms: [YAMLEntry] {
-    // The loss of `cam_variance` needs a linear probe. Its pooling alone gives most of its gain.
+    // By gradient descent, `cam_variance` is much slower than its pooling alone, which gives most of its gain.
     let pooled = arm(hasLinearProbes ? .camVariance : .regionPooling)
     let exchange: [YAMLEntry] = [
       .comment("Recommended for masks of artifacts. Trains with the irrelevant regions of other images, slowly:"),

@@ -45,14 +45,17 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// Returns the network for images of a format, with one logit per class.
   /// - Parameter layers: the layers whose class activation maps are used; empty for the network's default.
   /// - Throws: `NetworkError`, or `LayerNameError` for an invalid name in `layers`.
-  package func network(for format: ImageFormat, layers: [String] = []) throws -> Network {
+  package func network(for format: ImageFormat, layers: [String] = [], globalPool: GlobalPool = .tokenAndAverage) throws
+    -> Network
+  {
     let classCount = format.classes.count
     var network: Network
     switch self {
     case .named:
       guard let architecture else { throw NetworkError("unknown model \(name)") }
       network = try architecture.network(
-        imageHeight: format.height, imageWidth: format.width, imageChannels: format.channels, classCount: classCount)
+        imageHeight: format.height, imageWidth: format.width, imageChannels: format.channels, classCount: classCount,
+        globalPool: globalPool)
     case .described(let description):
       network = try description.network(for: [format.height, format.width, description.channels])
         .replacingClassifier(classCount: classCount)
@@ -71,7 +74,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
 extension Arm {
   /// Returns the base network for images of a format. It includes the original head, which mitigations may replace.
   func backbone(for format: ImageFormat) throws -> Network {
-    var network = try model.network(for: format, layers: targetLayers)
+    var network = try model.network(for: format, layers: targetLayers, globalPool: globalPool)
     network.inputNormalization = inputNormalization
     return network
   }

@@ -47,6 +47,12 @@ extension Experiment {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
+    warnings.add(bypassWarning(for: arm), about: arm)
+    if !arm.isLinearProbe, arm.minBatchSize == 1, arm.mitigations.contains(where: \.type.hasQuadraticLoss) {
+      warnings.add(
+        "the variance loss compares the backgrounds of a batch, and needs several images; set `batch_size: 16`",
+        about: arm)
+    }
     let needsUniformLastLayer = arm.mitigations.contains { $0.type.needsUniformLastLayer && $0.weight > 0 }
     if needsUniformLastLayer, arm.lastLayerInit == .nearZero {
       warnings.add(
@@ -70,10 +76,16 @@ extension Experiment {
         "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
         about: arm)
     }
-    // If other arms are pretrained, `trainable_layers` is probably meant for those, and not for random features.
-    if arm.trainableLayers != .all, arms.contains(where: \.isPretrained) {
-      warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
+    guard freezesRandomWeights(arm) else { return }
+    warnings.add("the layers that are not trained keep random weights; set \(arm.fixForRandomWeights)", about: arm)
+  }
+
+  /// Returns whether an arm has layers that are neither pretrained nor trained.
+  package func freezesRandomWeights(_ arm: Arm) -> Bool {
+    guard !arm.isPretrained, arm.trainableLayers != .all, let network = try? arm.backbone(for: source.format) else {
+      return false
     }
+    return arm.trainableLayers.parameterNames(of: network).count < network.trainableParameterNames.count
   }
 
   fileprivate func addPretrainedWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
@@ -98,20 +110,40 @@ extension Experiment {
       """
   }
 
-  /// The warnings about receptive fields, each once, with the arms to which it applies.
-  package var receptiveFieldWarnings: [String] {
+  /// The warnings about heatmap losses that a model can evade, each once, with the arms to which it applies.
+  package var heatmapLossWarnings: [String] {
     var warnings = ArmWarnings()
     for arm in alternatives {
+      warnings.add(bypassWarning(for: arm), about: arm)
       warnings.add(receptiveFieldWarning(for: arm), about: arm)
     }
     return warnings.lines
+  }
+
+  /// Returns a warning if the maps of a loss account for only a part of the prediction.
+  private func bypassWarning(for arm: Arm) -> String? {
+    guard arm.mitigations.contains(where: \.type.usesActivationMaps),
+      let backbone = try? arm.backbone(for: source.format)
+    else { return nil }
+    let network = arm.network(from: backbone, for: source.format)
+    let layers = arm.mitigations.flatMap { $0.lossTargetLayers(in: network) }.uniqued()
+    guard network.bypassesCells(of: layers) else { return nil }
+    let remedy =
+      arm.uses(.globalPool)
+      ? "Set `global_pool: avg` for all arms, with the default `target_layers`"
+      : "Set `target_layers` to the output of a whole block, or add `region_pooling`, which reads only cells"
+    return """
+      the heatmap loss can be bypassed: a path to the logits, such as a class token or a skip connection, avoids the \
+      cells of \(layers.map { "`\($0)`" }.list("and")). \(remedy)
+      """
   }
 
   /// Returns a warning if the receptive fields of an arm's heatmaps cover the whole image, and therefore any shortcut.
   /// A model can then satisfy the loss by reading the shortcut from the positions inside the mask.
   private func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format) else { return nil }
-    let layers = arm.mitigations.flatMap { $0.lossTargetLayers(in: network) }
+    // The variance loss also acts on what the cells inside the mask see.
+    let layers = arm.mitigations.filter { $0.type != .variance }.flatMap { $0.lossTargetLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
@@ -121,6 +153,18 @@ extension Experiment {
       the receptive field of layer `\(layer)` is the whole image, so that a heatmap loss may move the heatmap into \
       the mask while the model still relies on a shortcut. Set \(remedy), or compare with `mitigation: recommended`
       """
+  }
+}
+
+extension Arm {
+  /// The lines of a study file, one of which gives frozen random layers useful weights.
+  package var fixForRandomWeights: String {
+    "`trainable_layers: all`" + (model.architecture?.pretrainedWeights.map { ", or `weights: \($0)`" } ?? "")
+  }
+
+  /// The smallest batch size that a trial can have.
+  fileprivate var minBatchSize: Int {
+    dimensions(within: "batch_size").first?.distribution.bounds.map { Int($0.lowerBound) } ?? batchSize
   }
 }
 

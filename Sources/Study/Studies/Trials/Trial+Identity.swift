@@ -11,7 +11,7 @@ extension Trial {
   /// number of trials and the evaluation are therefore not part of it. Neither is the device, which only affects the
   /// rounding, unless the user asks for identical rounding with `instruction_set`.
   package var identity: String {
-    let lines = trainingInputs.map { "\($0.field) \($0.json)\n" }.joined()
+    let lines = trainingInputs.filter(\.isHashed).map { "\($0.field) \($0.json)\n" }.joined()
     // If the sampler picks a categorical value only when the trial starts, all candidate configurations are hashed.
     return sha256((lines + (alternativesDigest ?? "")).utf8)
   }
@@ -78,7 +78,7 @@ extension Trial {
 extension Arm {
   fileprivate var settingInputs: [TrainingInput] {
     ArmSetting.all.map { setting in
-      TrainingInput(field: setting.name, value: setting.hashInput(self)) {
+      TrainingInput(field: setting.name, value: setting.hashInput(self), isHashed: setting.isHashed(self)) {
         setting.columns.compactMap { column in column.valueInArm(self).map { (column.field, "\($0)") } }
       }
     }
@@ -87,7 +87,7 @@ extension Arm {
   /// The value of `Trial.alternativesDigest` for the trials of this arm.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
-    let inputs = alternatives.flatMap(\.settingInputs)
+    let inputs = alternatives.flatMap(\.settingInputs).filter(\.isHashed)
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }

@@ -42,7 +42,7 @@ extension Trial {
   /// Whether a mitigation protects the logits, while the features may still show the shortcut. A `PatientClassifier`
   /// must then take the logits as its input, since the features would bypass the mitigation.
   package var mitigatesOnlyLogits: Bool {
-    let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigationRequiringLinearProbe != nil
+    let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigations.contains { $0.type == .camVariance }
     // Group logit adjustment uses neither, and does not count: `PatientClassifier` applies the same offsets itself.
     let usesHeatmapsOrEditedImages = arm.mitigations.contains { $0.implementation.input != .nothing && $0.weight > 0 }
     return retrainsOrPenalizesHead || usesHeatmapsOrEditedImages

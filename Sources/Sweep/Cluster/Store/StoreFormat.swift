@@ -21,6 +21,8 @@ package struct StoreFormat: Sendable {
       { _ in },
       // Trials report their epochs, and arms may have `earlierStages`.
       { try $0.execute("ALTER TABLE trial ADD COLUMN epochs TEXT") },
+      // Arms may have another `globalPool` and further kinds of augmentation, which 2.0 would ignore.
+      { _ in },
     ])
 
   /// The version of heatsweep 1.0, whose tables are `StoreSchema.tables`. Lower ones are those of 0.x.

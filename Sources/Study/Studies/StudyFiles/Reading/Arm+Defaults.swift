@@ -11,18 +11,18 @@ extension Arm {
     trainsPretrainedHead && backbone?.hasLinearHead != false ? .lbfgs : .adamw
   }
 
-  /// Sets the defaults that follow from the weights, the trainable layers and the optimizer.
-  mutating func applyDefaults(in experiment: Experiment) {
+  /// Sets the defaults that follow from the network, the weights, the trainable layers and the optimizer.
+  mutating func applyDefaults(on backbone: Network?, in experiment: Experiment) {
     classWeights = trainsPretrainedHead ? .balanced : .equal
     if isLinearProbe {
       refit = experiment.source.foldCount != nil
     } else {
-      applyGradientDescentDefaults(imageCount: experiment.images.training)
+      applyGradientDescentDefaults(on: backbone, imageCount: experiment.images.training)
       batchSize = min(batchSize, experiment.minTrainingImageCount)
     }
   }
 
-  private mutating func applyGradientDescentDefaults(imageCount: Int) {
+  private mutating func applyGradientDescentDefaults(on backbone: Network?, imageCount: Int) {
     /// Returns the number of epochs in which a model sees about `total` images.
     func epochCount(forImages total: Int, in range: ClosedRange<Int>) -> Int {
       min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
@@ -36,7 +36,7 @@ extension Arm {
       epochs = epochCount(forImages: 20_000, in: 20...60)
       batchSize = 32
     } else if isPretrained {
-      learningRate = 3e-4
+      applyFineTuningRates(on: backbone)
       epochs = epochCount(forImages: 6_000, in: 3...10)
       batchSize = 16
     } else {
@@ -51,5 +51,17 @@ extension Arm {
     }
     let minStepsPerEpoch = 4
     batchSize = min(batchSize, max(imageCount / minStepsPerEpoch, 1))
+  }
+
+  /// Sets the rates that `cluster/evidence.md` has measured. Other kinds of networks get one in between.
+  private mutating func applyFineTuningRates(on backbone: Network?) {
+    guard let backbone, backbone.isTransformer else {
+      learningRate = backbone?.layers.contains { $0.operation is BatchNormalization } == true ? 1e-3 : 3e-4
+      return
+    }
+    learningRate = 1e-5
+    // At a rate that keeps the pretrained layers intact, a new head would hardly learn.
+    let hasHead = !backbone.headParameterNames.isEmpty
+    learningRateMultipliers = hasHead ? [LearningRateMultiplier(layers: .head, factor: 100)] : []
   }
 }

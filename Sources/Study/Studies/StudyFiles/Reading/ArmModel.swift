@@ -12,11 +12,11 @@ struct ArmModel {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
-    /// The models by the YAML texts of `fieldNames`; a text is `nil` if its field is not set.
+    /// The models by the YAML texts of `fieldNames`, and their pooling; a text is `nil` if its field is not set.
     private(set) var models: [[String?]: ArmModel] = [:]
 
     mutating func load(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
-      let key = fieldNames.map { fields[$0]?.node.flowText }
+      let key = fieldNames.map { fields[$0]?.node.flowText } + [try ArmModel.globalPool(in: fields).rawValue]
       let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory)
       models[key] = model
       return model
@@ -25,18 +25,20 @@ struct ArmModel {
 
   let targetLayers: [String]
   let kind: ModelKind
+  let globalPool: GlobalPool
   let weights: WeightsFile?
   let inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
   let network: Network?
 
-  /// All fields that the initializer reads.
+  /// All fields that the initializer reads, besides those of `globalPool(in:)`.
   private static let fieldNames = ["model", "target_layers", "weights", "preprocessing", "classification_loss"]
 
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
+    let pool = try Self.globalPool(in: fields)
     let layers = try fields["target_layers"]?.layerNames() ?? []
     let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: layers, in: directory)
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
@@ -61,13 +63,21 @@ struct ArmModel {
       weights?.assumptions = [.preprocessing]
     }
     // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
-    let defaultLayers = layers.isEmpty || network == nil ? [] : (try? kind.network(for: format))?.attributionLayers
+    let defaultLayers =
+      layers.isEmpty || network == nil ? [] : (try? kind.network(for: format, globalPool: pool))?.attributionLayers
     targetLayers = layers == defaultLayers ? [] : layers
     self.kind = kind
+    globalPool = kind.architecture?.hasGlobalPool == true ? pool : .tokenAndAverage
     self.network = network
     self.weights = weights
     let isDefault = normalization == .inception && thirdParty == nil && Self.lacksNormalization(weights, of: network)
     inputNormalization = isDefault ? nil : normalization ?? thirdParty?.inference.normalization
+  }
+
+  /// Reads `global_pool`. By default, trained layers get no class token, through which they could bypass a heatmap.
+  private static func globalPool(in fields: DocumentFields) throws -> GlobalPool {
+    let trainsOnlyHead = try fields["trainable_layers"].map(TrainableLayers.init) == .head
+    return try fields["global_pool"]?.choice(GlobalPool.self) ?? (trainsOnlyHead ? .tokenAndAverage : .average)
   }
 
   /// Returns whether the weights are random, or are known to state no normalization.
@@ -84,7 +94,9 @@ struct ArmModel {
     do {
       let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }
       let kind = model?.kind ?? .compact
-      let network = kind.isResolved && format.isResolved ? try kind.network(for: format, layers: layers) : nil
+      let network =
+        kind.isResolved && format.isResolved
+        ? try kind.network(for: format, layers: layers, globalPool: globalPool(in: fields)) : nil
       return (kind, network, model?.weights)
     } catch let error as LayerNameError {
       throw (fields["target_layers"] ?? fields.mapping).error("\(error)")

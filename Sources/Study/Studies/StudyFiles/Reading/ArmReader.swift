@@ -45,11 +45,12 @@ struct ArmReader {
     var arm = Arm(name: name, learningRate: 0, epochs: 1, batchSize: 1)
     arm.model = model.kind
     arm.targetLayers = model.targetLayers
+    arm.globalPool = model.globalPool
     arm.weights = model.weights
     arm.inputNormalization = model.inputNormalization
     arm.trainableLayers = try fields["trainable_layers"].map(TrainableLayers.init) ?? .all
     arm.optimizer = try fields["optimizer"]?.choice(OptimizerKind.self) ?? arm.defaultOptimizer(on: model.network)
-    arm.applyDefaults(in: experiment)
+    arm.applyDefaults(on: model.network, in: experiment)
     return arm
   }
 

@@ -17,6 +17,17 @@ extension Augmentation {
     Setting("noise", "The standard deviation, as a fraction of the range from black to white.") {
       $0.noise = try $1.number(in: StudyLimits.fraction)
     },
+    Setting(
+      "crop",
+      """
+      The largest fraction of the area that a random resized crop removes. `0.3` is torchvision's \
+      `RandomResizedCrop(scale=(0.7, 1))`. The aspect ratio changes by a factor of up to 4/3.
+      """
+    ) { $0.crop = try $1.number(in: StudyLimits.fraction) },
+    Setting("brightness", "The maximum relative change, 0 to 1, as in torchvision's `ColorJitter`.") {
+      $0.brightness = try $1.number(in: StudyLimits.fraction)
+    },
+    Setting("contrast", "The same for the contrast.") { $0.contrast = try $1.number(in: StudyLimits.fraction) },
   ]
 
   package static let fields = settings.map(\.definition)

@@ -3,7 +3,7 @@ import Documents
 /// A record of the fields that arms use and ignore. An inherited field may suit only some arms, but not none.
 struct FieldUsage {
   private var usedPaths: Set<String?> = []
-  private var ignored: [DocumentField] = []
+  private var ignored: [(name: String, field: DocumentField)] = []
 
   /// Records the fields of an arm, including the inherited ones.
   mutating func record(_ fields: DocumentFields, using settingNames: Set<String>) {
@@ -12,14 +12,17 @@ struct FieldUsage {
       if settingNames.contains(name) {
         usedPaths.insert(field.path)
       } else {
-        ignored.append(field)
+        ignored.append((name, field))
       }
     }
   }
 
   /// Throws if all arms that have a field ignore it.
   func requireAllUsed() throws {
-    guard let field = ignored.first(where: { !usedPaths.contains($0.path) }) else { return }
+    guard let (name, field) = ignored.first(where: { !usedPaths.contains($0.field.path) }) else { return }
+    guard name != ArmSetting.globalPool.name else {
+      throw field.error("applies to no arm, since none has a built-in transformer such as `dinov2_small`; remove it")
+    }
     throw field.error(
       """
       applies to no arm, since linear probes (`optimizer: lbfgs`) are fitted without gradient descent; remove it, or \

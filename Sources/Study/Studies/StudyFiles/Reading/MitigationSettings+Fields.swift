@@ -37,7 +37,7 @@ extension MitigationSettings {
     },
     Setting(
       Field.targetClass.rawValue,
-      "The class that the map explains: `true` (the ground-truth class; default) or `predicted`. Not for `contrastive`."
+      "The class that the map explains: `true` (default) or `predicted`. Not for `contrastive` and `variance`."
     ) { $0.targetClass = try $1.choice(TargetClass.self) },
     Setting(
       Field.mask.rawValue,
