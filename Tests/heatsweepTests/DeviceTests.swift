@@ -70,14 +70,15 @@ extension EndToEndTests {
 
       func predict(_ name: String, on gpus: [(memory: Int, operators: Int)]) throws -> ProgramRun {
         let environment = try SimulatedGPU.makeGPUs(gpus, in: sandbox.root.appending(path: "devices-\(name)"))
-        let options = ["--output", "\(name).csv", "--heatmaps", name]
+        let options = ["--output", "\(name).csv", "--heatmaps", name, "--method", "input_gradient"]
         let run = try sandbox.start(["predict", "output", "--trial", "0"] + options, environment: environment)
         try run.waitForExit()
         return run
       }
 
       func numbers(_ name: String) throws -> [Double] {
-        try sandbox.rows("\(name).csv").flatMap { $0.sorted(by: <).compactMap { Double($0.value) } }
+        try sandbox.rows("\(name).csv").flatMap { [$0["probability"], $0["input_gradient_inside"]] }
+          .map { try #require($0.flatMap(Double.init)) }
       }
 
       #expect(try !predict("cpu", on: []).errors.contains("computing on"))
