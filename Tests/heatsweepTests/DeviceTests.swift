@@ -77,8 +77,7 @@ extension EndToEndTests {
       }
 
       func numbers(_ name: String) throws -> [Double] {
-        try sandbox.rows("\(name).csv").flatMap { [$0["probability"], $0["input_gradient_inside"]] }
-          .map { try #require($0.flatMap(Double.init)) }
+        try sandbox.rows("\(name).csv").map { try #require($0["probability"].flatMap(Double.init)) }
       }
 
       #expect(try !predict("cpu", on: []).errors.contains("computing on"))
