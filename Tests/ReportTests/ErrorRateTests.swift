@@ -1,10 +1,11 @@
 import Conclusions
+import Foundation
 import Report
 import TestKit
 import Testing
 
-/// How often the report of trained models finds something where there is nothing. With `--thorough`, the test prints
-/// the rates that the manual's `statistics.md` lists.
+/// How often the report of trained models finds something where there is nothing, and where there is something. With
+/// `--thorough`, the tests print the rates that the manual's `statistics.md` lists.
 @Suite struct ErrorRateTests {
   private enum Finding: CaseIterable {
     case armsDiffer, defaultIsReplaced, differsFromChance, shortcutOrFall
@@ -43,5 +44,38 @@ import Testing
     let parts = Finding.allCases.map { finding in "\(finding) \(studies.count { $0.contains(finding) })" }
     print("\(kind): \(wrongCount) of \(count) (\(parts.joined(separator: ", ")))")
     #expect(wrongCount <= limit)
+  }
+
+  private func findings(of study: NullStudy) -> (standard: Bool, own: Bool) {
+    let report = study.report
+    let evidence = report.analysis.evidence[0]
+    guard !study.design.testsReliance else {
+      return (
+        StandardTest.findsReliance(of: evidence.experiment.mainReference), !report.conclusions[0].shortcuts.isEmpty
+      )
+    }
+    let rows = evidence.verdicts[evidence.verdicts.count - 1].rows
+    return (StandardTest.findsDifference(rows[0].comparison, testCount: rows.count), rows[0].outcome == .better)
+  }
+
+  /// The effect shrinks after each study in which the standard test finds it, and grows nine times as much otherwise.
+  /// So it settles where the power of that test is 90 % (Kaernbach, 1991).
+  @Test(arguments: NullDesign.Kind.allCases.filter { $0 != .searchInFolds })
+  func `effect that a standard test finds is found`(kind: NullDesign.Kind) {
+    let (warmup, count) = isThorough ? (50, 400) : (10, 20)
+    var effect = 0.8
+    let results = (0..<warmup + count).map { seed in
+      let found = findings(of: NullStudy(kind, seed: seed, effect: effect))
+      effect *= exp((found.standard ? -1 : 9) * (seed < warmup ? 0.05 : 0.01))
+      return found
+    }.suffix(count)
+    let standard = results.count(where: \.standard)
+    let own = results.count(where: \.own)
+    print("\(kind): effect \(effect), standard test \(standard) of \(count), report \(own)")
+    #expect(own >= (isThorough ? count * 8 / 10 : count * 6 / 10))
+    guard isThorough else { return }
+    let falseCount = (0..<count).count { findings(of: NullStudy(kind, seed: $0, effect: 0)).standard }
+    print("\(kind): standard test without an effect \(falseCount) of \(count)")
+    #expect(falseCount <= count * 9 / 100)
   }
 }

@@ -5,7 +5,7 @@ import Randomness
 struct NullDesign {
   enum Kind: CaseIterable {
     case rareClass, manyClasses, rareClassInFolds, manyClassesInFolds, patientsWithManyImages, sites
-    case fewMasks, swapTest, externalTestSet, seedsOfManyArms, search, searchInFolds
+    case fewMasks, swapTest, externalTestSet, seedsOfManyArms, search, searchInFolds, tunedArms, tilesOfSlides
   }
 
   let kind: Kind
@@ -38,7 +38,7 @@ struct NullDesign {
     self.kind = kind
     hasFolds =
       switch kind {
-      case .rareClass, .manyClasses, .search: false
+      case .rareClass, .manyClasses, .search, .tunedArms, .tilesOfSlides: false
       case .rareClassInFolds, .manyClassesInFolds, .sites, .searchInFolds: true
       default: random.uniform() < 0.5
       }
@@ -46,6 +46,7 @@ struct NullDesign {
     let counts: [Int]
     switch kind {
     case .rareClass: counts = [size(10...60), size(1...20)]
+    case .tilesOfSlides: counts = [size(3...8), size(3...8)]
     case .rareClassInFolds: counts = [size(4...20), size(1...4)]
     case .manyClasses, .manyClassesInFolds:
       let classCount = size(3...60)
@@ -63,10 +64,10 @@ struct NullDesign {
     }
     externalCounts = kind == .externalTestSet ? counts.map { _ in size(1...40) } : []
     armCount = kind == .seedsOfManyArms ? size(3...4) : random.uniform() < 0.25 ? 1 : 2
-    maxImagesPerPatient = kind == .patientsWithManyImages ? size(2...8) : 1
+    maxImagesPerPatient = kind == .patientsWithManyImages ? size(2...8) : kind == .tilesOfSlides ? size(10...30) : 1
     roundCount =
       switch kind {
-      case .search, .searchInFolds: size(2...12)
+      case .search, .searchInFolds, .tunedArms: size(2...12)
       case .seedsOfManyArms where !hasFolds: size(1...5)
       default: 1
       }
@@ -79,5 +80,19 @@ struct NullDesign {
 
   var foldCount: Int? { hasFolds ? patientCounts.count : nil }
 
-  var isSearch: Bool { kind == .search || kind == .searchInFolds }
+  var isSearch: Bool { kind == .search || kind == .searchInFolds || kind == .tunedArms }
+  var testsReliance: Bool { kind == .fewMasks || kind == .swapTest }
+
+  /// The number of tested patients in the smallest class, times the number of classes.
+  var balancedCount: Double {
+    let own = (0..<classCount).map { index in patientCounts.prefix(foldCount ?? 1).reduce(0) { $0 + $1[index] } }
+    return Double(classCount * (externalCounts.min() ?? own.min() ?? 0)) * (kind == .fewMasks ? maskFraction : 1)
+  }
+
+  /// Whether a standard test can find an effect that is large enough.
+  var canShowEffect: Bool {
+    guard balancedCount >= (kind == .tilesOfSlides ? 8 : 20) else { return false }
+    return testsReliance
+      || (armCount > 1 && signal == 0 && foldCount ?? 5 >= 5 && (kind != .seedsOfManyArms || roundCount > 2))
+  }
 }

@@ -10,11 +10,12 @@ import StudyTestKit
 import TrialResults
 
 /// A study of linear probes that are trained, calibrated and tested on made-up features. Each arm and each
-/// configuration has other features of the same quality, and the background says nothing about the class.
+/// configuration has other features of the same quality, and the background says nothing about the class, unless
+/// the study is a twin with a true effect.
 struct NullStudy {
   private struct Image {
     let patient: Int
-    let classIndex: Int
+    var classIndex: Int
 
     /// The fold or the split; `nil` for the external test set.
     let part: Int?
@@ -37,20 +38,37 @@ struct NullStudy {
   private var records: [TrialRecord] = []
   private var externalLogits: [String: ClassLogits] = [:]
 
-  init(_ kind: NullDesign.Kind, seed: Int) {
+  /// - Parameter effect: how much the background or the second arm's features say about the class, in a design that
+  ///   can show it; `nil` for none, in any design.
+  init(_ kind: NullDesign.Kind, seed: Int, effect: Double? = nil) {
     var random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "\(kind)"))
-    design = NullDesign(kind, &random)
+    var design = NullDesign(kind, &random)
+    while effect != nil, !design.canShowEffect {
+      design = NullDesign(kind, &random)
+    }
+    self.design = design
     self.random = random
     for (part, counts) in design.patientCounts.enumerated() {
       addPatients(counts, to: part)
     }
     addPatients(design.externalCounts, to: nil)
     study.experiments = [experiment]
-    var seen = images
+    if kind == .tunedArms { study.experiments[0].finalTrials = 5 }
+    var seen: [Int: [Image]] = [:]
     let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
-    for trial in study.trials(takingLearningRatesInTurn: rates) {
-      if trial.replicate == 0 || (design.isSearch && trial.fold ?? 0 == 0) { seen = imagesOfAnotherNetwork() }
-      let result = train(trial, on: seen)
+    for planned in study.trials(takingLearningRatesInTurn: rates) {
+      var trial = planned
+      if trial.isFinal,
+        let winner = Ranking(records.filter { $0.trial.armID == trial.armID }, in: study.experiments[0]).configurations
+          .first?.trials[0].trial
+      {
+        trial = study.applying(winner.sampledValues, to: planned, winnerRound: winner.round) ?? planned
+      }
+      let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
+      if trial.replicate == 0 { seen = [:] }
+      let hasEffect = design.testsReliance || trial.arm.name == "arm1"
+      seen[network] = seen[network] ?? imagesOfAnotherNetwork(effect: hasEffect ? effect ?? 0 : 0)
+      let result = train(trial, on: seen[network] ?? [])
       records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
     }
   }
@@ -84,17 +102,40 @@ struct NullStudy {
           patient: (images.last?.patient ?? -1) + 1, classIndex: classIndex, part: part,
           isForValidation: number % 5 == 1,
           hasMask: hasMask, features: features)
-        images += Array(repeating: image, count: 1 + random.uniform(below: design.maxImagesPerPatient))
+        let count = 1 + random.uniform(below: design.maxImagesPerPatient)
+        images +=
+          design.kind == .tilesOfSlides ? tiles(of: image, count: count + 5) : Array(repeating: image, count: count)
       }
     }
   }
 
+  /// Returns images of both classes, which have a part of their noise in common.
+  private mutating func tiles(of slide: Image, count: Int) -> [Image] {
+    let common = noise()
+    return (0..<count).map { number in
+      var tile = slide
+      tile.classIndex = number % 2
+      tile.features = zip(common, noise()).map(+)
+      tile.features[tile.classIndex] += design.signal
+      return tile
+    }
+  }
+
   /// Half of the variance of the features is the same in all networks. The images of a patient are very much alike.
-  private mutating func imagesOfAnotherNetwork() -> [Image] {
+  private mutating func imagesOfAnotherNetwork(effect: Double) -> [Image] {
+    // Larger studies get smaller effects, so that all have about the same power.
+    let size = effect * pow(20 / design.balancedCount, 0.4)
+    let affected = (design.testsReliance ? Self.objectFeatureCount : 0)..<Self.featureCount
+    let ownNoise = design.kind == .tilesOfSlides ? 0.7 : 0.2
     let byPatient = images.map { _ in noise() }
     return images.map { image in
       var seen = image
-      seen.features = zip(image.features, byPatient[image.patient]).map { $0 + $1 + 0.2 * random.normal() }
+      seen.features = zip(image.features, byPatient[image.patient]).map { $0 + $1 + ownNoise * random.normal() }
+      for (number, index) in affected.enumerated() {
+        // Each class has its own pattern of signs, which is the opposite of its neighbor's.
+        let sign = (image.classIndex + ((image.classIndex / 2) >> (number % 5))).isMultiple(of: 2) ? 1.0 : -1
+        seen.features[index] += sign * size
+      }
       return seen
     }
   }
@@ -129,7 +170,7 @@ struct NullStudy {
     dataset.hasRareClasses = Set(design.patientCounts[0]).count > 1
     let arms = (0..<design.armCount).map { number in
       var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
-      if design.kind != .seedsOfManyArms { arm.optimizer = .lbfgs }
+      if design.kind != .seedsOfManyArms, design.kind != .tunedArms { arm.optimizer = .lbfgs }
       return arm
     }
     return Experiment(

@@ -44,7 +44,7 @@ struct SettingsSectionTests {
     let conclusion = try report().conclusions[0]
     #expect(conclusion.choice?.arm == "sgd-batch_size_16")
     let summary = try report().unwrappedSummary().joined(separator: " ")
-    #expect(summary.contains("4 models (optimizer sgd, batch_size 16), with a validation score of 80.0 %."))
+    #expect(summary.contains("4 models (optimizer: sgd, batch_size: 16), with a validation score of 80.0 %."))
     #expect(summary.contains("Balanced accuracy: 80.0 % on validation images, 62.5 % on test images"), "\(summary)")
   }
 

@@ -175,8 +175,56 @@ import Testing
     let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: 20)))
     let scores = ModelScores(byReplicate: [0: metric, 1: metric, 2: metric], foldCount: nil, patientCount: 20)
     let interval = try #require(PooledDifference(scores, minus: scores, isMatched: true)?.interval)
-    #expect(interval.upper > 0.15 && interval.lower < -0.15)
+    #expect(interval.upper > 0.139 && interval.lower < -0.139, "Clopper and Pearson's limit for 0 of 20")
     #expect(try #require(scores.mean()?.interval).lower < 0.85)
+  }
+
+  /// Returns the balanced accuracy of a model without randomness.
+  private static func model(_ areCorrect: [Bool], classes: [Int], patients: [Int]) throws -> ModelScores {
+    let metric = try #require(LinearizedMetric(meanOf: areCorrect.map { $0 ? 1 : 0 }, strata: classes))
+    var scores = ModelScores(
+      byReplicate: [0: metric.clustered(by: patients)], foldCount: nil, patientCount: Set(patients).count)
+    scores.strata = Dictionary(zip(classes, patients.map { Set([$0]) })) { $0.union($1) }.values.map(\.count)
+    scores.imagesPerPatient = Double(patients.count) / Double(scores.patientCount)
+    scores.areDeterministic = true
+    return scores
+  }
+
+  @Test(arguments: [3, 4, 8], [1, 3]) func `rare class neither hides a large lead nor makes one`(
+    classCount: Int, rareCount: Int
+  ) throws {
+    let classes = (0..<90 * (classCount - 1) + rareCount).map { $0 / 90 }
+    func model(tenths: Int, findsRare: Bool) throws -> ModelScores {
+      let areCorrect = classes.enumerated().map { $1 == classCount - 1 ? findsRare : $0 % 10 < tenths }
+      return try Self.model(areCorrect, classes: classes, patients: Array(classes.indices))
+    }
+
+    let weak = try model(tenths: 4, findsRare: false)
+    for (tenths, findsRare) in [(10, true), (10, false), (4, true)] {
+      let other = try model(tenths: tenths, findsRare: findsRare)
+      #expect((try #require(PooledDifference(other, minus: weak, isMatched: true)).p < 0.05) == (tenths == 10))
+    }
+  }
+
+  @Test(arguments: [(9, true), (5, false)]) func `lead on each of few slides counts if a sign test can show it`(
+    slideCount: Int, isFound: Bool
+  ) throws {
+    let tiles = 0..<60 * slideCount
+    let models = try [42, 34].map { correctCount in
+      try Self.model(
+        tiles.map { $0 % 60 < correctCount + $0 / 60 % 3 }, classes: tiles.map { $0 % 2 },
+        patients: tiles.map { $0 / 60 })
+    }
+    #expect((try #require(PooledDifference(models[0], minus: models[1], isMatched: true)).p < 0.05) == isFound)
+    #expect((try #require(models[0].mean()?.interval).lower > 0.5) == isFound)
+  }
+
+  /// `scipy.stats.ttest_1samp` gives the p-value of the paired test above.
+  @Test func `one model without randomness is compared with all seeds of another arm`() throws {
+    var probe = Self.scores([0.8], foldCount: nil)
+    probe.areDeterministic = true
+    let arm = Self.scores([0.82, 0.85, 0.81, 0.87, 0.84], foldCount: nil)
+    #expect(abs(try #require(PooledDifference(arm, minus: probe, isMatched: true)).p - 0.023606636647) < 1e-9)
   }
 
   @Test func `identical replicates count once, and can decide`() throws {
@@ -203,7 +251,7 @@ import Testing
       let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: count)))
       var scores = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: count)
       #expect(scores.mean()?.interval?.upper == 1)
-      scores.maxEffectiveCount = 4
+      scores.strata = [4]
       #expect(try #require(scores.mean()?.interval).lower < 0.51)
     }
   }

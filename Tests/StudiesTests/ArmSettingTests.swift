@@ -15,7 +15,7 @@ import Testing
     "optimizer": ("weight_decay: 0", "sgd"), "weight_decay": ("", "0.5"),
     "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
     "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema_decay": ("", "0.9"), "epochs": ("", "7"),
-    "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"),
+    "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"), "patient_input": ("", "features"),
     "pruner": ("ema_decay: {low: 0.5, high: 0.9}", "asha"),
   ]
 
@@ -64,7 +64,8 @@ import Testing
     #expect(SettingColumn.varying(among: [before, after]).contains { $0.field.hasPrefix(name) })
   }
 
-  @Test(arguments: NumericSetting.all.map(\.name))
+  /// The step size needs a dataset with groups; `cluster/studies/tuning.yaml` samples it.
+  @Test(arguments: NumericSetting.all.map(\.name).filter { $0 != "mitigation.step_size" })
   func `number is sampled from a Sobol sequence, and shown in its column`(field: String) throws {
     let path = field.split(separator: ".")
     let isInteger = ["epochs", "patience", "batch_size", "delay_epochs"].contains(path[path.count - 1])

@@ -155,19 +155,16 @@ struct ChoiceTests {
       "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` beside this field"
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
-    (
-      "pruner: asha\nema_decay: {low: 0.5, high: 0.9}\nepochs: [4, 8]",
-      "pruner: the trials of the 2 arms of experiment `e` are"
-    ),
   ])
   func `invalid searches are reported with field and fix`(fields: String, message: String) throws {
     let error = try #require(throws: DocumentError.self) { try study(fields) }
     #expect(error.description.contains(message), "\(error)")
   }
 
-  @Test func `pruner is refused beside a baseline, and in shards`() throws {
+  @Test func `pruner works beside a baseline, but not in shards`() throws {
     let search = "{name: b, pruner: asha, ema_decay: {low: 0.5, high: 0.9}}"
-    #expect(throws: DocumentError.self) { try study("", arms: "[{name: a}, \(search)]") }
+    #expect(
+      try study("", arms: "[{name: a}, \(search)]").experiments[0].arms.map { $0.pruner == .none } == [true, false])
     #expect(Shard.reasonNotShardable(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
   }
 }

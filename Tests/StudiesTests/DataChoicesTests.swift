@@ -38,7 +38,8 @@ import TrialTestKit
     let experiment = try study().experiments[0]
     let expected = [
       "folder: photos", "patients: {patient}_*", "positive: glaucoma",
-      "swap_test: always (the images look like photographs)", "mitigation: `recommended` is background_exchange",
+      "swap_test: always (the images look like photographs)", "patient_input: logits",
+      "mitigation: `recommended` is background_exchange",
     ]
     #expect(DataChoices(of: experiment)?.lines == expected)
     let images = try #require(experiment.source.customDataset).load(from: DatasetStore()).sets.training

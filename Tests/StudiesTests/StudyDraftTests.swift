@@ -170,7 +170,7 @@ import Testing
       let error = #expect(throws: DocumentError.self) {
         try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       }
-      #expect(error?.description.contains("set `counterexamples` in `data`") == true)
+      #expect(error?.description.contains("set `counterexamples` or `group` in `data`") == true)
     }
   }
 

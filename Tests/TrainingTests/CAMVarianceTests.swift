@@ -122,7 +122,7 @@ import Training
       "mitigation: {type: cam_variance, weight: \(weight)}",
       settings: "sampler: bayesian"
     ).trials()
-    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.mitigatesOnlyLogits })
+    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.arm.mitigatesOnlyLogits })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
     #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
     #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))

@@ -92,7 +92,8 @@ import TrialTestKit
       let evaluator = Evaluator(network: model.network, classificationLoss: CrossEntropy())
       let actual = try evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy
       let robustness = try #require(
-        try RobustnessTest(of: model.network, model.parameters, on: sets.test, seed: 7)?.run())
+        try RobustnessTest(
+          of: model.network, model.parameters, on: sets.test, donors: .init(for: sets.training), seed: 7)?.run())
       if let unreliability = robustness.unreliability {
         #expect(robustness.robustAccuracy == nil)
         #expect(
@@ -108,6 +109,15 @@ import TrialTestKit
         #expect(mitigation == nil ? actual < 0.1 : actual > 0.3, "\(name): truth \(actual)")
       }
     }
+  }
+
+  @Test(arguments: [PaintedShortcut.Annotation.exact, .object, .everywhere], [0.5, 0.95])
+  func `donors are chosen only if the regions reveal the class`(
+    annotation: PaintedShortcut.Annotation, frequency: Double
+  ) {
+    let painted = PaintedShortcut(
+      .ruler, annotation: annotation, frequencies: [1 - frequency, frequency], shares: [1, 1])
+    #expect(RobustnessTest.Donors(for: painted.images().0.training) == (frequency > 0.5 ? .typical : .all))
   }
 
   private struct Model {
@@ -156,9 +166,11 @@ import TrialTestKit
 }
 
 extension RobustnessTest {
-  init?(of network: Network, _ parameters: Parameters, on images: ImageDataset, seed: UInt64) throws {
+  init?(of network: Network, _ parameters: Parameters, on images: ImageDataset, donors: Donors = .typical, seed: UInt64)
+    throws
+  {
     let model = TrainedModel(network, parameters)
     let decisions = try Predictions.all(of: [model], for: BatchedImages(images))[0].images
-    try self.init(model, on: images, decisions: decisions, seed: seed)
+    try self.init(model, on: images, decisions: decisions, donors: donors, seed: seed)
   }
 }

@@ -13,7 +13,8 @@ extension EndToEndTests {
   /// Situations in which `test` and `predict` could give a wrong answer without a word.
   @Suite struct NewPatientTests {
     private static let frozen =
-      "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\ntrials_per_arm: 1\nepochs: 1"
+      "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\ntrials_per_arm: 1\nepochs: 1\n"
+      + "patient_input: features"
     private static let learner =
       "{name: plain, trainable_layers: all, epochs: 8, batch_size: 4, optimizer: adam, lr_schedule: constant}"
     private let sandbox: StudySandbox

@@ -15,6 +15,7 @@ evaluation: {methods: [hirescam], robustness: false}
 experiments:
   # Each patient is classified by all slices, with end diastole and end systole side by side.
   - name: diagnosis
+    patient_input: features
     data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
     arms:
       - {name: baseline}

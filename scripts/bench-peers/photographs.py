@@ -16,6 +16,7 @@ Downloads the datasets from GitHub, and writes these folders; --prepare does not
     waterbirds-part      a part of waterbirds-100
     waterbirds-48-boxes  the same part, with the boxes of 48 training images
     waterbirds-boxes     the same part with all boxes, for cluster/studies/waterbirds.yaml; only on request
+    waterbirds-95-boxes  such a part of waterbirds-95, for cluster/studies/tuning.yaml; only on request
 
 Each study gets the further arm `cam_variance-weight_0`, which shows what the loss adds to the pooling. The seconds are the median time of an
 arm's trials in the log, which includes features that are not yet cached: for the time of a model alone, delete the results and run again.
@@ -52,7 +53,7 @@ PUBLISHED = {
 BOXES = "datasets/Waterbirds-100/data/CUB_200_2011/bounding_boxes.txt"
 
 # The number of training images with a box; None for all images of all splits.
-PARTS = {"waterbirds-part": 0, "waterbirds-48-boxes": 48, "waterbirds-boxes": None}
+PARTS = {"waterbirds-part": 0, "waterbirds-48-boxes": 48, "waterbirds-boxes": None, "waterbirds-95-boxes": None}
 TRAINING_IMAGES = 1000
 
 # The images per combination of class and place, for the validation split (1) and the test split (2).
@@ -102,7 +103,7 @@ def write_published(name, draft, directory):
 
 
 def write_part(name, draft, directory):
-    whole = prepare("waterbirds-100", directory)
+    whole = prepare("waterbirds-95" if "-95-" in name else "waterbirds-100", directory)
     with open(whole / "metadata.csv", newline="") as file:
         rows = list(csv.DictReader(file))
     random.Random(0).shuffle(rows)
@@ -184,7 +185,7 @@ def main():
     parser.add_argument("--prepare", action="store_true")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
-    names = options.only or [name for name in FOLDERS if name != "waterbirds-boxes"]
+    names = options.only or [name for name in FOLDERS if PARTS.get(name, 0) is not None]
     for name in WRITERS:
         if name.removesuffix("-test") in names:
             prepare(name, options.directory)

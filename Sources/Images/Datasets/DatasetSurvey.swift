@@ -28,6 +28,7 @@ package struct DatasetSurvey: Sendable {
   package let subject: ImageSubject
   package let hasMasks: Bool
   package let hasSites: Bool
+  package let hasViews: Bool
 
   /// Whether the images have a column that could become their group, if it is associated with the class.
   package let hasColumns: Bool
@@ -88,6 +89,7 @@ package struct DatasetSurvey: Sendable {
     subject = ImageSubject(sample: sizes.map(\.2), hasVolumes: sizes.contains(where: \.3))
     hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
+    hasViews = !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
     hasColumns =
       !classes.isEmpty

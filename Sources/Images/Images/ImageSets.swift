@@ -1,5 +1,6 @@
 import Files
 import Foundation
+import Randomness
 
 /// The purpose of a set of images.
 package enum DatasetSplit: String, Codable, Sendable, CaseIterable {
@@ -171,6 +172,22 @@ package struct ImageSets: Sendable {
     }
     let balanced = counterexamples + original
     return (selecting(balanced, validation: balanced), selecting(first, validation: second))
+  }
+
+  /// Returns the sets that train on half of the validation patients of each subgroup, and these sets with only the
+  /// other half for validation; `nil` if there is one such patient.
+  package func halvingValidation(seed: UInt64) -> (heldOut: ImageSets, others: ImageSets)? {
+    let all = validation.imagesByPatient
+    guard all.count > 1 else { return nil }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "validation halves"))
+    let patients = random.permutation(of: all.count).map { all[$0] }
+      .sorted { validation.subgroup(of: $0[0]) < validation.subgroup(of: $1[0]) }
+    let halves = [0, 1].map { first in
+      stride(from: first, to: patients.count, by: 2).flatMap { patients[$0] }.sorted()
+    }
+    let heldOut = halves[0].filter { validation.isUsed($0, for: .training) }.map { training.count + $0 }
+    let others = halves[1].map { training.count + $0 }
+    return (selecting(heldOut, validation: others), selecting(Array(0..<training.count), validation: others))
   }
 
   /// Other training and validation images, given by their indices in the list of all.

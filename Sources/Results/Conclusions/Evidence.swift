@@ -100,7 +100,7 @@ package struct Evidence: Sendable {
     let verdict = verdict
     let others = (experiment.comparisons + experiment.unplannedComparisons).filter { comparison in
       comparison.metric != verdict.metric || comparison.testSet != verdict.testSet.name
-        || comparison.reference.name != experiment.mainReference.name
+        || comparison.reference.name != experiment.verdictReference(for: comparison.arm).name
     }
     return others.filter { $0.metric.method == nil && $0.outcome(margin: verdict.margin) == .worse }
       .map { Difference($0, margin: verdict.margin) }

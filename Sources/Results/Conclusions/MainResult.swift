@@ -94,7 +94,8 @@ extension Evidence {
 
   /// The chosen arm against the reference; `nil` if it is the reference.
   private var chosenDifference: Difference? {
-    chosenArm.name == verdict.reference.name ? nil : verdict.difference(of: chosenArm, from: verdict.reference)
+    guard chosenArm.name != verdict.reference.name else { return nil }
+    return verdict.difference(of: chosenArm, from: experiment.verdictReference(for: chosenArm))
   }
 
   fileprivate var improvement: MainResult? {
@@ -135,11 +136,11 @@ extension Evidence {
     if let first = obstacles.first, obstacles.count == rows.count { return .notCompared(obstacle: first) }
     if let chosenDifference { return .unproven(difference: chosenDifference) }
     guard !rows.isEmpty else { return mainResultForOneArm }
-    let undecided = rows.filter { !$0.outcome.isDecided }.map(Difference.init)
+    let undecided = verdict.leadingRows.filter { !$0.outcome.isDecided }.map(Difference.init)
     if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > verdict.margin {
       return .possibleImprovement(difference: ahead)
     }
-    return .noImprovement(isCertain: undecided.isEmpty)
+    return .noImprovement(isCertain: rows.allSatisfy(\.outcome.isDecided))
   }
 
   private var mainResultForOneArm: MainResult {

@@ -7,6 +7,9 @@ package enum NextStep: Codable, Sendable, Equatable {
   case resume
   case retry
   case trainMoreModels(perArm: Int)
+
+  /// The training of the winners of searches with several seeds.
+  case addFinalTrials
   case runFullStudy
   case testExternally
 
@@ -79,7 +82,7 @@ extension Evidence {
       }
     }
     let neededModelCount = modelCounts.min() ?? 0
-    let needsMoreModels = neededModelCount > experiment.settings.trialsPerArm
+    let needsMoreModels = neededModelCount > experiment.settings.comparedTrials.count
     let bestArm = contradiction.flatMap { experiment.arms[named: $0.arm] } ?? chosenArm
     return switch mainResult {
     case .unfinished: .resume
@@ -94,6 +97,7 @@ extension Evidence {
     case .unmitigated where hasMitigation: experiment.source.hasMasks ? .addCounterexamples : .correctRegions
     case .possibleImprovement where needsMoreModels, .unproven where needsMoreModels:
       study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
+    case _ where needsFinalTrials && !verdict.isExternal: .addFinalTrials
     case _ where experiment.source.customDataset == nil: .useOwnImages
     case _ where verdict.isExternal: .predict
     default: revealingProperty.map { .testWithout(property: $0.property) } ?? .testExternally
@@ -106,6 +110,12 @@ extension Evidence {
     let trained = chosenArm.records.filter { $0.state == .done }
     let stalled = trained.filter(\.hasStalled)
     return 2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : nil
+  }
+
+  /// Whether a winner may owe its result to its seed. In a cross-validation, further seeds would be as optimistic.
+  private var needsFinalTrials: Bool {
+    experiment.settings.finalTrials == nil && experiment.source.foldCount == nil
+      && experiment.arms.contains { $0.winner?.members.first?.trial.arm.isDeterministic == false }
   }
 
   var hasMitigation: Bool {
@@ -123,7 +133,8 @@ extension Evidence {
       return verdict.isExternal ? nil : .keep(arm: won.defaultArm.arm, despite: test)
     }
     if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
-      !experiment.arms.contains(where: \.settings.alwaysAdjustsForGroups), !hasCounterexamples
+      !experiment.arms.contains(where: { $0.settings.alwaysUsesGroups(of: experiment.source.format) }),
+      !hasCounterexamples
     {
       return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
     }

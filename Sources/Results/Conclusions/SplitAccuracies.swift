@@ -35,7 +35,8 @@ package struct SplitAccuracies: Codable, Sendable, Equatable {
     }
     // The patients of the validation images are not stored, and so they are taken to have as many images as those of
     // the test. The best of many configurations has been lucky there, which widens the interval.
-    let count = Double(experiment.settings.images.validation * scores.effectiveCount) / Double(models.testImageCount)
+    let count =
+      Double(experiment.settings.images.validation * scores.sampleSize.effectiveCount) / Double(models.testImageCount)
     let level = GroupComparison.significanceLevel / Double(experiment.searchedCount(with: arm.settings))
     let interval = wilsonInterval(validation, observations: count, confidence: 1 - level)
     hasFallen = estimate.isFarBelow(Estimate(value: validation, interval: interval))

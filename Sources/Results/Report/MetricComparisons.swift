@@ -49,7 +49,9 @@ extension ExperimentAnalysis {
       let reference = arms[named: mainReference.name] ?? mainReference
       let names = Set(reported.filter { $0.testSet == reference.testSet }.map(\.arm.name) + [reference.name])
       return arms.filter { !names.contains($0.name) }.map { arm in
-        ArmComparison(experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)
+        ArmComparison(
+          experiment: settings, metric: metric, arm: arm,
+          reference: arms[named: verdictReference(for: arm).name] ?? reference, role: .unplanned)
       }
     }
     return reported + others

@@ -30,7 +30,7 @@ package struct StudyReport: Sendable {
   /// The part of the analysis that was planned before results were known; `nil` if all of it was.
   let analysisPlan: AnalysisPlan?
 
-  let analysis: Analysis
+  package let analysis: Analysis
 
   package let findings: ExecutiveSummary
 

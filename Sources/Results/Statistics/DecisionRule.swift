@@ -41,6 +41,12 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     }
   }
 
+  /// Returns the rule whose cutoffs are the frequencies of the classes. Unlike a fitted threshold, they gain nothing
+  /// from the noise of the observations.
+  package func withPrevalences(of classes: [Int]) -> DecisionRule {
+    DecisionRule(calibration, OperatingPoint(prevalencesOf: classes, classCount: calibration.intercepts.count))
+  }
+
   /// Returns the rule with the threshold for a sensitivity; `nil` unless it was fitted to positives of two classes.
   package func withSensitivity(_ sensitivity: Double, positiveClass: Int) -> DecisionRule? {
     guard heldOut.indices.contains(positiveClass), !heldOut[positiveClass].isEmpty else { return nil }
@@ -48,6 +54,12 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     let point = OperatingPoint(sensitivity: sensitivity, positives: heldOut[positiveClass])
     rule.operatingPoint = positiveClass == 1 ? point : point.reversed
     return rule
+  }
+
+  /// Returns `OperatingPoint.warning` for the observations to which the rule was fitted.
+  package func warning(aboutSensitivity sensitivity: Double, positiveClass: Int) -> String? {
+    guard heldOut.indices.contains(positiveClass) else { return nil }
+    return OperatingPoint.warning(aboutSensitivity: sensitivity, positiveCount: heldOut[positiveClass].count)
   }
 
   package func callAsFunction(_ logits: [Float]) -> Decision {

@@ -78,6 +78,12 @@ package struct LinearizedMetric: Sendable {
     weights.add(other.weights, times: factor)
   }
 
+  func subtracting(_ other: LinearizedMetric) -> LinearizedMetric {
+    var difference = self
+    difference.add(other, times: -1)
+    return difference
+  }
+
   /// The mean of some metrics of the same observations; `nil` if there are none.
   package static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
     guard var sum = metrics.first else { return nil }

@@ -7,10 +7,16 @@ package struct MeasuredAccuracy: Sendable {
   /// The variance from the images whose single outcomes are unknown.
   private var unpairedVariance = 0.0
 
-  /// The number of patients that limits the precision.
-  private var effectiveCount: Int
+  /// The sizes for each of the accuracies of which this is the mean.
+  private var sizes: [SampleSize]
 
   package var value: Double { metric.value }
+
+  /// A patient who counts in only one of two accuracies has half the weight.
+  private var effectiveCount: Int {
+    let counts = sizes.map(\.effectiveCount).sorted()
+    return min(counts.count * counts[0], counts[counts.count - 1])
+  }
 
   /// Creates the mean of some models; `nil` without models, or if the influences of the patients are unknown.
   package init?(_ scores: ModelScores) {
@@ -19,14 +25,14 @@ package struct MeasuredAccuracy: Sendable {
     let count = Double(max(scores.patientCount, 2))
     let scale = (scores.varianceFactor * count / (count - 1)).squareRoot()
     metric = LinearizedMetric(value: mean.value, influences: mean.influences.map { $0 * scale })
-    effectiveCount = scores.effectiveCount
+    sizes = [scores.sampleSize]
   }
 
   /// Creates an accuracy of which only the number of independent images is known.
   package init(_ value: Double, imageCount: Int) {
     metric = LinearizedMetric(value: value, influences: [])
     unpairedVariance = max(value * (1 - value), 0) / Double(max(imageCount, 1))
-    effectiveCount = imageCount
+    sizes = [SampleSize(patientCount: imageCount)]
   }
 
   /// Returns the mean with another accuracy of the same models.
@@ -36,9 +42,7 @@ package struct MeasuredAccuracy: Sendable {
     // Both are about the same images, so that their errors may be fully correlated.
     let standardError = (unpairedVariance.squareRoot() + other.unpairedVariance.squareRoot()) / 2
     mean.unpairedVariance = standardError * standardError
-    // A patient who counts in only one of them has half the weight.
-    let counts = [effectiveCount, other.effectiveCount].sorted()
-    mean.effectiveCount = min(2 * counts[0], counts[1])
+    mean.sizes += other.sizes
     return mean
   }
 
@@ -46,18 +50,20 @@ package struct MeasuredAccuracy: Sendable {
   /// patient.
   /// - Parameter testCount: the number of such tests, for Bonferroni's correction.
   package func exceeds(_ other: MeasuredAccuracy, testCount: Int = 1) -> Bool {
-    var difference = metric
-    difference.add(other.metric, times: -1)
+    let difference = metric.subtracting(other.metric)
     let count = min(effectiveCount, other.effectiveCount)
     guard count > 1, difference.value > 0 else { return false }
     let variance = difference.influences.reduce(unpairedVariance + other.unpairedVariance) { $0 + $1 * $1 }
-    let t = difference.value / max(variance, minVariance(patientCount: count)).squareRoot()
-    let p = (1 - studentTCentralProbability(t, degreesOfFreedom: min(count - 1, maxDegreesOfFreedom))) / 2
+    let halfWidths = [sizes, other.sizes].map {
+      $0.reduce(0) { $0 + $1.minHalfWidth(of: difference) } / Double($0.count)
+    }
+    let test = TTest(degreesOfFreedom: count - 1)
+    let p = test.p(of: difference.value, variance: max(variance, test.variance(halfWidth: halfWidths.max() ?? 0))) / 2
     return p * Double(testCount) < GroupComparison.significanceLevel
   }
 
   /// Returns whether the accuracy is significantly higher than a known one, such as that of guessing.
   package func exceeds(_ level: Double) -> Bool {
-    exceeds(MeasuredAccuracy(level, imageCount: .max))
+    exceeds(MeasuredAccuracy(level, imageCount: Int(Int32.max)))
   }
 }

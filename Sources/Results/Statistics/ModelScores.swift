@@ -11,9 +11,10 @@ package struct ModelScores: Sendable {
   /// The number of independent patients, or images, on which any of the models was tested.
   package var patientCount: Int
 
-  /// The maximum effective sample size of the metric, such as the number of positives for a
-  /// sensitivity; `nil` if every patient counts.
-  package var maxEffectiveCount: Int?
+  /// The number of patients in each class or group that counts equally in the metric, such as only the positives for a
+  /// sensitivity; empty if every patient counts the same.
+  package var strata: [Int] = []
+  package var imagesPerPatient = 1.0
 
   /// Whether all models that learn from the same images are identical, so that replicates add nothing.
   package var areDeterministic = false
@@ -41,8 +42,9 @@ package struct ModelScores: Sendable {
       patientCount: 0)
   }
 
-  /// The number of patients that limits the precision.
-  package var effectiveCount: Int { min(maxEffectiveCount ?? patientCount, patientCount) }
+  package var sampleSize: SampleSize {
+    SampleSize(patientCount: patientCount, strata: strata, imagesPerPatient: imagesPerPatient)
+  }
 
   /// Whether each patient has helped to train the models that test the others.
   var isCrossValidated: Bool { foldCount != nil && !isExternal }
@@ -68,15 +70,17 @@ package struct ModelScores: Sendable {
     guard patientCount > 0, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
     let value = mean.value
     let variance = varianceFactor * mean.variance(patientCount: patientCount)
-    let t = studentTQuantile(upperTail: 0.025, degreesOfFreedom: min(max(effectiveCount - 1, 3), maxDegreesOfFreedom))
+    let t = studentTQuantile(
+      upperTail: 0.025, degreesOfFreedom: min(max(sampleSize.effectiveCount - 1, 3), maxDegreesOfFreedom))
     var center = value
     var halfWidth = t * variance.squareRoot()
     if range == 0...1 {
       let binomialVariance = max(value * (1 - value), 0)
       let estimated =
-        binomialVariance > 0 && variance > 0 && patientCount > 1 ? binomialVariance / variance : Double(patientCount)
+        binomialVariance > 0 && variance > 0 && patientCount > 1
+        ? binomialVariance / variance : Double(sampleSize.effectiveCount)
       // The count is tiny for a value that is almost 0, and the reciprocal of its square must be finite.
-      let count = min(max(estimated, 1e-100), Double(max(maxEffectiveCount ?? .max, 1)))
+      let count = min(max(estimated, 1e-100), strata.isEmpty ? .infinity : sampleSize.maxIndependentCount)
       let shrinkage = 1 / (1 + t * t / count)
       center = (value + t * t / (2 * count)) * shrinkage
       halfWidth = t * (binomialVariance / count + t * t / (4 * count * count)).squareRoot() * shrinkage

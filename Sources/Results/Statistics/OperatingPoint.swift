@@ -79,6 +79,17 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     self.init(threshold: lowest * (1 - 1e-6))
   }
 
+  /// Returns a sentence if the held-out positives are too few for a sensitivity; otherwise `nil`. The lowest of n
+  /// positives is above a new one with the probability 1 / (n + 1).
+  package static func warning(aboutSensitivity sensitivity: Double, positiveCount count: Int) -> String? {
+    guard (1 - sensitivity) * Double(count + 1) + 1e-9 < 1 else { return nil }
+    let needed = Int(exactly: (sensitivity / (1 - sensitivity) - 1e-6).rounded(.up))
+    return """
+      A sensitivity of \(String(format: "%g", 100 * sensitivity)) % takes \(needed.map(String.init) ?? "countless") \
+      positive validation cases; with \(count), expect \(100 * count / (count + 1)) %.
+      """
+  }
+
   /// Returns the probability of one of two classes above which it is predicted; `nil` for more classes.
   package func threshold(ofClass classIndex: Int) -> Double? {
     cutoffs.count == 2 ? cutoffs[classIndex] : nil

@@ -5,9 +5,9 @@ extension Arm {
   /// Whether training ends after the epochs with these results.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
-    // `max` returns the first of several equally accurate epochs.
+    // `max` returns the first of several equally good epochs.
     guard let patience,
-      let best = comparedEpochs(results).max(by: { results[$0].selectionAccuracy < results[$1].selectionAccuracy })
+      let best = comparedEpochs(results).max(by: { results[$0].scoreValue < results[$1].scoreValue })
     else { return false }
     // While the learning rate is low, a lack of progress says nothing.
     return results.count - max(best + 1, warmupEpochs) >= patience
@@ -29,9 +29,11 @@ extension Arm {
 }
 
 extension EpochResult {
-  /// Whether the other epoch is preferred: it has the higher accuracy or, with equal accuracy, the lower loss.
+  fileprivate var scoreValue: Double { score?.value ?? selectionAccuracy }
+
+  /// Whether the other epoch is preferred: it has the higher score or, with an equal score, the lower loss.
   package func isWorse(than other: EpochResult) -> Bool {
-    guard selectionAccuracy == other.selectionAccuracy else { return selectionAccuracy < other.selectionAccuracy }
+    guard scoreValue == other.scoreValue else { return scoreValue < other.scoreValue }
     return validationLoss > other.validationLoss
   }
 }

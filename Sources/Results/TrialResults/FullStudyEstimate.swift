@@ -39,13 +39,13 @@ extension Study {
           / evaluatedImageCount(counts)
         seconds +=
           (trainingSeconds + evaluationSeconds + slowMethodSeconds * slowMethodScale)
-          * Double(fullExperiment.trialsPerArm)
+          * Double(fullExperiment.trialCount(of: arm))
 
         let featureSeconds = results.map { $0.featureSeconds ?? 0 }
         let readingSeconds = featureSeconds.min() ?? 0
         let computingSeconds = featureSeconds.reduce(0) { $0 + $1 - readingSeconds }
         seconds +=
-          (readingSeconds * Double(fullExperiment.trialsPerArm) + computingSeconds) * Double(fullCounts.total)
+          (readingSeconds * Double(fullExperiment.trialCount(of: arm)) + computingSeconds) * Double(fullCounts.total)
           / Double(counts.total)
       }
     }

@@ -202,6 +202,13 @@ extension DocumentField {
     return child(YAMLNode(content: content, line: node.line), path: path, line: line)
   }
 
+  /// This mapping with an entry added or replaced. If this is no mapping, the result has only that entry.
+  package func settingEntry(_ name: String, to value: DocumentField) -> DocumentField {
+    let key = YAMLNode(content: .text(name, isPlain: true), line: value.line)
+    let others = node.fields?.filter { $0.name.text != name } ?? []
+    return child(YAMLNode(content: .fields(others + [(key, value.node)]), line: node.line), path: path, line: line)
+  }
+
   /// This mapping without some of its entries.
   package func removingEntries(named names: [String]) -> DocumentField {
     guard let fields = node.fields else { return self }

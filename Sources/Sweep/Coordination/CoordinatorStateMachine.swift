@@ -73,6 +73,9 @@ package struct CoordinatorStateMachine: Sendable {
     /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
     package var order: [Int]?
 
+    /// The trials that must be finished before a trial is assigned, by its number.
+    package var prerequisites: [Int: Range<Int>] = [:]
+
     /// The names of the workers to which the previous coordinator has leased trials, by trial number.
     package var formerOwners: [Int: String] = [:]
 

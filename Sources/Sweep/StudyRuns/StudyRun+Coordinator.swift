@@ -22,6 +22,7 @@ extension StudyRun {
     options.deviceMatching = deviceMatching
     options.timeLimits = timeLimits
     options.order = trials.trainingOrder
+    options.prerequisites = trials.prerequisites
     if case .studyFile(_, let excludedTrials) = origin { options.otherShards = excludedTrials }
   }
 

@@ -42,8 +42,9 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
-    // An adaptive sampler on the coordinator chooses the hyperparameters only when the trial begins.
-    let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) : planned
+    guard let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) as Trial? : planned else {
+      return try TrialResult.skipped.outcome()
+    }
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     try trial.pinInstructionSet()
     if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
@@ -63,7 +64,8 @@ package struct StudyTrialRunner: TrialRunner {
     machine.build = MachineInfo.shortened(build: buildID)
     result.machine = machine
     result.loadingSeconds = imageLoadingTime / .seconds(1)
-    if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
+    if trial.hasDeferredValues { result.sampledValues = trial.sampledValues }
+    result.winnerRound = trial.winnerRound
     return try result.outcome()
   }
 
@@ -110,7 +112,7 @@ private final class SessionDelegate: TrainerDelegate {
   }
 
   func shouldPrune(after epochs: [EpochResult]) throws -> Bool {
-    let validationScore = epochs.last?.selectionValue(in: trial.experiment) ?? 0
+    let validationScore = epochs.last?.pruningValue(in: trial.experiment) ?? 0
     let isLast = trial.arm.isComplete(after: epochs)
     return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
   }

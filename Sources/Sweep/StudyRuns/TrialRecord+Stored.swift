@@ -16,9 +16,14 @@ extension TrialRecord {
       case .cancelled: .cancelled
       case .pending, .leased, .running, .backoff, .otherShard: .pending
       }
-    let values = latest?.sampledValues ?? (trial.hasUnsampledValues ? search?.trials[trial.id]?.values : nil)
+    // An extended search may have another winner than the one that a final trial was last trained with.
+    let trained = trial.repeatsWinner && stored.needsEvaluation ? nil : latest
+    let entry = trial.hasUnsampledValues ? search?.trials[trial.id] : nil
+    let values = trained?.sampledValues ?? entry?.values
+    let winnerRound = trained?.winnerRound ?? entry?.winnerRound
     self.init(
-      trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: result?.state ?? stateWithoutResult,
+      trial: values.flatMap { study.applying($0, to: trial, winnerRound: winnerRound) } ?? trial,
+      state: result?.state ?? stateWithoutResult,
       result: result, failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
     reportedEpochs = Array(stored.epochs.validResults.prefix(self.trial.arm.epochs))
   }

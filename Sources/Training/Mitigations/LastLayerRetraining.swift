@@ -1,4 +1,6 @@
+import Images
 import Networks
+import Randomness
 
 /// Trains the last layer again, on images in which the shortcut is absent or misleads: deep feature reweighting
 /// (Kirichenko et al., 2023).
@@ -7,10 +9,20 @@ struct LastLayerRetraining: Mitigation {
   /// decay, the random initial weights would still have an effect.
   fileprivate static let training = HeadTraining(learningRate: 2e-2, weightDecay: 1, steps: 200)
 
+  /// The number of subsets in the authors' code.
+  fileprivate static let subsetCount = 20
+
+  /// Smaller subgroups are in every subset with all their images, and do not shrink the others.
+  private static let minSubgroupSize = 3
+
   var requirement: MitigationRequirement? { .counterexamples }
 
   func unsupportedLayer(of network: Network) -> String? {
     network.headParameterNames.isEmpty ? network.layers.last?.name : nil
+  }
+
+  func calibrationOffsets(of images: ImageDataset) -> [[Float]]? {
+    images.format.hasGroupColumn ? GroupAdjustment().logitOffsets(of: images) : nil
   }
 
   func didEndTraining(_ model: inout some RetrainableModel) throws {
@@ -18,7 +30,14 @@ struct LastLayerRetraining: Mitigation {
       model.warn("no counterexamples to train the last layer on")
       return
     }
-    try model.retrainHead(on: images, with: Self.training)
+    guard images.training.format.hasGroupColumn else { return try model.retrainHead(on: images, with: Self.training) }
+    let subgroups = images.training.imagesBySubgroup
+    let size = subgroups.map(\.count).filter { $0 >= Self.minSubgroupSize }.min() ?? Self.minSubgroupSize
+    var random = RandomGenerator(seed: RandomGenerator.derive(model.seed, "subsets"))
+    let subsets = (0..<Self.subsetCount).map { _ in
+      subgroups.flatMap { members in random.permutation(of: members.count).prefix(size).map { members[$0] } }
+    }
+    try model.fitLastLayer(on: images, subsets: subsets)
   }
 }
 
@@ -27,7 +46,8 @@ extension MitigationKind {
     name: "last_layer_retraining", title: "last-layer retraining", mechanism: .headCorrection,
     definition: """
       no extra loss term: after the training, the last layer is replaced by one that is trained on images in which \
-      the shortcut is absent or misleads, and as many others
+      the shortcut is absent or misleads, and as many others; if the dataset has groups, these are from half of the \
+      validation patients, and the other half calibrates and scores the model
       """,
     reference: """
       Kirichenko, P., Izmailov, P., Wilson, A. G. (2023). Last layer re-training is sufficient for robustness to \
@@ -35,8 +55,9 @@ extension MitigationKind {
       """,
     origin: """
       It is a variant of deep feature reweighting (Kirichenko et al., 2023), which averages L1-regularized regressions \
-      on subsets that are balanced by group. Here, one layer is trained by \(LastLayerRetraining.training.steps) steps \
-      of AdamW.
+      on group-balanced subsets of all validation images, and tunes their penalty. Here, the regressions on \
+      \(LastLayerRetraining.subsetCount) such subsets have a fixed L2 penalty. On a folder of counterexamples, one \
+      layer is trained by \(LastLayerRetraining.training.steps) steps of AdamW.
       """
   ) { _ in LastLayerRetraining() }
 }

@@ -45,6 +45,14 @@ package protocol Mitigation: Sendable {
   /// - Parameter images: all images of a split.
   func logitOffsets(of images: ImageDataset) -> [[Float]]?
 
+  /// Returns the offsets for the calibration, by default the `logitOffsets`. A model that ignores the groups needs
+  /// those of `group_adjustment`, or else its threshold would favor the frequent subgroups.
+  func calibrationOffsets(of images: ImageDataset) -> [[Float]]?
+
+  /// The step size of a `SubgroupLoss` on batches that are balanced over the subgroups; `nil` for the arm's own loss on
+  /// shuffled images.
+  var subgroupStepSize: Double? { get }
+
   /// Changes the model after its last epoch, before it is tested. Called again if a worker dies meanwhile.
   func didEndTraining(_ model: inout some RetrainableModel) throws
 }
@@ -80,10 +88,23 @@ extension Mitigation {
     nil
   }
 
+  package func calibrationOffsets(of images: ImageDataset) -> [[Float]]? {
+    logitOffsets(of: images)
+  }
+
+  package var subgroupStepSize: Double? { nil }
+
   package func didEndTraining(_ model: inout some RetrainableModel) throws {}
 }
 
 extension [MitigationSettings] {
+  /// Returns the first `calibrationOffsets`, since all correct for the same groups; empty if there are none.
+  package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
+    compactMap { $0.implementation.calibrationOffsets(of: images) }.first ?? []
+  }
+
+  package var subgroupStepSize: Double? { compactMap(\.implementation.subgroupStepSize).first }
+
   /// Returns the sum of the mitigations' `logitOffsets`, images x classes; empty if none has any.
   package func logitOffsets(of images: ImageDataset) -> [[Float]] {
     let all = compactMap { $0.implementation.logitOffsets(of: images) }
@@ -111,7 +132,7 @@ package enum MitigationRequirement: Sendable {
   /// Masks, or a pretrained network whose attention finds the objects.
   case masks
 
-  /// Images in which the shortcut is absent or misleads.
+  /// Images in which the shortcut is absent or misleads: a folder of them, or validation images with groups.
   case counterexamples
 
   /// A group for each image, such as its scanner.
@@ -179,12 +200,20 @@ package protocol UntrainedModel {
 
 /// A model whose training has ended.
 package protocol RetrainableModel {
-  /// The dataset's counterexamples and as many other images of each class; `nil` if it has none.
+  /// The dataset's counterexamples and as many other images of each class or, if it has groups, half of its
+  /// validation patients; `nil` if it has neither.
   var counterexamples: ImageSets? { get }
 
   /// Replaces the head by one that is trained from random weights, while all other layers are frozen.
   /// - Parameter images: a selection from the dataset, such as `counterexamples`.
   mutating func retrainHead(on images: ImageSets, with settings: HeadTraining) throws
+
+  /// Replaces the last layer by the mean of linear probes.
+  /// - Parameter subsets: for each probe, the indices of its images in the training set of `images`.
+  mutating func fitLastLayer(on images: ImageSets, subsets: [[Int]]) throws
+
+  /// The seed of the trial.
+  var seed: UInt64 { get }
 
   /// Reports a problem that does not stop the trial, in one line.
   var warn: (String) -> Void { get }

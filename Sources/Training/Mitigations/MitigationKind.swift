@@ -12,7 +12,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [
       .variance, .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
-      .groupAdjustment,
+      .groupAdjustment, .groupDRO,
     ]
 
   /// The name of the mitigation in study files, such as `right_reasons`.
@@ -59,6 +59,9 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
     /// Corrects the head with labels or groups, without masks.
     case headCorrection
+
+    /// Changes how often the images are drawn, and how much they count in the loss.
+    case reweighting
   }
 
   /// The meaning of `MitigationSettings.weight`.
@@ -89,7 +92,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
     switch mechanism {
     case .namedLoss, .mapFunction, .regionPooling, .penalizedRegionPooling: .factor
     case .imageEdit: .fractionOfImages
-    case .regionCropping, .ensemble, .headCorrection: .unused
+    case .regionCropping, .ensemble, .headCorrection, .reweighting: .unused
     }
   }
 
@@ -98,7 +101,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
     switch mechanism {
     case .regionPooling, .penalizedRegionPooling, .regionCropping: true
     case .ensemble(let branches): branches.contains(where: \.predictsRegions)
-    case .namedLoss, .mapFunction, .imageEdit, .headCorrection: false
+    case .namedLoss, .mapFunction, .imageEdit, .headCorrection, .reweighting: false
     }
   }
 

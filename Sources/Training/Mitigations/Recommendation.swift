@@ -3,7 +3,9 @@ extension MitigationKind {
   /// - Parameters:
   ///   - masksMarkObjects: whether masks mark what models should look at, instead of artifacts.
   ///   - isBackboneFrozen: whether only the head of a pretrained network is trained.
-  package static func recommended(masksMarkObjects: Bool, isBackboneFrozen: Bool) -> MitigationKind {
-    masksMarkObjects && isBackboneFrozen ? .regionEnsemble : .backgroundExchange
+  package static func recommended(masksMarkObjects: Bool, isPretrained: Bool, isBackboneFrozen: Bool) -> MitigationKind
+  {
+    guard masksMarkObjects, isPretrained else { return .backgroundExchange }
+    return isBackboneFrozen ? .regionEnsemble : .camVariance
   }
 }

@@ -9,7 +9,7 @@ package struct PatientClassifier: Codable, Sendable {
   /// The names of the views, sorted. A single empty name stands for all images.
   private let views: [String]
 
-  /// Whether the classifier takes the logits of the images instead, since the mitigation protects only these.
+  /// Whether the classifier takes the logits of the images instead.
   private let takesLogits: Bool
 
   /// The weights, (views x inputs) x classes.

@@ -17,19 +17,18 @@ struct BranchTrainer {
   private let probe: LinearProbe
   private let recorder: TrainingRecorder
 
-  /// `nil` unless the robust accuracy is needed after each epoch.
-  private let robustValidation: RobustValidation?
+  private let validator: Validator
 
   /// Prepares the network, and loads its latest checkpoint.
   /// - Parameter trial: one of `Trial.branches`.
   init(
     _ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, features: StoredFeatures,
-    recorder: TrainingRecorder, robustValidation: RobustValidation?
+    recorder: TrainingRecorder, validator: Validator
   ) throws {
     self.trial = trial
     self.features = features
     self.recorder = recorder
-    self.robustValidation = robustValidation
+    self.validator = validator
     network = trial.networkForTraining
     preparation = try ModelPreparation(trial, images: images, pretrained: weights, features: features)
     state = try recorder.restoredState(pretrained: preparation.weights)
@@ -113,12 +112,13 @@ struct BranchTrainer {
       }
       let heldOut = LabeledLogits(
         logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
-        offsets: trial.arm.mitigations.logitOffsets(of: images.validation))
-      let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
-      return EpochResult(
+        offsets: trial.arm.mitigations.calibrationOffsets(of: images.validation))
+      let epoch = EpochResult(
         trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: result.loss,
-        validationAccuracy: validation.accuracy, balancedAccuracy: validation.balancedAccuracy,
-        robustAccuracy: try robustValidation?.accuracy(of: [preparation.branch(with: parameters)], after: validation))
+        validationAccuracy: result.accuracy)
+      return try validator.validating(
+        epoch, of: [preparation.branch(with: parameters)], heldOut,
+        by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
     }
   }
 
@@ -180,6 +180,7 @@ struct BranchTrainer {
 
 extension BranchTrainer: RetrainableModel {
   var counterexamples: ImageSets? { images.counterexamples }
+  var seed: UInt64 { trial.seed }
   var warn: (String) -> Void { delegate.warn }
 
   mutating func retrainHead(on sets: ImageSets, with settings: HeadTraining) throws {
@@ -187,7 +188,16 @@ extension BranchTrainer: RetrainableModel {
       seed: trial.weightSeed, pretrained: preparation.weights, lastLayer: .nearZero)
     let untrained = preparation.branch(with: keptParameters(withHeadOf: initial))
     let training = features.batches(.training, of: sets.withoutUnselectedSlices, after: preparation.steps)
-    state.parameters = try settings.run(untrained.network, on: training, seed: trial.seed, delegate: delegate)
+    keep(try settings.run(untrained.network, on: training, seed: trial.seed, delegate: delegate))
+  }
+
+  mutating func fitLastLayer(on sets: ImageSets, subsets: [[Int]]) throws {
+    let training = features.batches(.training, of: sets, after: preparation.steps)
+    keep(try probe.fitMean(branch.network, to: training, subsets: subsets))
+  }
+
+  private mutating func keep(_ parameters: Parameters) {
+    state.parameters = parameters
     state.average = nil
     state.bestParameters = nil
   }

@@ -21,6 +21,7 @@ package struct Checkpoint {
     let random: RandomGenerator
     let epochs: [EpochResult]
     let currentEpoch: EpochProgress?
+    let groupLogWeights: [Float]?
     let trainingSeconds: Double
     let evaluationSeconds: Double
 
@@ -53,14 +54,16 @@ package struct Checkpoint {
     let branch = trial.branches[0]
     // The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.
     let copies = 3 + (branch.arm.keep == .best ? 1 : 0) + (branch.arm.averageDecay > 0 ? 1 : 0)
-    return branch.maxFileSize(copies: copies) + branch.arm.epochs * 2000
+    return branch.maxFileSize(copies: copies) + branch.arm.epochs * 2000 + branch.experiment.source.format.subgroupCount
+      * 20
   }
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
       trialID: trial.id, identity: trial.identity, trainingVersion: TrainingVersion.current,
       optimizerSteps: state.optimizer.state.steps, random: state.random,
-      epochs: state.epochs, currentEpoch: state.currentEpoch, trainingSeconds: state.trainingSeconds,
+      epochs: state.epochs, currentEpoch: state.currentEpoch, groupLogWeights: state.groupLogWeights?.array,
+      trainingSeconds: state.trainingSeconds,
       evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
@@ -123,6 +126,12 @@ package struct Checkpoint {
     }
     state.optimizer.state = OptimizerState(
       steps: metadata.optimizerSteps, slots: Dictionary(slots.map { ($0.name, $0.tensor) }, uniquingKeysWith: { $1 }))
+    if let weights = metadata.groupLogWeights {
+      guard weights.count == trial.experiment.source.format.subgroupCount else {
+        throw error("expected a weight per group")
+      }
+      state.groupLogWeights = Tensor([1, weights.count], weights)
+    }
     state.random = metadata.random
     state.epochs = metadata.epochs
     state.currentEpoch = metadata.currentEpoch
@@ -144,8 +153,17 @@ package struct Checkpoint {
   }
 
   /// Reads only the file's header, and does not verify its digest.
-  package func trainingVersion() throws -> Int {
+  private func metadataInHeader() throws -> Metadata {
     let header = try Safetensors(data: Safetensors.contents(of: url), name: url.path) { _ in false }
-    return try metadata(header.metadata["progress", default: ""]).trainingVersion
+    return try metadata(header.metadata["progress", default: ""])
+  }
+
+  package func trainingVersion() throws -> Int {
+    try metadataInHeader().trainingVersion
+  }
+
+  /// Returns whether the trial was trained with other settings, which had won its search before that was continued.
+  func isOfFormerWinner(_ trial: Trial) -> Bool {
+    trial.repeatsWinner && (try? metadataInHeader().identity) ?? trial.identity != trial.identity
   }
 }

@@ -12,6 +12,29 @@ struct LinearProbe {
   /// The terms that mitigations add to the loss.
   let penalties: [QuadraticPenalty]
 
+  /// Returns the parameters with the mean of the last layers that fit some subsets of the images best.
+  /// - Precondition: the network has a `lastLayerInputIndex`.
+  func fitMean(_ fitted: FittedNetwork, to images: BatchedImages, subsets: [[Int]]) throws -> Parameters {
+    guard let layer = network.lastLayerInputIndex else { preconditionFailure("the last layer is not linear") }
+    var rows: [[Float]] = []
+    try images.forEachBatch { batch, _ in
+      let inputs = try batch.output(of: layer, in: fitted).array
+      rows += inputs.rows(ofLength: inputs.count / batch.count)
+    }
+    let regressions = subsets.map { subset in
+      let classes = images.images.classIndices(subset)
+      return LogisticRegression(
+        inputs: Tensor([subset.count, rows[0].count], subset.flatMap { rows[$0] }), classes: classes,
+        classWeights: ClassWeights.balanced.values(classIndices: classes, classCount: network.classCount),
+        independentCount: subset.count, kernelPenalties: penalties)
+    }
+    let means = [regressions.map(\.kernel), regressions.map(\.bias)].map { (tensors: [Tensor]) -> Tensor in
+      let sum: Tensor = tensors.dropFirst().reduce(tensors[0], +)
+      return sum * (1 / Float(tensors.count))
+    }
+    return try replacingLastLayer(of: fitted.parameters, by: means)
+  }
+
   /// Returns the parameters with the head that fits some images best.
   /// - Throws: `Divergence`, and the errors of the device.
   func fit(_ parameters: Parameters, to training: ModelInput) throws -> Parameters {
@@ -23,7 +46,11 @@ struct LinearProbe {
       classWeights: arm.classWeights.values(classIndices: classes, classCount: network.classCount),
       independentCount: classes.count, offsets: Array(repeatElement(offsets, count: training.versionCount).joined()),
       kernelPenalties: penalties)
-    let head = zip(network.headParameterNames, [regression.kernel, regression.bias])
+    return try replacingLastLayer(of: parameters, by: [regression.kernel, regression.bias])
+  }
+
+  private func replacingLastLayer(of parameters: Parameters, by kernelAndBias: [Tensor]) throws -> Parameters {
+    let head = zip(network.headParameterNames.suffix(2), kernelAndBias)
     let fitted = parameters.replacing(Dictionary(uniqueKeysWithValues: head))
     try fitted.requireFinite(network.headParameterNames, after: "fitting the linear probe")
     return fitted

@@ -26,8 +26,8 @@ struct ModelFitting {
     /// The branches that have not learned from the validation images. With `refit`, `model` has other ones.
     let validatedBranches: [Branch]
 
-    /// The decisions of these branches, by their rule.
-    let validation: Validation
+    /// The logits of these branches for the validation images.
+    let validationLogits: LabeledLogits
   }
 
   /// - Throws: `Divergence` if the logits of an image are not finite.
@@ -61,16 +61,15 @@ struct ModelFitting {
     if let sensitivity = trial.experiment.evaluation.sensitivity {
       model = model.withSensitivity(sensitivity, positiveClass: trial.experiment.source.format.positiveClass) ?? model
     }
-    let validation = Validation(of: validationLogits, by: model.rule)
     var tested = model
     if trial.arm.refit { tested.branches = try refitted(to: images.sets.trainingWithValidation).branches }
-    return Fit(model: tested, validatedBranches: model.branches, validation: validation)
+    return Fit(model: tested, validatedBranches: model.branches, validationLogits: validationLogits)
   }
 
   private func addValidationLogits(of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
     let images = sets.validation
     let observations = try observations(of: .validation, in: sets, by: model)
-    let offsets = trial.arm.mitigations.logitOffsets(of: images)
+    let offsets = trial.arm.mitigations.calibrationOffsets(of: images)
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
       all.images.logits.append(observations[image].logits)
@@ -89,10 +88,10 @@ struct ModelFitting {
     guard PatientClassifier.isNeeded(for: sets.training) else { return }
     let observations = try observations(of: .training, in: sets, by: model)
     let weights = trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights
-    for (index, branch) in trial.branches.enumerated() {
+    for index in model.branches.indices {
       model.branches[index].patientClassifier = PatientClassifier(
-        trainedOn: sets.training, observations, branch: index, takesLogits: branch.mitigatesOnlyLogits,
-        offsets: trial.arm.mitigations.logitOffsets(of: sets.training),
+        trainedOn: sets.training, observations, branch: index, takesLogits: trial.arm.patientInput == .logits,
+        offsets: trial.arm.mitigations.calibrationOffsets(of: sets.training),
         classWeights: { weights.values(classIndices: $0, classCount: sets.training.format.classes.count) })
     }
   }

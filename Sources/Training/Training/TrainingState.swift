@@ -1,4 +1,5 @@
 import Attribution
+import Autodiff
 import Networks
 import Randomness
 import Studies
@@ -17,6 +18,10 @@ package struct TrainingState {
   package var average: WeightAverage?
 
   package var random: RandomGenerator
+
+  /// The weights of a `SubgroupLoss`; `nil` without one, and before the first step.
+  package var groupLogWeights: Tensor?
+
   package var epochs: [EpochResult] = []
 
   /// The progress within the current epoch; `nil` between epochs.

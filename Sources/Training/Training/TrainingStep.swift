@@ -17,6 +17,9 @@ struct TrainingStep {
   /// The weight of each class in the loss; `nil` if they are equal.
   private let classWeights: [Double]?
 
+  /// The step size and the initial weights of a `SubgroupLoss`; `nil` if the arm has its plain loss.
+  private let reweighting: (stepSize: Double, logWeights: Tensor)?
+
   /// The number of training steps over all epochs.
   private let stepCount: Int
 
@@ -30,6 +33,12 @@ struct TrainingStep {
     let images = loader.trainingImages
     let weights = arm.classWeights.values(classIndices: images.classIndices, classCount: images.format.classes.count)
     classWeights = arm.classWeights == .equal ? nil : weights
+    reweighting = arm.mitigations.subgroupStepSize.map { stepSize in
+      // Subgroups without images get no weight.
+      let present = Set((0..<images.count).map(images.subgroup))
+      let logWeights = (0..<images.format.subgroupCount).map { present.contains($0) ? 0 : Float(-1e4) }
+      return (stepSize, Tensor([1, logWeights.count], logWeights))
+    }
   }
 
   /// The result of a training step, which a device may still be computing.
@@ -55,9 +64,11 @@ struct TrainingStep {
     let parameters = state.parameters.requiringGradients(for: trainableNames)
     let step = state.optimizer.state.steps
     let classes = batch.classes
-    let pass = forwardPass(parameters, batch, step: step)
+    let pass = forwardPass(parameters, batch, in: state)
     let loss = pass.objective(logits: pass.outputs.logits, classes: classes, batches: pass.batches)
     let gradients = namedGradients(of: loss, parameters)
+    state.groupLogWeights = subgroupLoss(on: batch, in: state)?.updatedLogWeights(
+      logits: pass.outputs.logits, classes: classes)
     let rate = arm.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
       rate * learningRateFactors[name, default: 1]
@@ -81,7 +92,7 @@ struct TrainingStep {
   func gradientNorms(_ state: TrainingState, on batch: DataLoader.Batch) -> GradientNorms? {
     guard batch.mitigations.contains(where: { $0.applied.lossTerm != nil }) else { return nil }
     let parameters = state.parameters.requiringGradients(for: trainableNames)
-    let pass = forwardPass(parameters, batch, step: state.optimizer.state.steps)
+    let pass = forwardPass(parameters, batch, in: state)
     return pass.objective.gradientNorms(
       logits: pass.outputs.logits, classes: batch.classes, batches: pass.batches,
       parameters: trainableNames.map { parameters[$0] })
@@ -95,9 +106,21 @@ struct TrainingStep {
     let batches: [TrainingBatch]
   }
 
-  private func forwardPass(_ parameters: Parameters, _ batch: DataLoader.Batch, step: Int) -> ForwardPass {
-    let loss = arm.classificationLoss.loss(
-      classWeights: classWeights, labelSmoothing: arm.labelSmoothing, offsets: batch.logitOffsets)
+  private func subgroupLoss(on batch: DataLoader.Batch, in state: TrainingState) -> SubgroupLoss? {
+    reweighting.map {
+      SubgroupLoss(
+        subgroups: batch.subgroups, logWeights: state.groupLogWeights ?? $0.logWeights, stepSize: $0.stepSize,
+        labelSmoothing: arm.labelSmoothing)
+    }
+  }
+
+  private func forwardPass(_ parameters: Parameters, _ batch: DataLoader.Batch, in state: TrainingState) -> ForwardPass
+  {
+    let step = state.optimizer.state.steps
+    let loss =
+      subgroupLoss(on: batch, in: state)
+      ?? arm.classificationLoss.loss(
+        classWeights: classWeights, labelSmoothing: arm.labelSmoothing, offsets: batch.logitOffsets)
     let objective = Objective(classification: loss, terms: batch.mitigations.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
       seed: RandomGenerator.derive(seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)

@@ -30,7 +30,7 @@ package struct TrialTrainer {
 
   package init(trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights? = nil, directory: URL) {
     self.trial = trial
-    self.images = images
+    self.images = trial.arm.retrainsLastLayer ? images.halvingValidation(seed: trial.imageSeed) : images
     self.weights = weights
     self.directory = directory
     stagingDirectory = directory
@@ -42,14 +42,19 @@ package struct TrialTrainer {
     let timer = reporter.timer
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
     let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
-    let robust = RobustValidation(images: images, features: features, shared: shared, seed: trial.imageSeed)
-    var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, robust) }
+    let measuresRobustness = trial.experiment.comparesModelsByRobustness
+    // A demo plants its shortcut.
+    let checksRegions = measuresRobustness && trial.experiment.source.customDataset != nil
+    let validator = Validator(
+      trial: trial, images: images, features: features, shared: shared,
+      donors: checksRegions ? .init(for: images.training) : .typical, measuresRobustness: measuresRobustness)
+    var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, validator) }
     var result = TrialResult(test: nil, testByClass: [:])
     do {
       for index in trainers.indices {
         try timer.measure(.training) { try trainers[index].train() }
       }
-      result = try timer.measure(.evaluation) { try evaluate(trainers, features, robust) }
+      result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator) }
     } catch let divergence as Divergence {
       // The results of a device that has failed are not finite either.
       try DefaultDevice.current?.throwPendingError()
@@ -67,33 +72,40 @@ package struct TrialTrainer {
     return result
   }
 
-  private func makeTrainer(ofBranch index: Int, _ features: StoredFeatures, _ robust: RobustValidation) throws
+  private func makeTrainer(ofBranch index: Int, _ features: StoredFeatures, _ validator: Validator) throws
     -> BranchTrainer
   {
     let recorder = TrainingRecorder(
       branch: index, of: trial, checkpoints: Checkpoints(directory: directory), minInterval: checkpointInterval,
       reporter: features.progress)
-    let prunesByRobustness = trial.arm.firstPrunableEpoch != nil && trial.experiment.comparesModelsByRobustness
+    var validator = validator
+    if !trial.arm.comparesEpochs, trial.arm.firstPrunableEpoch == nil { validator.measuresRobustness = false }
     return try BranchTrainer(
       trial.branches[index], images: images, pretrained: weights, features: features, recorder: recorder,
-      robustValidation: trial.arm.comparesEpochs || prunesByRobustness ? robust : nil)
+      validator: validator)
   }
 
   /// Completes the trained branches to a model, and tests it.
-  private func evaluate(_ trainers: [BranchTrainer], _ features: StoredFeatures, _ robust: RobustValidation) throws
+  private func evaluate(_ trainers: [BranchTrainer], _ features: StoredFeatures, _ validator: Validator) throws
     -> TrialResult
   {
     features.progress.reportEvaluation(on: "validation images")
     let fit = try ModelFitting(trial: trial, images: images, features: features).fit(trainers)
     var epochs = trainers[0].state.epochs
-    try completeLast(of: &epochs, with: fit, robust)
+    let kept = trial.arm.keptEpoch(of: epochs) ?? 0
+    let completed = try validator.validating(
+      epochs[kept], of: fit.validatedBranches, fit.validationLogits, by: fit.model.rule)
+    // The completed model may have several branches, a new head or another threshold. If epochs are compared, their
+    // results must stay those by which the kept one was chosen.
+    if !trial.arm.comparesEpochs { epochs[kept] = completed }
     delegate.didFinish(epochs)
     var model = fit.model
     model.trainingImages = trainingImages
     model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
-    var result = try test(model, features, robust.shared, preparation: trainers[0].preparation)
+    var result = try test(model, features, validator, preparation: trainers[0].preparation)
     result.epochs = epochs
-    result.testedEpoch = trial.arm.keptEpoch(of: epochs).map { $0 + 1 }
+    result.testedEpoch = kept + 1
+    result.completedEpoch = epochs[kept] == completed ? nil : completed
     return result
   }
 
@@ -103,27 +115,15 @@ package struct TrialTrainer {
     return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [pretrainingImages])
   }
 
-  /// Gives the last epoch the validation results of the completed model, which may have several branches, a new head or
-  /// another threshold. If epochs are compared, their results must stay those by which the kept one was chosen.
-  private func completeLast(of epochs: inout [EpochResult], with fit: ModelFitting.Fit, _ robust: RobustValidation)
-    throws
-  {
-    guard !trial.arm.comparesEpochs, let last = epochs.indices.last else { return }
-    epochs[last].validationAccuracy = fit.validation.accuracy
-    epochs[last].balancedAccuracy = fit.validation.balancedAccuracy
-    epochs[last].robustAccuracy =
-      trial.experiment.comparesModelsByRobustness
-      ? try robust.accuracy(of: fit.validatedBranches, after: fit.validation) : nil
-  }
-
   /// Tests the model, and saves it and its example heatmaps.
   private func test(
-    _ model: TrainedModel, _ features: StoredFeatures, _ shared: SharedEvaluation?, preparation: ModelPreparation
+    _ model: TrainedModel, _ features: StoredFeatures, _ validator: Validator, preparation: ModelPreparation
   ) throws -> TrialResult {
     var tester = Tester(
       model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
       isCancelled: delegate.isCancelled)
-    tester.shared = shared
+    tester.shared = validator.shared
+    tester.donors = validator.donors
     tester.willEvaluate = features.progress.reportEvaluation
     let test = features.batches(.test, of: images.sets)
     var result = try tester.run(test, validation: features.batches(.validation, of: images.sets), seed: trial.imageSeed)

@@ -40,7 +40,8 @@ extension EndToEndTests {
       }
       try sandbox.succeed("report", directory, "--format", "json")
       for (file, old) in zip(files, promised) {
-        #expect(try old.brokenPromises(in: PromisedOutput(file)) == [], "\(directory)/\(file.lastPathComponent)")
+        let broken = try old.brokenPromises(in: PromisedOutput(file))
+        #expect(broken == [], "\(directory)/\(file.lastPathComponent)")
       }
     }
 

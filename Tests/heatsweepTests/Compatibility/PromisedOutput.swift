@@ -69,10 +69,15 @@ struct PromisedOutput {
     return output
   }
 
-  /// Returns the promises without the advice to check the images, which may now name the learning rate instead.
+  /// Returns the promises without what 2.1 has corrected: intervals are narrower, so that less data is needed, and the
+  /// advice to check the images may name the learning rate instead.
   var withoutCorrectedAdvice: PromisedOutput {
     var output = self
     output.values = values.filter { !$0.key.hasSuffix(".next_steps[0].check_images") }
+    let corrected = ["lower", "upper", ".p", ".p_holm", ".patient_variance"]
+    for path in values.keys where path.hasPrefix(".") {
+      if corrected.contains(where: path.hasSuffix) || path.contains(".need.") { output.pathsOfAnyValue.insert(path) }
+    }
     return output
   }
 

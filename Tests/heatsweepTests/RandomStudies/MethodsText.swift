@@ -23,7 +23,8 @@ struct MethodsText {
   func errors(about trials: [Trial]) -> [String] {
     // Most replicates and folds repeat the settings of the trial before them.
     let distinct = trials.indices.filter { $0 == 0 || trials[$0].arm != trials[$0 - 1].arm }.map { trials[$0] }
-    var errors = distinct.flatMap(errors(aboutSettingsOf:)) + errors(aboutExperimentOf: trials)
+    var errors =
+      distinct.filter { !$0.repeatsWinner }.flatMap(errors(aboutSettingsOf:)) + errors(aboutExperimentOf: trials)
     if says("the same initial weights"), !haveSameInitialWeights(trials.filter { $0.replicate == 0 }) {
       errors.append("the initial weights differ")
     }
@@ -43,7 +44,8 @@ struct MethodsText {
     let images = experiment.images
     var passage = Passage(sentences, about: first.arm)
     passage.expect(" \(images.training) training, \(images.validation) validation and \(images.test) test images")
-    passage.expect("; \(trials.count { $0.arm.name == first.arm.name }) trial")
+    passage.expect("; \(trials.count { $0.arm.name == first.arm.name && !$0.isFinal }) trial")
+    passage.expect("only these models were compared", if: trials.contains(where: \.isFinal))
     passage.expect(100 * experiment.minValidationAccuracy, after: "validation accuracy of at least ")
     passage.expect(100 * (experiment.minSelectionAccuracy ?? 0), after: "irrelevant regions of at least ")
     let seeds = Dictionary(grouping: trials, by: \.replicate).values.map { Set($0.map(\.seed)) }

@@ -24,6 +24,9 @@ struct RandomStudyFile {
     case random, safetensors, onnx
   }
 
+  /// A list of values that all arms inherit.
+  static let sharedList = (forward: "[0.01, 2]", reversed: "[2, 0.01]")
+
   private(set) var images = Images.hearts
   var study: YAMLFields = ["name": "random"]
   var experiment: YAMLFields = ["name": "discs"]
@@ -111,6 +114,7 @@ struct RandomStudyFile {
     let values: KeyValuePairs = [
       "preprocessing": ["unit", "raw", "inception", "{mean: [0.4], std: [0.3]}"],
       "target_layers": start == .onnx ? ["conv2"] : ["conv1", "[conv1, conv2]"],
+      "patient_input": ["logits", "features"],
       "class_weights": ["none", "balanced", yamlList(Array(1...format.classCount))],
     ]
     draw.some(of: values, 0.12, into: &arm)
@@ -191,7 +195,7 @@ struct RandomStudyFile {
     draw.some(of: values, 0.18, into: &arm)
     if arm["optimizer"]?.hasPrefix("{") == true { arm["weight_decay"] = "{low: 1e-3, high: 0.1}" }
     if start == .safetensors { draw.some(of: ["weights": ["{choice: [none, start.safetensors]}"]], 0.3, into: &arm) }
-    if isAlone { draw.some(of: ["pruner": ["asha"]], 0.6, into: &arm) }
+    draw.some(of: ["pruner": ["asha"]], isAlone ? 0.6 : 0.3, into: &arm)
   }
 
   private mutating func drawMitigations(isProbe: Bool) -> String? {
@@ -199,13 +203,19 @@ struct RandomStudyFile {
     if dataset?.hasMasks != false {
       // Losses are no settings of a linear probe, unless they are quadratic in its weights.
       let suitable = MitigationKind.allCases.filter { kind in
-        let needsOtherData = ["group_adjustment", "last_layer_retraining"].contains(kind.name)
+        let needsOtherData = ["group_adjustment", "group_dro", "last_layer_retraining"].contains(kind.name)
         return !needsOtherData && (!isProbe || kind.loss == nil || kind.hasQuadraticLoss)
       }
       kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
     }
     var chosen = kinds.map { drawMitigation($0, isProbe: isProbe) }
-    if dataset?.data["group"] != nil, draw.chance(0.5) { chosen.append(["type": "group_adjustment"]) }
+    if dataset?.data["group"] != nil, draw.chance(0.7) {
+      let stepSize = draw.one(of: ["0", "0.1", "{low: 0.01, high: 1}"])
+      let methods: [YAMLFields] = [
+        ["type": "group_adjustment"], ["type": "last_layer_retraining"], ["type": "group_dro", "step_size": stepSize],
+      ]
+      chosen.append(draw.one(of: isProbe ? methods.dropLast() : methods))
+    }
     if dataset?.data["counterexamples"] != nil, draw.chance(0.7) { chosen.append(["type": "last_layer_retraining"]) }
     if !kinds.isEmpty, draw.chance(0.08) { return "recommended" }
     if !kinds.isEmpty, !isProbe, draw.chance(0.08) {
@@ -244,6 +254,9 @@ struct RandomStudyFile {
       "min_validation_accuracy": ["0", "0.6"],
     ]
     draw.some(of: values, 0.08, into: &experiment)
+    if text.contains(/choice: |sobol|bayesian/) {
+      draw.some(of: ["final_trials": isLarge ? ["1"] : ["1", "2"]], 0.4, into: &experiment)
+    }
     let method = draw.one(of: AttributionMethodKind.forAllNetworks)
     var evaluation: YAMLFields = ["methods": "[\(method.rawValue)]", "slow_method_images": "0"]
     if method.isSlow { evaluation["slow_method_images"] = "1" }
@@ -268,6 +281,7 @@ struct RandomStudyFile {
       draw.some(of: ["external": ["external/images.csv"]], 0.3, into: &study)
     }
     guard arms.count == 2 else { return }
+    draw.some(of: ["max_grad_norm": [Self.sharedList.forward]], 0.2, into: &study)
     let groups = "reference: {arm: first, models: 5, mean: 0.5}, treatment: {arm: second, models: 5, mean: 0.9}"
     let plans: KeyValuePairs = [
       "comparisons": ["[{reference: second, arms: [first], metrics: [balanced_accuracy]}]"],

@@ -84,6 +84,7 @@ final class RandomStudyRun {
       if file.dataset != nil { try requireNoLeak(in: record.trial) }
       try requireResumption(of: records)
     }
+    try requireSameFindingsWithReversedList()
     try requireFilesOnlyWhereAllowed()
   }
 
@@ -122,6 +123,19 @@ final class RandomStudyRun {
     return records
   }
 
+  private func requireSameFindingsWithReversedList() throws {
+    let list = RandomStudyFile.sharedList
+    guard file.text.contains(list.forward) else { return }
+    let before = try StudyDirectory(sandbox.output).report()
+    try sandbox.write(file.text.replacing(list.forward, with: list.reversed), to: "study.yaml")
+    try succeed(["run", "study.yaml", "--workers", "1", "--output", "output"] + cacheOptions)
+    let after = try StudyDirectory(sandbox.output).report()
+    let verdicts = [before, after].map { $0.conclusions[0].differences.sorted { $0.arm < $1.arm } }
+    try require(
+      before.finding == after.finding && verdicts[0] == verdicts[1],
+      "the order of a list matters: \(before.finding) \(after.finding)")
+  }
+
   // MARK: Predictions and exported files give the probabilities of images.csv
 
   private func requireOnePath(for record: TrialRecord) throws {
@@ -140,7 +154,9 @@ final class RandomStudyRun {
       }
     }
     // Models below a minimum accuracy are not tested on external sets.
-    guard file.study["external"] != nil, record.isIncluded else { return }
+    guard file.study["external"] != nil, try StudyDirectory(sandbox.output).records.candidates.contains(record) else {
+      return
+    }
     let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
     try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
     let mean = all.filter { $0["trial_id"] == "discs-\(trial.arm.name)-mean" }
@@ -288,7 +304,9 @@ final class RandomStudyRun {
     )
     let endpoint = try wait(for: /listening on (\S+)\n/, in: coordinator)
     let key = "keys/workers/attic.key"
-    let earlierTrials = draw.one(of: [0, 1 % records.count, records.count - 1])
+    let earlierTrials = draw.one(of: [
+      0, 1 % records.count, records.count { !$0.trial.isFinal || $0.state != .pruned } - 1,
+    ])
     let first = try ProgramRun(
       [endpoint, key, "first", try CurrentExecutable.buildID(of: ProgramRun.program.path), "\(earlierTrials)"]
         + ["\(draw.fraction())"],
@@ -336,7 +354,7 @@ final class RandomStudyRun {
       }
       worker.signal(SIGKILL)
       try eventually("the worker is lost") {
-        file.arms[0]["pruner"] == nil || coordinator.errors.contains("lost first")
+        !file.text.contains("pruner") || coordinator.errors.contains("lost first")
       }
     } else {
       worker.signal(SIGTERM)

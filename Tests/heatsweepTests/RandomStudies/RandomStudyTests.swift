@@ -22,7 +22,10 @@ import Testing
 
   /// The first seeds that have each of the features whose combinations have failed before, or take other paths.
   private static var sampleSeeds: [Int] {
-    let texts = ["sampler: bayesian", "{choice: ", "pruner: asha", "folds: ", "trainable_layers: head", "{patient}"]
+    let texts = [
+      "sampler: bayesian", "{choice: ", "pruner: asha", "folds: ", "trainable_layers: head", "{patient}",
+      "final_trials", "group_dro",
+    ]
     var features: [(RandomStudyFile) -> Bool] = texts.map { text in { $0.text.contains(text) } }
     features += ["keep", "ema_decay"].map { field in { $0.hasLargeCheckpoints(with: field) } }
     features += [{ $0.dataset?.sliceCount != nil }, { $0.dataset?.classCount ?? 0 > 4 }, { $0.dataset == nil }]

@@ -56,7 +56,7 @@ extension EndToEndTests {
       try #require(Set(rows.map { $0[setting] }).count == 2)
       for record in try StudyDirectory(sandbox.output).records {
         let epoch = try #require(record.result?.selectedEpoch)
-        #expect(record.selectionValue == epoch.balancedAccuracy ?? epoch.validationAccuracy)
+        #expect(record.selectionValue == epoch.score?.value && epoch.robustAccuracy == nil)
       }
       let plan = try sandbox.succeed("check", SmallStudy.run[1]).output
       #expect(plan.contains("The search of marker maximizes the validation balanced accuracy."), "\(plan)")

@@ -57,7 +57,7 @@ extension EndToEndTests {
       #expect(values.count == 4 && values.max() == best.value)
 
       let status = try sandbox.succeed(["status", "output"]).output
-      let winner = "\(best.trials[0]) (optimizer "
+      let winner = "\(best.trials[0]) (optimizer: "
       #expect(status.contains("\nThe commands predict and export use ") && status.contains(winner), "\(status)")
       #expect(status.contains(/\n +configuration +optimizer +learning_rate +weight_decay +models/), "\(status)")
       #expect(status.contains("\nverdict: ") && status.hasSuffix("\nreport: \(findings.report ?? "?")\n"), "\(status)")

@@ -1,6 +1,5 @@
 """The results in an output directory."""
 
-import functools
 import json
 import pathlib
 
@@ -9,7 +8,7 @@ from ._program import Error, status
 
 
 def load(directory):
-    """Opens the output directory of a study. Its files are read when they are first used."""
+    """Opens the output directory of a study. Its files are read whenever they are used, and so are never outdated."""
     return Study(directory)
 
 
@@ -50,7 +49,7 @@ class Study:
             conclusion["experiment"]: Configuration.chosen_by(conclusion, self.directory)
             for conclusion in status(self.directory)["conclusions"] if "choice" in conclusion}
 
-    @functools.cached_property
+    @property
     def summary(self):
         return json.loads(self._file("summary.json").read_text(encoding="utf-8"))
 
@@ -59,22 +58,22 @@ class Study:
         """The first sentences of the report."""
         return self.summary["finding"]
 
-    @functools.cached_property
+    @property
     def results(self):
         return self._table("results.csv")
 
     @property
     def curves(self):
-        """The epochs that are finished by now. The file is read again each time."""
+        """The epochs that are finished by now."""
         if not (self.directory / "curves.csv").exists() and self.state in ("running", "queued"):
             return _pandas().DataFrame(columns=["trial_id", "experiment", "arm", "epoch"])
         return self._table("curves.csv")
 
-    @functools.cached_property
+    @property
     def classes(self):
         return self._table("classes.csv")
 
-    @functools.cached_property
+    @property
     def images(self):
         return self._table("images.csv")
 

@@ -67,6 +67,15 @@ extension Network {
     return layers[(headInputIndex + 1)...].dropLast().allSatisfy { $0.operation is Dropout }
   }
 
+  /// The index of the layer whose output the last one maps to the logits; `nil` unless that map is affine.
+  package var lastLayerInputIndex: Int? {
+    if hasLinearHead { return headInputIndex }
+    guard let dense = layers.last?.operation as? Dense, dense.hasBias, layers.dropLast().last?.shape.rank == 1 else {
+      return nil
+    }
+    return layers.count - 2
+  }
+
   /// Returns the index of the last layer up to `end` whose output is the only one that later layers need; `imagesIndex`
   /// if there is none.
   private func lastLayerWithSoleOutput(upTo end: Int) -> Int {

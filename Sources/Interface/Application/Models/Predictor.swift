@@ -23,6 +23,13 @@ package struct Predictor {
       throw HeatsweepError("--sensitivity requires a two-class model from a study or a .\(Pipeline.fileExtension) file")
     }
     try heatmaps?.validate(for: pipeline)
+    let warnings = pipeline.models.compactMap { model in
+      sensitivity.flatMap {
+        (model.patientRule ?? model.rule).warning(
+          aboutSensitivity: $0, positiveClass: pipeline.preprocessing.format.positiveClass)
+      }
+    }
+    if let warning = warnings.first { Logger.console.warning("\(warning)") }
     self.pipeline = adjusted
     heatmapWriter = heatmaps
   }

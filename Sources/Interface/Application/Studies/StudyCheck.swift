@@ -39,12 +39,15 @@ package enum StudyCheck {
     Threads.setCount(1)
     let plan = StudyPlan(measuring: study).lines(cores: AvailableCores.count, cache: cache)
     writeOutput(plan.joined(separator: "\n") + "\n")
-    try printWarnings(about: study, datasets: studyRun.datasets)
+    try printWarnings(
+      about: study, datasets: studyRun.datasets, except: loaded.flatMap { $0.item.summary?.warnings ?? [] })
     writeOutput("report: \(reportFile.path)")
   }
 
-  private static func printWarnings(about study: Study, datasets: DatasetStore) throws {
-    let datasetWarnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
+  private static func printWarnings(about study: Study, datasets: DatasetStore, except printed: [DatasetWarning]) throws
+  {
+    let datasetWarnings = try study.datasetRecords(from: datasets).flatMap { $0.weightWarnings + $0.warnings }
+      .filter { !printed.contains($0) }.map(\.text).uniqued()
     for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.settingWarnings {
       writeOutput("warning: \(warning)\n")
     }

@@ -64,7 +64,7 @@ struct StudyPlan {
   private var searchNotes: [String] {
     study.experiments.filter(\.isSearch).map { experiment in
       let metric = SelectionMetric(of: experiment)
-      let definition = metric == .score ? ", the mean of balanced and robust accuracy" : ""
+      let definition = metric == .score ? ", \(experiment.scoreDefinition)" : ""
       return "The search of \(experiment.name) maximizes the \(metric.title)\(definition)."
     }
   }

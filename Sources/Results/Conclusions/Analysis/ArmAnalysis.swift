@@ -53,10 +53,13 @@ package struct ArmAnalysis: Sendable {
     let numbers = winner.map { Set($0.trials.filter { $0.state != .pruned }.map(\.trial.number)) }
     representatives = numbers.map { numbers in records.filter { numbers.contains($0.trial.number) } } ?? records
     included = representatives.filter(\.isIncluded)
-    counts = TrialCounts(records, planned: experiment.trialsPerArm)
+    counts = TrialCounts(records, planned: experiment.trialCount(of: arm))
   }
 
   package var name: String { settings.name }
+
+  /// Whether final trials represent the arm. These have the same seeds in all arms.
+  package var isFinal: Bool { representatives.first?.trial.isFinal == true }
 
   /// Whether the models have won a search on the images that test them, as they do in a cross-validation.
   package var isOptimistic: Bool { winner != nil && testSet == nil && source.foldCount != nil }

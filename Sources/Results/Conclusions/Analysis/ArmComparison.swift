@@ -99,7 +99,8 @@ package struct ArmComparison: Sendable {
     // The winners of two searches may be of different rounds.
     let replicates = [arm, reference].map { Set($0.representatives.map(\.trial.replicate)) }
     let areOfOtherRounds = (arm.winner ?? reference.winner) != nil && replicates[0] != replicates[1]
-    isMatched = arm.settings.isMatched(with: reference.settings) && !areOfOtherRounds
+    isMatched =
+      (arm.isFinal && reference.isFinal) || (arm.settings.isMatched(with: reference.settings) && !areOfOtherRounds)
     unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
     guard unreliability == nil else { return }
     if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
@@ -149,8 +150,8 @@ package struct ArmComparison: Sendable {
 
   /// Compares the models alone by means and by ranks, as matched pairs if there are any; `nil` if an arm has no values.
   private func testOverModels(by value: (TrialRecord) -> Double?) -> Test? {
-    let armValues = arm.outcomes(value).compactMapValues(\.self)
-    let referenceValues = reference.outcomes(value).compactMapValues(\.self)
+    let armValues = arm.values(value, pairedWith: reference)
+    let referenceValues = reference.values(value, pairedWith: arm)
     let scores = [armValues, referenceValues].map { values in
       var scores = ModelScores(values: values, foldCount: nil)
       scores.range = metric.quantity.range
@@ -250,6 +251,17 @@ package struct ArmComparison: Sendable {
       return (isAhead ? arm : reference).emptyMapFraction(method) ?? 0 > ArmAnalysis.maxEmptyMapFraction
     }
     return effect.p >= GroupComparison.significanceLevel || effect.difference.value * direction <= 0
+  }
+}
+
+extension ArmAnalysis {
+  /// Returns the values by replicate. A final model without randomness is trained once, and stands for every seed.
+  fileprivate func values(_ value: (TrialRecord) -> Double?, pairedWith other: ArmAnalysis) -> [Int: Double] {
+    let values = outcomes(value).compactMapValues(\.self)
+    guard isFinal, included.first?.trial.arm.isDeterministic == true, let only = values.values.first else {
+      return values
+    }
+    return other.outcomes(value).mapValues { _ in only }
   }
 }
 

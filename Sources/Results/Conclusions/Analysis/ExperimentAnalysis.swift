@@ -30,8 +30,11 @@ package struct ExperimentAnalysis: Sendable {
   /// the others.
   package private(set) var testSets: [TestSet] = []
 
-  /// The arm against which the verdict judges all others.
-  package let mainReference: ArmAnalysis
+  /// The arms against which the verdict judges the others: one, or those of a list, the best in validation first.
+  private let references: [ArmAnalysis]
+
+  /// The reference whose shortcuts and results stand for those without a mitigation.
+  package var mainReference: ArmAnalysis { references[0] }
 
   package var comparisons: [ArmComparison] = []
 
@@ -53,14 +56,16 @@ package struct ExperimentAnalysis: Sendable {
     metrics = Self.reportedMetrics(experiment, planned).filter(arms.haveValues)
     let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
     let main = inTime.isEmpty ? planned : inTime
-    mainReference = arms.first { $0.name == main.first?.reference } ?? arms[0]
+    references = Self.references(among: arms, in: main, leaderboard.ranking)
     let namedMetrics = areDefaults ? [] : main.map(\.metric)
     testSets = [TestSet(name: nil, metric: ownMetric(named: namedMetrics), arms: arms)]
     // The letter misleads on the study's own test images, so that their accuracy is the true answer.
     if source.stampedClass == nil || !namedMetrics.isEmpty {
       testSets += mainReference.testSets.externalTests(of: name).compactMap { testSet($0, named: namedMetrics) }
     }
-    let againstReference = main.filter { $0.reference == mainReference.name }
+    let againstReference = main.filter { planned in
+      arms[named: planned.arm].map(verdictReference)?.name == planned.reference
+    }
     for set in testSets {
       // Without external test sets, their comparisons are listed as not made.
       let own = planned.filter { testSets.count == 1 || $0.metric.scope.contains(.external) == (set.name != nil) }
@@ -72,6 +77,23 @@ package struct ExperimentAnalysis: Sendable {
         return hasSecondaryMetrics && comparison.metric != set.metric ? .secondary : .planned
       }
     }
+  }
+
+  private static func references(among arms: [ArmAnalysis], in planned: [PlannedComparison], _ ranking: Ranking)
+    -> [ArmAnalysis]
+  {
+    let first = arms.first { $0.name == planned.first?.reference } ?? arms[0]
+    let listed = arms.filter { $0.settings.baseName == first.settings.baseName }
+    // If the values of the list are compared with each other, the study has named the reference among them.
+    let ofOtherArms = planned.filter { listed[named: $0.arm] == nil }.map(\.reference)
+    guard ofOtherArms.contains(first.name) else { return [first] }
+    let names = (ranking.configurations.map(\.arm.name) + listed.map(\.name).sorted()).uniqued()
+    return names.filter(ofOtherArms.contains).compactMap { listed[named: $0] }
+  }
+
+  /// Returns the arm against which the verdict judges an arm: the best reference with the same values of shared lists.
+  package func verdictReference(for arm: ArmAnalysis) -> ArmAnalysis {
+    references.first { $0.name != arm.name && $0.settings.hasSameGridValues(as: arm.settings) } ?? mainReference
   }
 
   /// Adds some comparisons on a test set, and unplanned ones for the other arms.
@@ -86,10 +108,10 @@ package struct ExperimentAnalysis: Sendable {
       comparison.isFirstOfPair = pairs.insert([planned.arm, planned.reference]).inserted
       comparisons.append(comparison)
     }
-    let reference = set.arms[named: mainReference.name] ?? mainReference
-    let compared = Set(decidingComparisons(on: set).map(\.arm.name) + [reference.name])
+    let compared = Set(decidingComparisons(on: set).map(\.arm.name) + [mainReference.name])
     let others = Set(judgedArms.map(\.name)).subtracting(compared)
     for arm in set.arms where others.contains(arm.name) {
+      let reference = set.arms[named: verdictReference(for: arm).name] ?? mainReference
       unplannedComparisons.append(
         ArmComparison(experiment: settings, metric: set.metric, arm: arm, reference: reference, role: .unplanned))
     }
@@ -170,10 +192,10 @@ package struct ExperimentAnalysis: Sendable {
     arms.haveValues(of: metric)
   }
 
-  /// Returns the comparison of each other arm with `mainReference` on a test set, in the order of the arms.
+  /// Returns the comparison of each other arm with its reference on a test set, in the order of the arms.
   func decidingComparisons(on set: TestSet) -> [ArmComparison] {
     let all = (comparisons + unplannedComparisons).filter {
-      $0.metric == set.metric && $0.testSet == set.name && $0.reference.name == mainReference.name
+      $0.metric == set.metric && $0.testSet == set.name && $0.reference.name == verdictReference(for: $0.arm).name
     }
     return arms.compactMap { arm in all.first { $0.arm.name == arm.name } }
   }

@@ -54,7 +54,10 @@ extension ArmComparison {
     }
     if let interval = effect?.estimate.interval, describesArms, -margin < interval.lower, interval.upper < margin {
       let count = Self.minTestImageCount(margin: margin)
-      if pooled == nil, experiment.images.test < count { return .undecided(need: .testPatients(count: count)) }
+      let tested = pooled?.effectivePatientCount ?? experiment.images.test
+      if tested > 0, tested < count {
+        return .undecided(need: .testPatients(count: count * (pooled?.patientCount ?? tested) / tested))
+      }
       // The models that are left say nothing about those that were lost.
       return arm.hasLostManyMoreModels(than: reference) ? .undecided(need: .fewerExclusions) : .equivalent
     }
@@ -64,14 +67,16 @@ extension ArmComparison {
       case .models(let means, let ranks): need(means, modelCount: ranks.sampleSize, margin: margin)
       case .pooled(let difference): need(difference, margin: margin)
       }
-    if case .modelsPerArm = needed, (arm.winner ?? reference.winner) != nil { return .undecided(need: .studyOfWinner) }
+    if case .modelsPerArm = needed, experiment.finalTrials == nil, (arm.winner ?? reference.winner) != nil {
+      return .undecided(need: .studyOfWinner)
+    }
     return .undecided(need: needed)
   }
 
-  /// Returns the number of test images on which a test over the models alone can show equivalence.
+  /// Returns the number of test images, or of effective patients, on which a test can show equivalence.
   ///
   /// All seeds share these images. If none of n images tells two arms apart, up to 3 in n others still may (the rule of
-  /// three). The interval of a test over the patients allows for that by itself.
+  /// three).
   package static func minTestImageCount(margin: Double) -> Int {
     Int(exactly: (3 / margin).rounded()) ?? .max
   }

@@ -35,6 +35,16 @@ package struct TestSetVerdict: Sendable {
   /// The reference and the arms of the rows.
   package var judgedArms: [ArmAnalysis] { [reference] + rows.map(\.comparison.arm) }
 
+  /// The rows of the arms that may improve on the best reference. Beating one with a bad value of a list is not enough.
+  var leadingRows: [Row] {
+    rows.filter { row in
+      guard row.comparison.reference.name != reference.name, let best = reference.mean(of: metric),
+        let own = row.comparison.armMean
+      else { return true }
+      return metric.quantity.higherIsBetter ? own > best : own < best
+    }
+  }
+
   /// Returns an arm with its results on this test set.
   package func results(of arm: ArmAnalysis) -> ArmAnalysis {
     testSet.arms[named: arm.name] ?? arm
@@ -61,7 +71,8 @@ package struct TestSetVerdict: Sendable {
   package func improvements(over arm: ArmAnalysis) -> [Difference] {
     let all =
       arm.name == reference.name
-      ? rows.map(Difference.init) : judgedArms.filter { $0.name != arm.name }.map { difference(of: $0, from: arm) }
+      ? leadingRows.map(Difference.init)
+      : judgedArms.filter { $0.name != arm.name }.map { difference(of: $0, from: arm) }
     return all.filter { $0.outcome == .better }.sorted { $0.gain > $1.gain }
   }
 

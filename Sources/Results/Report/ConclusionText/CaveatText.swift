@@ -47,7 +47,9 @@ extension ConclusionText {
         "Balanced accuracy falls \(fall) (chance: \(NumberText.shortPercent(accuracies.chance))).",
         "Usually, the test images are from another source, or lack a shortcut that the others have.")
     case .optimistic:
-      return CaveatText("The winner’s result is optimistic: it was chosen on the images that test it.")
+      return CaveatText(
+        "The winner’s result is optimistic: it was chosen on the images that test it.",
+        "So is a second study on them.")
     case .undefinedFolds(let metric, let count, let imageCount, let accuracy):
       let folds = count.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold")
       return CaveatText(
@@ -174,8 +176,9 @@ extension ConclusionText {
     let texts = (parts.filter(\.isLarge) + parts.filter { !$0.isLarge }).map(\.text)
     let areAllWorse = loss.arms.count > 1 && loss.arms.allSatisfy(\.isLarge)
     let subject = areAllWorse ? "All arms are" : "\(Self.subject(loss.arms[0].arm)) is"
-    return
-      "\(subject) far worse on \(loss.testSet.inQuotes): \(loss.metric.phrase(in: source)) \(texts.list("and"))."
+    let classes = loss.commonClassCount.map { $0 == 1 ? " on its only class" : " on the \($0) common classes" } ?? ""
+    let metric = loss.metric.phrase(in: source) + classes
+    return "\(subject) far worse on \(loss.testSet.inQuotes): \(metric) \(texts.list("and"))."
   }
 
   private func text(ofHarm differences: [Difference]) -> CaveatText {

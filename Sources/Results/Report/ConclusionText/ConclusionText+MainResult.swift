@@ -72,7 +72,7 @@ extension ConclusionText {
       let results = results(ofUnproven: difference, in: metric)
       return (endings + ["."]).flatMap { end in results.map { "\(start) \($0)\(end)" } }
     case .possibleImprovement(let ahead):
-      let lead = "Undecided: \(ahead.arm.inQuotes) leads \(reference) by \(ahead.amount) in \(metric)"
+      let lead = "Undecided: \(ahead.arm.inQuotes) leads \(ahead.reference.inQuotes) by \(ahead.amount) in \(metric)"
       let starts = ["\(lead), but \(ahead.doubt)", lead]
       return endings.flatMap { end in starts.map { $0 + end } }
     case .noImprovement(let isCertain):

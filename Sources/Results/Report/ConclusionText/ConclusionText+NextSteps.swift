@@ -16,7 +16,9 @@ extension ConclusionText {
     switch step {
     case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
     case .retry: return ("run the failed trials again", "heatsweep run \(directory) --retry-failed")
-    case .trainMoreModels(let count): return ("set `trials_per_arm: \(count)`, and train the new models", run)
+    case .trainMoreModels(let count):
+      return ("set `\(experiment.comparedTrials.field): \(count)`, and train the new models", run)
+    case .addFinalTrials: return ("add `final_trials: 5`, to train each winner with five new seeds", run)
     case .runFullStudy: return ("run the full study, without --trials or `subset`", run)
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
     case .testWithout(let property):

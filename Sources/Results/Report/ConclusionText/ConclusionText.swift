@@ -43,7 +43,7 @@ struct ConclusionText: Sendable {
     let start = "\(subject) predict and export \(verb) \(choice.arm.inQuotes), \(models)"
     guard experiment.isSearch else { return "\(start)." }
     let settings = experiment.sweptSettings.compactMap { setting in
-      choice.settings[setting.name].map { "\(setting.name) \($0.shortText)" }
+      choice.settings[setting.name].map { "\(setting.name): \($0.shortText)" }
     }
     let values = settings.isEmpty ? "" : " (\(settings.joined(separator: ", ")))"
     return "\(start)\(values), with a \(choice.metric.title) of \(NumberText.percent(choice.value))."

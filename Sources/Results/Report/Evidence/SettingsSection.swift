@@ -14,6 +14,7 @@ extension StudyReport {
     let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
       if let figure = sweep.experiment.settingsFigure { blocks.append(.figure(figure)) }
+      if let winners = sweep.winners { blocks.append(.table(winners)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
     return Section(id: "settings", title: "Effects of the settings", blocks: blocks)
@@ -47,7 +48,7 @@ private struct SweepAnalysis {
     guard experiment.settings.isSearch, !experiment.leaderboard.ranking.configurations.isEmpty else { return nil }
     self.experiment = experiment
     self.isInterim = isInterim
-    records = experiment.arms.flatMap(\.records).filter(\.hasKnownOutcome)
+    records = experiment.arms.flatMap(\.records).filter { $0.hasKnownOutcome && !$0.trial.repeatsWinner }
   }
 
   private var leaderboard: Leaderboard { experiment.leaderboard }
@@ -59,6 +60,15 @@ private struct SweepAnalysis {
   }
 
   // MARK: Configurations
+
+  /// The table of the winners; `nil` unless several arms are compared, of which one has a search.
+  var winners: Table? {
+    let rows = leaderboard.winningSettings.map { [RichText($0.arm), RichText($0.fields)] }
+    guard experiment.arms.count > 1, !rows.isEmpty else { return nil }
+    return Table(
+      caption: "The winner of each search, as fields of a study file.", columns: [.text("arm"), .text("settings")],
+      rows: rows)
+  }
 
   var ranking: Table {
     let all = leaderboard.ranking.configurations
@@ -72,7 +82,7 @@ private struct SweepAnalysis {
       return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
-    let notes = (metric == .score ? " The score is the mean of balanced and robust accuracy." : "") + missingModelNote
+    let notes = (metric == .score ? " The score is \(experiment.settings.scoreDefinition)." : "") + missingModelNote
     let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
       caption:

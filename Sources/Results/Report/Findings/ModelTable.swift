@@ -140,7 +140,8 @@ extension Experiment {
     if let sensitivity = evaluation.sensitivity {
       return "chosen for a sensitivity of \(NumberText.shortPercent(sensitivity))"
     }
-    return arm.alwaysAdjustsForGroups ? "set to the frequency of the class" : "chosen for the best balanced accuracy"
+    return arm.alwaysUsesGroups(of: source.format)
+      ? "set to the frequency of the class" : "chosen for the best balanced accuracy"
   }
 }
 

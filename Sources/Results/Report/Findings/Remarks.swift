@@ -131,6 +131,7 @@ extension StudyReport {
 
       let changes = [
         change("trials_per_arm", earlier.trialsPerArm, experiment.trialsPerArm),
+        change("final_trials", earlier.finalTrials, experiment.finalTrials),
         change("min_validation_accuracy", earlier.minValidationAccuracy, experiment.minValidationAccuracy),
         change("min_selection_accuracy", earlier.minSelectionAccuracy, experiment.minSelectionAccuracy),
       ].compactMap(\.self)

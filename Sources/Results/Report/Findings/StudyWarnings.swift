@@ -71,9 +71,9 @@ extension Study {
     guard subset == nil else { return nil }
     let compared = experiments.filter { experiment in plannedComparisons.contains { $0.experiment == experiment.name } }
     let custom = compared.filter { $0.source.customDataset != nil }
-    if let experiment = custom.first(where: { $0.trialsPerArm < 3 && $0.source.foldCount == nil }) {
-      let trials = experiment.trialsPerArm.counted("trial")
-      return "\(trials) per arm cannot show the variance between models. Set `trials_per_arm: 5`."
+    if let experiment = custom.first(where: { $0.comparedTrials.count < 3 && $0.source.foldCount == nil }) {
+      let trials = experiment.comparedTrials.count.counted("trial")
+      return "\(trials) per arm cannot show the variance between models. Set `\(experiment.comparedTrials.field): 5`."
     }
     // The others are compared over the models alone, by p-values that have a minimum.
     guard custom.isEmpty, !compared.isEmpty else { return nil }
@@ -86,20 +86,22 @@ extension Study {
           let reference = experiment.arms.first(where: { $0.name == comparison.reference })
         else { return true }
         let count = trialsPerArm(experiment)
-        let smallestP = smallestPossibleP((count, count), isMatched: arm.isMatched(with: reference)) ?? 0
+        let smallestP =
+          smallestPossibleP((count, count), isMatched: experiment.finalTrials != nil || arm.isMatched(with: reference))
+          ?? 0
         // Holm's correction multiplies the smallest p-value by the number of comparisons.
         return smallestP * Double(planned.count) < GroupComparison.significanceLevel
       }
     }
 
-    guard !isEnough(\.trialsPerArm) else { return nil }
+    guard !isEnough(\.comparedTrials.count) else { return nil }
     // 50 trials are always enough.
     let needed = (1...50).first { count in isEnough { _ in count } } ?? 50
     let kind = comparisons.isEmpty ? "default" : "planned"
     let needs = planned.count == 1 ? "a comparison needs" : "\(planned.count) \(kind) comparisons need"
     let alternative = planned.count == 1 ? "" : " or list fewer in `comparisons`"
-    let trials = (experiments.map(\.trialsPerArm).max() ?? 0).counted("trial")
+    let trials = (experiments.map(\.comparedTrials.count).max() ?? 0).counted("trial")
     return "\(trials) per arm cannot reach significance: \(needs) at least \(needed). "
-      + "Set `trials_per_arm: \(needed)`\(alternative)."
+      + "Set `\(compared[0].comparedTrials.field): \(needed)`\(alternative)."
   }
 }

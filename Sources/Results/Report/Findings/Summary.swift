@@ -177,6 +177,7 @@ struct ComparisonSummary: Encodable {
 struct VerdictSummary: Encodable {
   struct Row: Encodable {
     let arm: String
+    let reference: String
     let value: Double?
     let difference: Double?
     let lower: Double?
@@ -214,7 +215,7 @@ struct VerdictSummary: Encodable {
     arms = verdict.rows.map { row in
       let difference = row.comparison.effect?.difference
       return Row(
-        arm: row.comparison.arm.name, value: row.comparison.armMean,
+        arm: row.comparison.arm.name, reference: row.comparison.reference.name, value: row.comparison.armMean,
         difference: difference?.value, lower: difference?.interval?.lower, upper: difference?.interval?.upper,
         outcome: row.outcome.word, needs: row.needText)
     }

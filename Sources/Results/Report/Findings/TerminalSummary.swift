@@ -18,7 +18,7 @@ extension StudyReport {
       return Self.lines(ofStep: index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):", command: command)
     }
     let sentences = findings.sentences + [main.swapSentence].compactMap(\.self) + words.modelSentences
-    let start = [Self.lines(sentences), table(of: main).lines]
+    let start = [Self.lines(sentences), table(of: main).lines, winnerLines(of: main.experiment)]
     let end = [Self.lines(findings.caveatLines(names: names)), steps]
     // Further experiments get the room that is left.
     let screens = conclusions.indices.prefix(Self.maxLineCount).reversed().map { count in
@@ -39,6 +39,13 @@ extension StudyReport {
   static func lines(ofStep start: String, command: String) -> [String] {
     let line = "\(start) \(command)"
     return line.count <= TerminalTable.width ? [line] : lines([start]) + ["  \(command)"]
+  }
+
+  /// Returns the settings of the winners. Those of an only arm are in the sentence about its model.
+  private func winnerLines(of experiment: ExperimentAnalysis) -> [String] {
+    let winners = experiment.leaderboard.winningSettings
+    guard experiment.arms.count > 1 else { return [] }
+    return Self.lines(winners.map { "winner of \($0.arm): \($0.fields.replacing(": ", with: ":\u{A0}"))" })
   }
 
   /// Returns the table that shows the findings best.

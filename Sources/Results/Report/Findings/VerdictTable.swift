@@ -40,6 +40,13 @@ struct VerdictTable {
 
   private var hasComparisons: Bool { rows.count > 1 }
 
+  /// A phrase that says what the differences refer to; `nil` if it is the first row for all.
+  private var matching: String? {
+    verdict.rows.allSatisfy { $0.comparison.reference.name == verdict.reference.name }
+      ? nil
+      : "methods against the \(verdict.reference.settings.baseName.inQuotes) with the same values"
+  }
+
   private var titles: [String] {
     let start = ["arm", verdict.metric.title(in: verdict.experiment.source)]
     guard hasComparisons else { return start + ["95\u{A0}% confidence interval"] }
@@ -52,14 +59,16 @@ struct VerdictTable {
     let metric = verdict.metric
     let experiment = verdict.experiment
     let isPooled = experiment.source.countsPatients(in: metric)
-    let models = verdict.judgedArms.contains { $0.winner != nil } ? "best configuration" : "models"
+    let winners = verdict.judgedArms.allSatisfy(\.isFinal) ? "final models" : "best configuration"
+    let models = verdict.judgedArms.contains { $0.winner != nil } ? winners : "models"
     let start = "Means of each arm’s \(models) on the \(verdict.reference.testSetTitle)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
       let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
       return count > 0 ? "\(start), for \(count.counted(verdict.reference.testedNoun(metric)))." : "\(start)."
     }
-    let sizes = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
+    let counts = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
+    let sizes = [counts, matching].compactMap(\.self).joined(separator: "; ")
     let sources =
       switch first.pooled {
       case _ where compared.allSatisfy({ $0.pooled?.areStable == true }): "the test set, as the models hardly vary"
@@ -113,7 +122,7 @@ struct VerdictTable {
     let isSearch = verdict.judgedArms.contains { $0.winner != nil }
     let details = [
       sizes.count == 1 ? sizes.first : nil, rows.count > names.count ? "\(names.count) of \(rows.count) arms" : nil,
-      isSearch ? "the winner of each search" : nil,
+      isSearch ? "the winner of each search" : nil, matching,
     ]
     let suffix = details.compactMap(\.self).joined(separator: "; ")
     let worstGroup = metric.scope.contains(.external) ? "internal worst group" : "worst-group accuracy"

@@ -104,7 +104,8 @@ extension Experiment {
   var descriptions: [String] {
     let model = hasCommonModel ? arms.first?.modelDescriptions ?? [] : []
     let others = [
-      "\(trialsPerArm.counted("trial")) per arm",
+      "\(trialsPerArm.counted("trial")) per "
+        + (finalTrials.map { "search, and \($0.counted("final seed"))" } ?? "arm"),
       requiredAccuracy.map { "models included with \($0)" } ?? "no model excluded for low accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ]

@@ -49,8 +49,8 @@ extension StudyReport {
       """
       Confidence intervals and two-sided p-values use approximate degrees of freedom (Satterthwaite, 1946), with two \
       additions. The degrees of freedom were at most \(maxDegreesOfFreedom) and, if the variance was estimated from m \
-      models or folds, at most (m − 1)². The standard error from an effective number of n \(unit)s was at least \
-      \(NumberText.short(PooledDifference.minStandardErrorInPatients)) / n.
+      models or folds, at most (m − 1)². By the rule of three, an interval also allowed for about 3 in n \
+      \(unit)s unlike those tested, within rare classes too.
       """)
     return sentences
   }

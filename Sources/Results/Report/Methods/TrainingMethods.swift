@@ -5,6 +5,7 @@ import Images
 import Mitigations
 import Search
 import Studies
+import TrialResults
 
 /// The sentences of the methods section about the settings of the arms.
 extension StudyReport {
@@ -49,10 +50,9 @@ extension StudyReport {
       return ([optimizer] + ownModel + details.compactMap(\.self)).joined(separator: ", ")
     }
     let epochs = arm.text(of: \.epochs) ?? ""
-    let hasMasks = experiment.source.hasMasks && experiment.source.mayHaveIrrelevantRegions
     let steps = [
       "with learning rate \(rate) (schedule: \(arm.text(of: \.learningRateSchedule) ?? ""))",
-      "\(epochs) \(epochs == "1" ? "epoch" : "epochs")\(arm.epochSelection(hasMasks: hasMasks))",
+      "\(epochs) \(epochs == "1" ? "epoch" : "epochs")\(arm.epochSelection(by: SelectionMetric(of: experiment)))",
       "batch size \(arm.text(of: \.batchSize) ?? "")",
     ]
     return ([optimizer] + steps + ownModel + details.compactMap(\.self)).joined(separator: ", ")
@@ -63,11 +63,15 @@ extension StudyReport {
       let clauses = arm.stages.filter { !$0.searchSpace.isEmpty }.map(\.sampler.clause).uniqued()
       return clauses.isEmpty ? nil : clauses.joined(separator: "; later, ")
     }
+    sentences += sentencesByArm { arm, experiment in
+      guard arm.samplesTunedHyperparameters else { return nil }
+      return "the search had a budget of \(experiment.trialsPerArm.counted("trial"))"
+    }
     sentences += sentencesByArm { arm, _ in
       arm.earlierStages == nil ? nil : "the search was refined by hand after some of its results were known"
     }
-    sentences += sentencesByArm { arm, _ in
-      guard arm.pruner == .asha else { return nil }
+    sentences += sentencesByArm { arm, experiment in
+      guard arm.pruner == .asha, arm.samplesTunedHyperparameters || experiment.finalTrials == nil else { return nil }
       return """
         weak trials were pruned by asynchronous successive halving (Li et al., 2020) with a reduction factor of \
         \(SuccessiveHalving.reductionFactor); they were stopped instead of being paused, and were not tested
@@ -77,6 +81,20 @@ extension StudyReport {
     if !searches.isEmpty {
       let metrics = searches.map(\.leaderboard.ranking.metric.title).uniqued().list("or")
       sentences.append("The results of a search are those of its configuration with the highest \(metrics).")
+    }
+    sentences += sentencesByArm { arm, experiment in
+      guard arm.samplesTunedHyperparameters || arm.comparesEpochs,
+        SelectionMetric(of: experiment, records: analysis.records) == .score
+      else { return nil }
+      return "the validation score was \(experiment.scoreDefinition)"
+    }
+    sentences += sentencesByArm { _, experiment in
+      experiment.finalTrials.map {
+        """
+        the final settings of each arm were trained with \($0.counted("new seed")) on the same split, or once if \
+        they have no randomness, and only these models were compared
+        """
+      }
     }
     return sentences
   }
@@ -141,7 +159,7 @@ extension StudyReport {
 extension Experiment {
   fileprivate func operatingPointText(of arm: Arm) -> String {
     let aim = origin(ofThresholdOf: arm)
-    guard evaluation.sensitivity == nil, !arm.alwaysAdjustsForGroups else { return aim }
+    guard evaluation.sensitivity == nil, !arm.alwaysUsesGroups(of: source.format) else { return aim }
     return source.format.classes.count > 2
       ? "\(aim), by dividing each probability by the prevalence of its class"
       : "\(aim), as the threshold nearest to the prevalence within one standard error of the optimum"
@@ -163,12 +181,12 @@ extension Arm {
     let texts = alternatives.map { arm in
       arm.mitigations.isEmpty ? "none" : arm.mitigations.map { hasRange ? $0.type.title : $0.phrase }.list("and")
     }
-    let ranges = hasRange ? ", with settings sampled as listed in the study design" : ""
+    let ranges = hasRange ? " (\(distributionText(within: "mitigation") ?? ""))" : ""
     return "the mitigation was \(texts.uniqued().list("or"))\(ranges)"
   }
 
-  fileprivate func epochSelection(hasMasks: Bool) -> String {
-    let accuracy = "accuracy on validation images" + (hasMasks ? " (with any irrelevant regions exchanged)" : "")
+  fileprivate func epochSelection(by metric: SelectionMetric) -> String {
+    let accuracy = metric.title
     let stop = text(of: \.patience).map { " at most, until \($0) brought no higher \(accuracy)" } ?? ""
     if let choices = distributionText(within: "keep") { return "\(stop), testing the epoch that is \(choices)" }
     return stop + (alternatives.contains { $0.keep == .best } ? ", testing the epoch with the highest \(accuracy)" : "")
@@ -183,6 +201,7 @@ extension MitigationSettings {
       targetClassTitle.map { "\(method.title) maps of the \($0)" },
       fill.map { "replacement: \($0.title)" },
       mask == .inside && maskFraction == 1 ? nil : maskTitle,
+      type == .groupDRO ? "step size \(stepSize)" : nil,
       delayEpochs > 0 ? "from epoch \(delayEpochs + 1)" : nil,
     ]
     let text = details.compactMap(\.self).joined(separator: "; ")

@@ -101,7 +101,7 @@ extension TestSetVerdict.Row {
       "fewer excluded models (now \(comparison.arm.counts.excluded) of \(comparison.arm.counts.finished))"
     case .fewerEmptyHeatmaps: "fewer empty heatmaps, which cause the difference"
     case .externalTest: "an external test set, since the winner was chosen on these images"
-    case .studyOfWinner: "a study with several models of the winning settings"
+    case .studyOfWinner: "several models of each winner: set `final_trials`"
     case .modelsPerArm(let count): "about \(count) models per arm"
     case .allFolds(let count): "a model for each of the \(count) folds"
     case .testPatients(let count): "a test set of about \(count.counted(comparison.arm.testedNoun(comparison.metric)))"

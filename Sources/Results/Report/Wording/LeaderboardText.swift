@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Search
 import Studies
@@ -43,6 +44,18 @@ extension Leaderboard {
         title: title(count: count), rows: rows[0].indices.map { index in columns.map { $0[index] } }, textColumns: .max)
     }
     return ([wide] + transposed).first(where: \.fits) ?? transposed.last
+  }
+
+  /// The sampled settings of each arm's winner, as YAML for an item of `arms`.
+  var winningSettings: [(arm: String, fields: String)] {
+    experiment.arms.compactMap { arm in
+      let fields = (winner(of: arm).map(values(of:)) ?? []).map { name, value in
+        let isYAML =
+          value.number != nil || ["{", "["].contains(value.description.prefix(1)) || Bool(value.description) != nil
+        return "\(name): \(isYAML ? value.shortText : YAMLText.scalar(value.description))"
+      }
+      return fields.isEmpty ? nil : (arm.name, "{\(fields.joined(separator: ", "))}")
+    }
   }
 
   /// Returns the validation metric of a trial that has finished and the best so far, as a phrase for a terminal; `nil`

@@ -56,6 +56,7 @@ struct SettingRow: Sendable {
     SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
     // `delayEpochs` is the number of epochs before the loss is added; the report counts epochs from 1.
     SettingRow("mitigation starts in epoch", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
+    SettingRow("step size", fields: ["step_size"]) { $0.type == .groupDRO ? "\($0.stepSize)" : nil },
     SettingRow("mitigation weight", fields: ["weight"]) { $0.weightTitle },
   ]
 }
@@ -136,6 +137,7 @@ extension Arm {
     case \Arm.learningRateMultipliers: return learningRateMultipliers.isEmpty ? nil : learningRateMultipliers.title
     case \Arm.learningRateSchedule: return learningRateSchedule.title
     case \Arm.patience: return patience?.counted("epoch")
+    case \Arm.patientInput: return patientInput == .logits ? nil : patientInput.rawValue
     case \Arm.refit: return refit ? "yes" : "no"
     // The texts of the distributions name it.
     case \Arm.sampler: return nil

@@ -24,6 +24,8 @@ package struct Configuration: Sendable {
 
     /// The values are unknown.
     case round(arm: String, Int)
+
+    case final(arm: String)
   }
 
   /// Returns the configurations of an experiment that have a value, in the order of their first trials.
@@ -52,6 +54,7 @@ package struct Configuration: Sendable {
       keysByRound[.round(arm: trial.arm.name, trial.round)] = .values(arm: trial.arm.name, values)
     }
     return records.map { record in
+      if record.trial.isFinal { return .final(arm: record.trial.arm.name) }
       let round = Key.round(arm: record.trial.arm.name, record.trial.round)
       return keysByRound[round] ?? round
     }

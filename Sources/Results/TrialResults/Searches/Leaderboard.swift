@@ -16,7 +16,9 @@ package struct Leaderboard: Sendable {
 
   /// Returns the configuration that represents an arm; `nil` unless it has won a search against others.
   package func winner(of arm: Arm) -> Configuration? {
-    guard arm.samplesTunedHyperparameters, !isReplication, ranking.triedCounts[arm.name, default: 0] > 1 else {
+    if let repeated = ranking.repeatedWinners[arm.name] { return repeated }
+    let comparesAll = isReplication && arm.pruner == .none && experiment.finalTrials == nil
+    guard arm.samplesTunedHyperparameters, !comparesAll, ranking.triedCounts[arm.name, default: 0] > 1 else {
       return nil
     }
     return ranking.best { $0.name == arm.name }
@@ -24,7 +26,8 @@ package struct Leaderboard: Sendable {
 
   /// Returns a configuration's value of a swept setting; `nil` if it has none, or if its models differ in it.
   package func value(of setting: SearchDimension, in configuration: Configuration) -> SettingValue? {
-    let values = Set(configuration.trials.filter { $0.result != nil }.map { $0.trial.value(of: setting) })
+    let values = Set(
+      configuration.trials.filter { $0.result != nil && $0.hasKnownOutcome }.map { $0.trial.value(of: setting) })
     return values.count == 1 ? values.first ?? nil : nil
   }
 
@@ -36,7 +39,8 @@ package struct Leaderboard: Sendable {
   /// Returns the name of a configuration: that of its arm, or of its first model if the arm has others.
   package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
-    return trial.searchStage == nil && experiment.tunedSettings(of: trial.arm).isEmpty ? trial.arm.name : trial.id
+    return trial.isFinal || (trial.searchStage == nil && experiment.tunedSettings(of: trial.arm).isEmpty)
+      ? trial.arm.name : trial.id
   }
 
   /// Whether plots against the settings have a point per configuration instead of one per model. The single models of

@@ -12,17 +12,26 @@ package struct Ranking: Sendable {
   /// The number of configurations that each arm has tried, with or without an included model, by its name.
   package let triedCounts: [String: Int]
 
+  /// The final trials of each search, by the name of its arm, once one of them has ended. They are not ranked.
+  let repeatedWinners: [String: Configuration]
+
   /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
   package init(_ records: [TrialRecord], in experiment: Experiment) {
     let own = records.filter { $0.trial.experiment.name == experiment.name }
-    metric = SelectionMetric(of: experiment)
+    metric = SelectionMetric(of: experiment, records: own)
+    let baseNames = experiment.arms.map(\.baseName).uniqued()
 
-    func key(of configuration: Configuration) -> (Int, Double, Double) {
+    func key(of configuration: Configuration) -> (Int, Double, Double, Int, String) {
       let missingFolds: Int = configuration.isRepresentative ? .min : -configuration.foldCount
-      return (missingFolds, -configuration.value, configuration.loss ?? .infinity)
+      // The names break the ties within a list, whose order must not matter.
+      let arm = configuration.arm
+      let position = baseNames.firstIndex(of: arm.baseName) ?? 0
+      return (missingFolds, -configuration.value, configuration.loss ?? .infinity, position, arm.name)
     }
 
-    let all = Configuration.all(of: own, in: experiment)
+    let repeated = Configuration.all(of: own.filter(\.trial.repeatsWinner), in: experiment)
+    repeatedWinners = Dictionary(uniqueKeysWithValues: repeated.map { ($0.arm.name, $0) })
+    let all = Configuration.all(of: own.filter { !$0.trial.repeatsWinner }, in: experiment)
     triedCounts = Dictionary(all.map { ($0.arm.name, 1) }, uniquingKeysWith: +)
     configurations = all.filter { $0.trials.contains(where: \.isIncluded) }
       .map { (configuration: $0, key: key(of: $0)) }
@@ -30,8 +39,9 @@ package struct Ranking: Sendable {
   }
 
   /// Returns the best configuration of some arms; `nil` if they have no included model. The mean of its members is the
-  /// model of these arms. Without a search, an arm has one configuration.
+  /// model of these arms. Without a search, an arm has one configuration. Final trials replace the winner.
   package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
-    configurations.first { isCandidate($0.arm) }
+    configurations.filter { isCandidate($0.arm) }.lazy.map { repeatedWinners[$0.arm.name] ?? $0 }
+      .first { !$0.members.isEmpty }
   }
 }

@@ -23,7 +23,7 @@ package final class SearchService: Sendable {
   package init?(
     _ study: Study, trials: [Trial], directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]
   ) throws {
-    guard trials.contains(where: { $0.arm.isAdaptive || $0.arm.pruner != .none }) else { return nil }
+    guard trials.contains(where: { $0.hasDeferredValues || $0.arm.pruner != .none }) else { return nil }
     self.study = study
     self.trials = Dictionary(uniqueKeysWithValues: trials.map { ($0.id, $0) })
     self.directory = directory
@@ -36,8 +36,13 @@ package final class SearchService: Sendable {
   package func answer(to text: String, for trialID: String) throws -> Data? {
     guard let trial = trials[trialID] else { return nil }
     switch SearchQuery(text, trialID: trialID) {
+    case .trial where trial.repeatsWinner:
+      try decide(for: trial) { state, arm in chooseWinner(among: arm, &state) }
+      let assigned = assigned(trial)
+      return try JSONEncoder().encode(assigned.hasUnsampledValues ? nil : assigned)
     case .trial where trial.arm.isAdaptive:
-      let values = try decide(for: trial) { state, arm in sample(trial, among: arm, &state) }
+      let values = try decide(for: trial) { state, arm in sample(trial, among: arm.filter { !$0.trial.isFinal }, &state)
+      }
       return try study.applying(values, to: trial).map(JSONEncoder().encode)
     case .shouldPrune(let epoch, let value, let isLast) where trial.arm.pruner != .none:
       let assigned = assigned(trial)
@@ -53,7 +58,8 @@ package final class SearchService: Sendable {
 
   /// Returns a trial with the values that the sampler has chosen for it, or unchanged if it has chosen none.
   package func assigned(_ trial: Trial) -> Trial {
-    state.withLock { $0[trial.id].values }.flatMap { study.applying($0, to: trial) } ?? trial
+    let entry = state.withLock { $0[trial.id] }
+    return entry.values.flatMap { study.applying($0, to: trial, winnerRound: entry.winnerRound) } ?? trial
   }
 
   /// Returns why a result contradicts the decision of the pruner; `nil` if it does not.
@@ -78,6 +84,17 @@ package final class SearchService: Sendable {
       if changed != state { try changed.write(to: directory) }
       state = changed
       return decision
+    }
+  }
+
+  // MARK: Final trials
+
+  /// Decides for all final trials of an arm at once, so that a late result of the search cannot divide them.
+  private func chooseWinner(among records: [TrialRecord], _ state: inout SearchState) {
+    for (id, winner) in study.winnersToRepeat(among: records) where state[id] == SearchState.Entry() {
+      state[id].values = winner?.sampledValues
+      state[id].winnerRound = winner?.round
+      state[id].ending = winner == nil ? .pruned(epoch: 0) : .completed
     }
   }
 
@@ -143,5 +160,22 @@ package final class SearchService: Sendable {
       state[record.trial.id].ending = ending
     }
     return ending
+  }
+}
+
+extension Study {
+  /// Returns the trial whose settings each final trial of a finished search repeats, by the final trial's ID. It is
+  /// `nil` for those that are `TrialResult.skipped`.
+  /// - Parameter records: all trials of one arm, ordered by number.
+  package func winnersToRepeat(among records: [TrialRecord]) -> [String: Trial?] {
+    guard let experiment = experiments.first(where: { $0.name == records.first?.trial.experiment.name }) else {
+      return [:]
+    }
+    let winner = Ranking(records, in: experiment).configurations.first?.members.first?.trial
+    let finals = records.map(\.trial).filter(\.repeatsWinner)
+    return Dictionary(
+      uniqueKeysWithValues: finals.map { trial in
+        (trial.id, winner?.arm.isDeterministic == true && trial.round > finals[0].round ? nil : winner)
+      })
   }
 }

@@ -16,8 +16,11 @@ package struct SearchState: Codable, Equatable, Sendable {
   }
 
   package struct Entry: Codable, Equatable, Sendable {
-    /// The values that the sampler has chosen; `nil` before it has, and unless `Arm.isAdaptive`.
+    /// The values that the sampler has chosen; `nil` before it has, and unless `Trial.hasDeferredValues`.
     package var values: SettingValues?
+
+    /// See `Trial.winnerRound`.
+    package var winnerRound: Int?
 
     /// The values of the objective that the trial has reported, by epoch.
     package var reports: [Int: Double] = [:]
@@ -53,7 +56,7 @@ package struct SearchState: Codable, Equatable, Sendable {
     guard let result = record.result else { return entry }
     entry.values = entry.values ?? result.sampledValues
     if let first = record.trial.arm.firstPrunableEpoch {
-      let values = result.epochs.map { $0.selectionValue(in: record.trial.experiment) }
+      let values = result.epochs.map { $0.pruningValue(in: record.trial.experiment) }
       let reports = zip(1..., values).dropFirst(first - 1)
       entry.reports.merge(reports) { reported, _ in reported }
     }

@@ -90,6 +90,7 @@ extension ResultsColumn {
     ResultsColumn("experiment") { $0.trial.experiment.name },
     ResultsColumn("arm") { $0.trial.arm.name },
     ResultsColumn("replicate") { "\($0.trial.replicate)" },
+    ResultsColumn("final") { $0.trial.experiment.finalTrials == nil ? nil : "\($0.trial.isFinal)" },
   ]
 
   private static let settings = [

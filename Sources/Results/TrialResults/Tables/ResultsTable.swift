@@ -61,7 +61,7 @@ package struct ResultsTable: Sendable {
     ]
     let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
       let identity = ResultsColumn.identity.map { $0.text(record) }
-      let hasScore = SelectionMetric(of: record.trial.experiment) == .score
+      let hasScore = SelectionMetric(of: record.trial.experiment, records: [record]) == .score
       return record.epochs.enumerated().map { index, epoch -> [String?] in
         let score = hasScore ? epoch.selectionValue(in: record.trial.experiment) : nil
         let values = columns.map { $0.value(epoch) } + [score]
@@ -84,9 +84,9 @@ package struct ResultsTable: Sendable {
     var firstTrials: [String: [Trial]] = [:]
     var matchIDs: [Int: String] = [:]
     // An arm with an adaptive search is not matched with any arm, not even with itself.
-    for trial in records.map(\.trial) where trial.arm.isMatched(with: trial.arm) {
+    for trial in records.map(\.trial) where trial.isFinal || trial.arm.isMatched(with: trial.arm) {
       let key = "\(trial.replicate) \(trial.experiment.name)"
-      let first = firstTrials[key, default: []].first { $0.arm.isMatched(with: trial.arm) }
+      let first = firstTrials[key, default: []].first { trial.isFinal || $0.arm.isMatched(with: trial.arm) }
       if first == nil { firstTrials[key, default: []].append(trial) }
       matchIDs[trial.number] = (first ?? trial).id
     }

@@ -130,8 +130,8 @@ package struct PooledPredictions: Sendable {
     var scores = ModelScores(
       byReplicate: Dictionary(metrics) { first, _ in first }, foldCount: foldCount, patientCount: Set(patients).count)
     scores.areDeterministic = areDeterministic
-    // A mean over cells is as uncertain as the smallest cell makes it.
-    scores.maxEffectiveCount = cells.map { cells.count * patientCount(of: $0) }.min()
+    scores.strata = cells.map(patientCount(of:))
+    scores.imagesPerPatient = Double(classes.count) / Double(scores.patientCount)
     return scores
   }
 }

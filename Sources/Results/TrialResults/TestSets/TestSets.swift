@@ -227,7 +227,7 @@ extension TestSets {
       patientCounts.append(pooled.patientCount(of: images))
     }
     scores.patientCount = patientCounts.max() ?? 0
-    scores.maxEffectiveCount = patientCounts.min()
+    scores.strata = Array(patientCounts.sorted().prefix(1))
     return scores
   }
 
@@ -256,21 +256,31 @@ extension TestSets {
     }
   }
 
+  /// Returns a metric of the predictions of some models for only the images of some classes.
+  package func scores(of records: [TrialRecord], by metric: Metric, classes: Set<Int>) -> ModelScores {
+    scores(
+      of: records, like: metric,
+      selecting: { set in
+        set.subset(set.patients.indices.filter { classes.contains(set.predictions.trueClasses[$0]) })
+      }, linearize: { $1.predictions.linearized(metric.quantity) })
+  }
+
   /// Leaves out the models for which `linearize` returns `nil`, and the patients to whom it gives no weight.
   private func scores(
-    of records: [TrialRecord], like metric: Metric, linearize: (TrialRecord, Tested) -> LinearizedMetric?
+    of records: [TrialRecord], like metric: Metric, selecting select: (Tested) -> Tested? = { $0 },
+    linearize: (TrialRecord, Tested) -> LinearizedMetric?
   ) -> ModelScores {
     let trial = records.first?.trial
     var scores = ModelScores(byReplicate: [:], foldCount: trial?.experiment.source.foldCount, patientCount: 0)
     scores.areDeterministic = trial?.arm.isDeterministic == true
     scores.areStable = trial?.isStable(in: metric) == true
-    var classes: [Int: Set<Int>] = [:]
+    var classes: [Int: [Int: Int]] = [:]
     for record in records {
       scores.byReplicate[record.trial.replicate] = Self.mean(
-        over: tested(record, scope: metric.scope), addingPatientsTo: &classes
+        over: tested(record, scope: metric.scope).compactMap(select), addingPatientsTo: &classes
       ) { linearize(record, $0) }
     }
-    scores.describe(metric, patientsByClass: classes, positiveClass: trial?.experiment.source.format.positiveClass ?? 1)
+    scores.describe(metric, patientsByClass: classes)
     return scores
   }
 
@@ -279,25 +289,27 @@ extension TestSets {
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
     let sets = tested(meanOf: records, scope: metric.scope)
-    var classes: [Int: Set<Int>] = [:]
+    var classes: [Int: [Int: Int]] = [:]
     scores.byReplicate[0] = Self.mean(over: sets, addingPatientsTo: &classes) {
       $0.predictions.linearized(metric.quantity)
     }
     scores.describe(
-      metric, patientsByClass: classes, positiveClass: records[0].trial.experiment.source.format.positiveClass)
+      metric, patientsByClass: classes)
     return scores
   }
 
   /// Returns the mean of a metric over some test sets, with an influence per patient; `nil` unless all have a value.
   private static func mean(
-    over sets: [Tested], addingPatientsTo patientsByClass: inout [Int: Set<Int>],
+    over sets: [Tested], addingPatientsTo patientsByClass: inout [Int: [Int: Int]],
     linearize: (Tested) -> LinearizedMetric?
   ) -> LinearizedMetric? {
     let metrics = sets.compactMap(linearize)
     guard metrics.count == sets.count else { return nil }
     for (set, metric) in zip(sets, metrics) {
-      for (index, weight) in zip(set.patients.indices, metric.weights) where weight > 0 {
-        patientsByClass[set.predictions.trueClasses[index], default: []].insert(set.patients[index])
+      let counted = zip(set.patients.indices, metric.weights).filter { $1 > 0 }.map(\.0)
+      for (classIndex, images) in Dictionary(grouping: counted, by: { set.predictions.trueClasses[$0] }) {
+        let counts = Dictionary(images.map { (set.patients[$0], 1) }, uniquingKeysWith: +)
+        patientsByClass[classIndex, default: [:]].merge(counts, uniquingKeysWith: max)
       }
     }
     return .mean(zip(sets, metrics).map { $1.clustered(by: $0.patients) })
@@ -357,21 +369,19 @@ extension Trial {
 
 extension ModelScores {
   /// Sets the range of a metric, and the numbers of patients that limit its precision.
-  mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>], positiveClass: Int) {
+  /// - Parameter patientsByClass: for each class, the number of images that count of each patient.
+  mutating func describe(_ metric: Metric, patientsByClass: [Int: [Int: Int]]) {
     range = metric.quantity.range
     isExternal = metric.scope.contains(.external)
-    patientCount = Set(patientsByClass.values.joined()).count
-    let counts = patientsByClass.mapValues(\.count)
-    let smallest = counts.values.min() ?? 0
-    maxEffectiveCount =
+    patientCount = Set(patientsByClass.values.flatMap(\.keys)).count
+    imagesPerPatient = Double(patientsByClass.values.flatMap(\.values).reduce(0, +)) / Double(max(patientCount, 1))
+    let counts = patientsByClass.values.map(\.count).sorted()
+    strata =
       switch metric.quantity {
-      case _ where metric.method != nil: nil
-      case .sensitivity: counts[positiveClass]
-      case .specificity: counts[1 - positiveClass]
-      case .worstClassAccuracy, .worstGroupAccuracy: smallest
-      case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: nil
-      // A mean over classes, or a ranking of one against the others, is as uncertain as the smallest class makes it.
-      default: min(smallest * max(counts.count, 2), patientCount)
+      case _ where metric.method != nil: []
+      case .worstClassAccuracy, .worstGroupAccuracy: Array(counts.prefix(1))
+      case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: []
+      default: counts
       }
   }
 }

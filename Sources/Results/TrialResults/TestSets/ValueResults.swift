@@ -57,10 +57,13 @@ package struct ValueResults: Sendable {
         logits: round.logits
       )?.withPositiveClass(positiveClass).linearized(quantity)?.clustered(by: round.patients)
     }
-    let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }
-    let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { Set($0.map(\.1)) }
+    let counted: Int? = quantity == .sensitivity ? positiveClass : quantity == .specificity ? 1 - positiveClass : nil
+    let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }.filter { $0.0 == counted ?? $0.0 }
+    let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { members in
+      Dictionary(members.map { ($0.1, 1) }, uniquingKeysWith: +).mapValues { max($0 / rounds.count, 1) }
+    }
     var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
-    scores.describe(Metric(quantity), patientsByClass: patientsByClass, positiveClass: positiveClass)
+    scores.describe(Metric(quantity), patientsByClass: patientsByClass)
     return scores.mean()
   }
 }

@@ -20,6 +20,9 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
   package var robustAccuracy: Double?
 
+  /// The score; `nil` if version 2.0 or an earlier one has stored the epoch.
+  package var score: ValidationScore?
+
   /// The norms of the gradients for the epoch's first batch; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?
 
@@ -36,6 +39,6 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.gradientNorms = gradientNorms
   }
 
-  /// The accuracy by which epochs are selected. It does not reward shortcuts or neglect rare classes, if possible.
+  /// The accuracy to which `min_selection_accuracy` applies.
   package var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
 }

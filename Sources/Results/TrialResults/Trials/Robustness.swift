@@ -127,7 +127,7 @@ package struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
     rawValue = String(characters)
   }
 
-  var values: [Double?] {
+  package var values: [Double?] {
     rawValue.map { character -> Double? in
       switch character {
       case "1": return 1

@@ -54,7 +54,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   package var hasKnownOutcome: Bool { isValidated || state == .diverged || state == .failed }
 
   /// Whether the trial has ended with results on validation images.
-  package var isValidated: Bool { state == .done || state == .pruned }
+  package var isValidated: Bool { state == .done || (state == .pruned && !trial.isFinal) }
 
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
   package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
@@ -77,6 +77,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     switch state {
     case .pending: return nil
     case .diverged: return result?.divergence ?? "diverged"
+    case .pruned where trial.isFinal: return "skipped, since the search has no winner, or one without randomness"
     case .pruned: return "pruned after epoch \(result?.epochs.count ?? 0)"
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"
@@ -99,6 +100,12 @@ extension Sequence where Element == TrialRecord {
   package func included(experiment: String, arm: String) -> [TrialRecord] {
     filter { $0.isIncluded && $0.trial.experiment.name == experiment && $0.trial.arm.name == arm }
       .sortedByNumber()
+  }
+
+  /// The included records, except those of searches that final trials have replaced.
+  package var candidates: [TrialRecord] {
+    let replaced = Set(filter { $0.trial.isFinal && $0.hasKnownOutcome }.map(\.trial.armID))
+    return filter { $0.isIncluded && ($0.trial.isFinal || !replaced.contains($0.trial.armID)) }
   }
 
   /// The records of finished trials that are excluded from comparisons, ordered by trial number. Pruned trials are not

@@ -19,8 +19,14 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   package var epochs: [EpochResult]
 
-  /// The values that the sampler has chosen; `nil` unless `Arm.isAdaptive`.
+  /// The values that the sampler has chosen; `nil` unless `Trial.hasDeferredValues`.
   package var sampledValues: SettingValues?
+
+  /// See `Trial.winnerRound`.
+  package var winnerRound: Int?
+
+  /// The tested epoch with the validation results of the completed model; `nil` if `epochs` has these.
+  package var completedEpoch: EpochResult?
 
   /// The number of the epoch whose weights were tested and saved, from 1.
   package var testedEpoch: Int?
@@ -106,11 +112,19 @@ package struct TrialResult: Codable, Sendable, Equatable {
     self.featureSeconds = featureSeconds
   }
 
+  /// The result of a final trial that is not needed, since its search has no winner, or one without randomness.
+  package static var skipped: TrialResult {
+    var result = TrialResult(test: nil, testByClass: [:])
+    result.isPruned = true
+    return result
+  }
+
   /// The state of a trial with this result.
   package var state: TrialRecord.State { divergence != nil ? .diverged : isPruned ? .pruned : .done }
 
   /// The validation results of the tested epoch, or of the last one if the model was not tested.
   package var selectedEpoch: EpochResult? {
+    if let completedEpoch { return completedEpoch }
     guard let testedEpoch, epochs.indices.contains(testedEpoch - 1) else { return epochs.last }
     return epochs[testedEpoch - 1]
   }

@@ -9,8 +9,12 @@ extension TrialResult {
   /// The reason to reject this result from another machine: the first value that a trial cannot produce.
   /// - Parameter trial: the trial with the values that its sampler has chosen.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
-    guard !trial.hasUnsampledValues, sampledValues == (trial.arm.isAdaptive ? trial.sampledValues : nil) else {
-      return "sampledValues: expected \(trial.arm.isAdaptive ? "those that the sampler has chosen" : "none")"
+    if trial.finalSettings == .awaitingWinner {
+      return self == .skipped && files.isEmpty ? nil : "the trial has no winner to repeat"
+    }
+    let expectedValues = trial.hasDeferredValues ? trial.sampledValues : nil
+    guard !trial.hasUnsampledValues, sampledValues == expectedValues, winnerRound == trial.winnerRound else {
+      return "sampledValues: expected \(trial.hasDeferredValues ? "those that the sampler has chosen" : "none")"
     }
     guard [divergence != nil, isPruned, test != nil].count(where: \.self) == 1 else {
       return "expected either divergence, pruning or test"
@@ -48,7 +52,7 @@ extension TrialResult {
     guard isComplete || hasNoTestResults else {
       return "expected no results of a test, since the training is incomplete"
     }
-    return epochs.lazy.compactMap(\.rejectionReason).first
+    return epochs.lazy.compactMap(\.rejectionReason).first ?? completedEpoch?.rejectionReason
       ?? test.flatMap { rejectionReason(in: $0, of: experiment) }
   }
 
@@ -156,6 +160,7 @@ extension EpochResult {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
     return fractionError(trainingAccuracy) ?? fractionError(validationAccuracy)
       ?? balancedAccuracy.flatMap(fractionError) ?? robustAccuracy.flatMap(fractionError)
+      ?? (score?.value).flatMap(fractionError)
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first
   }
 }

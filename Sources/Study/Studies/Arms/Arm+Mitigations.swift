@@ -1,3 +1,4 @@
+import Images
 import Mitigations
 
 extension Arm {
@@ -21,8 +22,17 @@ extension Arm {
   /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
   package var mitigationWeight: Double? { mitigations.first?.weight }
 
-  /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
-  var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
+  var usesGroupDRO: Bool { mitigations.contains { $0.type == .groupDRO } }
+
+  /// Returns whether every configuration learns from the groups of a dataset.
+  package func alwaysUsesGroups(of format: ImageFormat) -> Bool {
+    alternatives.allSatisfy {
+      $0.usesGroupAdjustment || $0.usesGroupDRO || ($0.retrainsLastLayer && format.hasGroupColumn)
+    }
+  }
+
+  /// Whether a mitigation retrains the last layer on counterexamples (bias-conflicting samples).
+  package var retrainsLastLayer: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
   /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
   package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }

@@ -31,10 +31,17 @@ extension Arm {
         \(loss)`; set `classification_loss: cross_entropy`
         """
     }
+    if usesGroupDRO, let error = groupDROError { return error }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
     }
     return nil
+  }
+
+  private var groupDROError: String? {
+    if usesGroupAdjustment { return "`group_dro` and `group_adjustment` would correct the groups twice; remove one" }
+    if case .values = classWeights { return "`group_dro` weights the classes itself; remove `class_weights`" }
+    return classificationLoss == .crossEntropy ? nil : "`group_dro` needs `classification_loss: cross_entropy`"
   }
 
   /// Checks that the arm can use `refit`, which retrains the head on the training and validation images together.
@@ -78,7 +85,8 @@ extension Arm {
       return source.missingMasksError(for: ArmSetting.mitigationName)
     case .counterexamples:
       if source.customDataset?.settings.counterexampleFolder != nil { return nil }
-      return "`\(name)` needs counterexample images: set `counterexamples` in `data`"
+      if source.format.hasGroupColumn || !source.format.isResolved { return nil }
+      return "`\(name)` needs counterexample images or groups: set `counterexamples` or `group` in `data`"
     case .groups: return source.format.isResolved ? groupColumnError(for: name, on: source) : nil
     case nil: return nil
     }
@@ -108,6 +116,9 @@ extension Arm {
       if let error = backbone.layerNameError(in: mitigation.targetLayers) { return "mitigation: \(error)" }
       if let error = mitigation.unsupportedLayerError(in: backbone) { return error }
     }
+    if retrainsLastLayer, format.hasGroupColumn, network(from: backbone, for: format).lastLayerInputIndex == nil {
+      return "`last_layer_retraining` needs a network that ends with a dense layer with biases; choose another `model`"
+    }
     return unusedMasksError(for: format) ?? ensembleError ?? duplicatePoolingError ?? croppingError
       ?? replacedLayerError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
   }
@@ -122,6 +133,7 @@ extension Arm {
     guard trainsPretrainedHead else { return "needs `weights` and `trainable_layers: head`" }
     guard let plan = frozenBackbonePlan else { return "is fitted to stored features, without `augmentation`" }
     guard mitigations.allSatisfy({ $0.delayEpochs == 0 }) else { return "has no epochs, and so no `delay_epochs`" }
+    guard !usesGroupDRO else { return "has no steps, which `group_dro` needs" }
     let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
     guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }

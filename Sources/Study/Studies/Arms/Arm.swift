@@ -58,6 +58,14 @@ package struct Arm: Codable, Sendable, Equatable {
   package var lastLayerInit = LastLayerInit.nearZero
   package var batchNorm = BatchNormMode.batch
 
+  package var patientInput: PatientInput {
+    get { otherPatientInput ?? .logits }
+    set { otherPatientInput = newValue == .logits ? nil : newValue }
+  }
+
+  /// The storage of `patientInput`, which stored arms of version 2.0 lack; `nil` for the default.
+  private var otherPatientInput: PatientInput?
+
   // MARK: Images and loss
 
   package var augmentation = Augmentation()
@@ -90,7 +98,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The number of epochs, unless `patience` ends the training earlier.
   package var epochs: Int
 
-  /// The number of epochs without a higher `EpochResult.selectionAccuracy` before stopping early; `nil` to never stop.
+  /// The number of epochs without a higher `ValidationScore` before stopping early; `nil` to never stop.
   package var patience: Int?
 
   /// The rule that selects the checkpoint that is tested and saved.
@@ -132,7 +140,7 @@ extension Arm {
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
   /// Whether all seeds give the same model: it is a linear probe whose mitigations need nothing but the logits.
-  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
+  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !retrainsLastLayer }
 
   /// The number of epochs in which the learning rate still rises.
   package var warmupEpochs: Int {
@@ -140,6 +148,6 @@ extension Arm {
     Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
   }
 
-  /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
+  /// Whether epochs are compared with each other, so that the `ValidationScore` is needed after each.
   package var comparesEpochs: Bool { keep == .best || patience != nil }
 }

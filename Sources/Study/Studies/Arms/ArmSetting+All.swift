@@ -27,6 +27,17 @@ extension ArmSetting {
     return setting
   }()
 
+  private static let patientInput: ArmSetting = {
+    var setting = choice(
+      "patient_input", \.patientInput, title: "input of the classifier of patients",
+      """
+      What the [classifier of patients](testing.md#patients) reads of their images: `logits` (default), or `features`, \
+      the inputs of the head.
+      """)
+    setting.isHashed = { $0.patientInput != .logits }
+    return setting
+  }()
+
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
       "model", \.model,
@@ -192,7 +203,7 @@ extension ArmSetting {
     ArmSetting(
       "patience", \.patience, requiresGradientDescent: true,
       """
-      Ends the training after this number of epochs without a higher validation accuracy (the one that `keep: best` \
+      Ends the training after this number of epochs without a higher validation score (the one that `keep: best` \
       maximizes); `none` by default, shown as 0 in result tables. Epochs of the warm-up do not count, and \
       `lr_schedule` still spans all `epochs`.
       """,
@@ -206,9 +217,8 @@ extension ArmSetting {
     .choice(
       "keep", \.keep, title: "tested epoch", requiresGradientDescent: true,
       """
-      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
-      validation images. With masks, this is the robust accuracy: the accuracy after the irrelevant region of each \
-      image is replaced with that of an image from another class, in the worst case over these classes.
+      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest \
+      [validation score](searching.md#what-counts-as-best).
       """),
     .hyperparameter(
       "batch_size", \.batchSize, in: StudyLimits.batchSize,
@@ -220,6 +230,7 @@ extension ArmSetting {
       linear probe (`optimizer: lbfgs`), and a cross-validation. It is then the default.
       """,
       columns: [.text("refit") { "\($0.refit)" }], parsedBy: { try $0.bool() }),
+    patientInput,
   ]
 
   private static let searchSettings: [ArmSetting] = [

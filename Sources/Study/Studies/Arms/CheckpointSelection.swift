@@ -2,6 +2,6 @@
 package enum CheckpointSelection: String, Codable, Sendable, CaseIterable {
   case last
 
-  /// The epoch with the highest `EpochResult.selectionAccuracy`, which is measured on the validation images.
+  /// The epoch with the highest `ValidationScore`.
   case best
 }

@@ -32,7 +32,7 @@ extension Arm {
   package var baseName: String { sweep?.baseName ?? name }
 
   /// Whether the settings that the grids of both arms vary have the same values.
-  func hasSameGridValues(as other: Arm) -> Bool {
+  package func hasSameGridValues(as other: Arm) -> Bool {
     (sweep?.values ?? []).allSatisfy { value in
       guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }
       return otherValue == value

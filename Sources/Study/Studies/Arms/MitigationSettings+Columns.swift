@@ -13,6 +13,7 @@ extension MitigationSettings {
     column("mask") { $0.mask.rawValue },
     column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
+    .number("mitigation.step_size") { $0.mitigations.first { $0.type == .groupDRO }?.stepSize },
     // With several mitigations, these show the smallest fraction and the longest delay.
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
@@ -24,6 +25,7 @@ extension MitigationSettings {
       NumericSetting("mitigation.weight", \.mitigations[index].weight, in: StudyLimits.mitigationWeight),
       NumericSetting("mitigation.mask_fraction", \.mitigations[index].maskFraction, in: StudyLimits.fraction),
       NumericSetting("mitigation.delay_epochs", \.mitigations[index].delayEpochs, in: StudyLimits.delayEpochs),
+      NumericSetting("mitigation.step_size", \.mitigations[index].stepSize, in: StudyLimits.stepSize),
     ]
   }
 

@@ -11,6 +11,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   /// The sample size and inclusion criteria of an experiment, which affect p-values.
   package struct Criteria: Codable, Sendable, Equatable {
     package var trialsPerArm: Int
+    package var finalTrials: Int?
     package var minValidationAccuracy: Double
 
     /// The minimum of the validation accuracy that is used for model selection, `EpochResult.selectionAccuracy`.
@@ -18,6 +19,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 
     init(_ experiment: Experiment) {
       trialsPerArm = experiment.trialsPerArm
+      finalTrials = experiment.finalTrials
       minValidationAccuracy = experiment.minValidationAccuracy
       minSelectionAccuracy = experiment.minSelectionAccuracy
     }

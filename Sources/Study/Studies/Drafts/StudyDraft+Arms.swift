@@ -36,9 +36,14 @@ extension StudyDraft {
     return [.field("comparisons", .block([.item(comparison)]))]
   }
 
+  /// Whether patients are classified by the features of several views, as the phases of a heart need. The arms are then
+  /// those that remove a shortcut from the features too.
+  var comparesViews: Bool { scan.hasViews && regionSource == .objectMasks && options.counterexamples == nil }
+
   /// The meaning of `mitigation: recommended` for the masks of the folder.
   private var recommended: MitigationKind {
-    .recommended(masksMarkObjects: regionSource == .objectMasks, isBackboneFrozen: isPretrained)
+    .recommended(
+      masksMarkObjects: regionSource == .objectMasks, isPretrained: isPretrained, isBackboneFrozen: isPretrained)
   }
 
   private func mitigatedArms(after check: ConfounderCheckResult) -> [YAMLEntry] {
@@ -55,7 +60,7 @@ extension StudyDraft {
   /// The arms whose mitigations need to know the relevant region of each image.
   private var regionArms: [YAMLEntry] {
     // By gradient descent, `cam_variance` is much slower than its pooling alone, which gives most of its gain.
-    let pooled = arm(hasLinearProbes ? .camVariance : .regionPooling)
+    let pooled = arm(hasLinearProbes && !comparesViews ? .camVariance : .regionPooling)
     let exchange: [YAMLEntry] = [
       .comment("Recommended for masks of artifacts. Trains with the irrelevant regions of other images, slowly:"),
       .disabled(arm(.backgroundExchange)),

@@ -22,7 +22,7 @@ extension StudyDraft {
       .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
       .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
     ]
-    entries += modelEntries + trainingEntries + [evaluationEntry(after: check)]
+    entries += modelEntries + trainingEntries + patientEntries + [evaluationEntry(after: check)]
     entries.append(
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
@@ -74,6 +74,11 @@ extension StudyDraft {
       .field("weights", .text(weights), comment: "pretrained"),
       .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
     ]
+  }
+
+  private var patientEntries: [YAMLEntry] {
+    guard comparesViews else { return [] }
+    return [.field("patient_input", "features", comment: "lets the classifier of patients compare their views")]
   }
 
   /// The settings that the options of the command need. They apply to all arms.

@@ -24,6 +24,9 @@ package struct DataChoices: Codable, Sendable, Equatable {
       layout: dataset.settings.source.layout, patients: dataset.settings.patients.patterns,
       hasPatients: dataset.format.patients.maxFileCount > 0, format: dataset.format)
     if let subject = experiment.source.subject { add(experiment.evaluation.swapTest, for: subject) }
+    if dataset.format.patients.isRequired {
+      lines.append("patient_input: \(experiment.alternatives.map(\.patientInput.rawValue).uniqued().list("or"))")
+    }
     lines += experiment.alternatives.compactMap(\.recommendation?.name).uniqued().map {
       "mitigation: `recommended` is \($0)"
     }

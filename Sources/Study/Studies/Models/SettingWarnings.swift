@@ -53,6 +53,13 @@ extension Experiment {
         "the variance loss compares the backgrounds of a batch, and needs several images; set `batch_size: 16`",
         about: arm)
     }
+    if arm.patientInput == .features, arm.mitigatesOnlyLogits {
+      warnings.add(
+        """
+        the classifier of patients reads features, from which it can learn the shortcut again; set \
+        `patient_input: logits` for all arms
+        """, about: arm)
+    }
     let needsUniformLastLayer = arm.mitigations.contains { $0.type.needsUniformLastLayer && $0.weight > 0 }
     if needsUniformLastLayer, arm.lastLayerInit == .nearZero {
       warnings.add(

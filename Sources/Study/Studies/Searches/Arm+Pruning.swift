@@ -9,11 +9,12 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
 }
 
 extension Arm {
+  /// Whether a part of the model is trained only after the last epoch, so that no epoch has the model's results.
+  private var trainsAfterLastEpoch: Bool { retrainsLastLayer || mitigations.contains(where: \.isEnsemble) }
+
   /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It is `nil`
   /// without a pruner, for a linear probe, and if a part of the model is trained only after the last epoch.
   package var firstPrunableEpoch: Int? {
-    // Last-layer retraining and ensembles finish the model only after the epochs that a pruner compares.
-    let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
     return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
@@ -27,17 +28,12 @@ extension Arm {
 extension Experiment {
   /// Returns an error message if pruning the trials of an arm would bias the results; otherwise `nil`.
   func pruningError(for arm: Arm) -> String? {
-    guard arm.pruner != .none else { return nil }
-    guard arms.count == 1 else {
-      return """
-        the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \
-        pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
-        """
-    }
+    // Final trials are never pruned.
+    guard arm.pruner != .none, finalTrials == nil else { return nil }
     // Linear probes are never pruned, which `FieldUsage` reports.
     guard !arm.samplesTunedHyperparameters, !arm.alternatives.allSatisfy(\.isLinearProbe) else { return nil }
     return """
-      the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \
+      the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; set `pruner: none`, \
       or give a setting a range or a `{choice: [...]}`; a narrow range of learning rates also needs `sampler: sobol`
       """
   }

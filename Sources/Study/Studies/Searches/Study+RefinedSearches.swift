@@ -32,7 +32,7 @@ extension Study {
         var stages = old.earlierStages ?? []
         guard !changes.isEmpty else { return arm.continuing(stages) }
         guard isAlone, old.name == arm.name, changes.allSatisfy(\.isOfSearchSpace) else { return arm }
-        let rounds = Set(try finishedTrials().filter { $0.armID == id }.map(\.round)).subtracting(
+        let rounds = Set(try finishedTrials().filter { $0.armID == id && !$0.isFinal }.map(\.round)).subtracting(
           stages.flatMap(\.rounds))
         if !rounds.isEmpty { stages.append(SearchStage(arm: old.currentStage, rounds: rounds.sorted())) }
         return arm.continuing(stages)

@@ -18,6 +18,10 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The study file's `trials_per_arm` if it was rounded up to a multiple of the number of folds; otherwise `nil`.
   package var requestedTrialsPerArm: Int?
 
+  /// The number of seeds with which the winner of each search is trained again; `nil` if a search is represented by
+  /// the trial that has won it.
+  package var finalTrials: Int?
+
   /// The validation accuracy below which models are excluded from comparisons; 0 excludes none.
   package var minValidationAccuracy: Double
 

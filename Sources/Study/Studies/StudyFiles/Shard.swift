@@ -35,6 +35,9 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   /// Returns an error message if the trials cannot be trained independently of each other; otherwise `nil`.
   package static func reasonNotShardable(of trials: [Trial]) -> String? {
+    if trials.contains(where: \.repeatsWinner) {
+      return "the final trials depend on all trials of their search; remove `final_trials`"
+    }
     if let arm = trials.first(where: \.arm.isAdaptive)?.arm {
       return "arm `\(arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
     }

@@ -44,7 +44,7 @@ package struct StudyFile {
     self.text = text
     // Without `directoryHint`, paths would be resolved against the parent directory.
     self.directory = URL(filePath: directory.path, directoryHint: .isDirectory)
-    root = try DocumentField(document: text, file: name, expected: "a study")
+    root = try DocumentField(document: text, file: name, expected: "a study").nestingSettingPaths()
     unresolved = try Study(root, context: nil)
   }
 

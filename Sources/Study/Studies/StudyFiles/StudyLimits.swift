@@ -6,6 +6,7 @@ enum StudyLimits {
   static let equivalenceMargin = 0.001...0.5
   static let batchSize = 1...1024
   static let mitigationWeight = 0...1e6
+  static let stepSize = 0.0...10
 
   /// The learning rates with which training in single precision makes progress.
   static let learningRate = 1e-12...10.0

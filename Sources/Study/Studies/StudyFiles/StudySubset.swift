@@ -27,7 +27,7 @@ extension Study {
   /// The experiments of the full study, of which a subset may be run.
   package var fullExperiments: [Experiment] { subset?.fullExperiments ?? experiments }
 
-  package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count } }
+  package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialCount } }
 
   /// Returns what is expected of the number of images per split, such as `a multiple of 4`; `nil` if `count` is valid.
   fileprivate func unmetRequirement(imagesPerSplit count: Int) -> String? {
@@ -50,6 +50,7 @@ extension Study {
     subset = StudySubset(trialsPerArm: trials, imagesPerSplit: images, fullExperiments: experiments)
     for index in experiments.indices {
       experiments[index].trialsPerArm = min(experiments[index].trialsPerArm, trials ?? .max)
+      experiments[index].finalTrials = experiments[index].finalTrials.map { min($0, trials ?? .max) }
       experiments[index].images = experiments[index].images.limited(to: images ?? .max)
     }
   }

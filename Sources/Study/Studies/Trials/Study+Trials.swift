@@ -15,7 +15,7 @@ extension Study {
         let stages = arm.stages
         let digests = stages.map(\.alternativesDigest)
         let useBFloat16 = stages.map { experiment.usesBFloat16 && experiment.gainsFromBFloat16($0) }
-        for replicate in 0..<experiment.trialsPerArm {
+        for replicate in 0..<experiment.searchTrialCount(of: arm) {
           let padding = String(repeating: "0", count: digits - "\(replicate)".count)
           let id = "\(experiment.name)-\(arm.name)-\(padding)\(replicate)"
           let stage = arm.stageIndex(ofRound: replicate / (experiment.source.foldCount ?? 1))
@@ -25,6 +25,12 @@ extension Study {
           if stage != nil { trial.fixedValues = arm.fixedValues(of: trial.arm) }
           trial.alternativesDigest = digests[index]
           trial.experiment.usesBFloat16 = useBFloat16[index]
+          trials.append(trial)
+        }
+        for index in 0..<experiment.finalTrialCount(of: arm) {
+          var trial = finalTrial(index, number: trials.count, of: arm, in: experiment)
+          trial.replicate += fullExperiment.trialsPerArm
+          trial.experiment.usesBFloat16 = useBFloat16[0]
           trials.append(trial)
         }
       }
@@ -53,14 +59,23 @@ extension Study {
   }
 
   /// Returns one of the trials with other sampled values; `nil` if they are not in the search space of its arm.
-  package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
-    let arms = experiments.first { $0.name == trial.experiment.name }?.arms
-    guard let arm = arms?.first(where: { $0.name == trial.arm.name }) else { return nil }
-    let stage = arm.stages[arm.stageIndex(ofRound: trial.round) ?? 0]
+  /// - Parameter winnerRound: the round from which the values come, if the trial `repeatsWinner`.
+  package func applying(_ values: SettingValues, to trial: Trial, winnerRound: Int? = nil) -> Trial? {
+    guard let experiment = experiments.first(where: { $0.name == trial.experiment.name }),
+      let arm = experiment.arms.first(where: { $0.name == trial.arm.name }), trial.repeatsWinner == (winnerRound != nil)
+    else { return nil }
+    let stageIndex = arm.stageIndex(ofRound: winnerRound ?? trial.round)
+    let stage = arm.stages[stageIndex ?? 0]
     guard let index = stage.searchSpace.subspaceIndex(of: values) else { return nil }
     var trial = trial
     trial.arm = stage.alternative(at: index).applyingNumbers(of: values)
     trial.sampledValues = values
+    if trial.isFinal { trial.arm.pruner = .none }
+    if let winnerRound {
+      trial.finalSettings = .winner(round: winnerRound)
+      trial.searchStage = stageIndex
+      trial.experiment.usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(stage)
+    }
     if trial.searchStage != nil { trial.fixedValues = arm.fixedValues(of: trial.arm) }
     return trial
   }
@@ -68,6 +83,17 @@ extension Study {
   /// Returns the seed of the Sobol sequence and of the Bayesian sampler, which is the same for all arms.
   package func searchSeed(of experiment: Experiment) -> UInt64 {
     RandomGenerator.derive(seed, "experiment", experiment.name, "search")
+  }
+
+  /// Its ID, its seed and its placeholders, and so its identity, stay the same if the search is extended or refined.
+  private func finalTrial(_ index: Int, number: Int, of arm: Arm, in experiment: Experiment) -> Trial {
+    let id = "\(experiment.name)-\(arm.name)-final-\(index < 10 ? "0" : "")\(index)"
+    var trial = trial(number: number, id: id, replicate: index, of: arm.stages[0], in: experiment)
+    trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
+    trial.arm.pruner = .none
+    trial.finalSettings = arm.samplesTunedHyperparameters ? .awaitingWinner : .fixed
+    if trial.repeatsWinner { trial.sampledValues = [:] }
+    return trial
   }
 
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {

@@ -54,7 +54,7 @@ extension Trial {
 
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
-    let mayUseGroups = arm.alwaysAdjustsForGroups || hasDeferredChoice
+    let mayUseGroups = arm.alwaysUsesGroups(of: experiment.source.format) || hasDeferredChoice
     // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil

@@ -38,18 +38,16 @@ extension Trial {
       return branch
     }
   }
-
-  /// Whether a mitigation protects the logits, while the features may still show the shortcut. A `PatientClassifier`
-  /// must then take the logits as its input, since the features would bypass the mitigation.
-  package var mitigatesOnlyLogits: Bool {
-    let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigations.contains { $0.type == .camVariance }
-    // Group logit adjustment uses neither, and does not count: `PatientClassifier` applies the same offsets itself.
-    let usesHeatmapsOrEditedImages = arm.mitigations.contains { $0.implementation.input != .nothing && $0.weight > 0 }
-    return retrainsOrPenalizesHead || usesHeatmapsOrEditedImages
-  }
 }
 
 extension Arm {
+  /// Whether a mitigation protects the logits, while the features may still show the shortcut.
+  package var mitigatesOnlyLogits: Bool {
+    // Group logit adjustment does not count: `PatientClassifier` applies the same offsets itself.
+    retrainsLastLayer || usesGroupDRO || mitigations.contains { $0.implementation.input != .nothing && $0.weight > 0 }
+      || mitigations.contains { $0.type == .camVariance }
+  }
+
   /// Returns a network with the head that the mitigations need.
   func network(from baseNetwork: Network, for format: ImageFormat) -> Network {
     mitigations.reduce(baseNetwork) { $1.implementation.replacingHead(of: $0, for: format) }

@@ -116,6 +116,7 @@ extension Experiment {
       source.customDataset.flatMap { nameError($0.fileDigest, of: "the digest of the images") },
       source.foldCount.flatMap { (1...Study.maxTrials).error(for: $0, of: "folds") },
       (1...Study.maxTrials).error(for: trialsPerArm, of: "trials_per_arm"),
+      finalTrials.flatMap { (1...Study.maxTrials).error(for: $0, of: "final_trials") },
       StudyLimits.fraction.error(for: minValidationAccuracy, of: "min_validation_accuracy"),
       (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
       evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },

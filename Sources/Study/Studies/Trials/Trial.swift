@@ -28,6 +28,9 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The sampled hyperparameters, except conditional ones that do not apply to the sampled categorical values.
   package var sampledValues: SettingValues = [:]
 
+  /// The origin of the settings if the trial is final; otherwise `nil`.
+  package var finalSettings: FinalSettings?
+
   /// The index of the trial's search space in `Arm.stages`; `nil` unless the search was refined.
   package var searchStage: Int?
 
@@ -65,8 +68,13 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
-  /// Whether a Bayesian sampler has yet to choose the trial's values, which it does when the trial begins.
-  package var hasUnsampledValues: Bool { arm.isAdaptive && sampledValues.isEmpty }
+  /// Whether the coordinator chooses the trial's values when it begins: those of a Bayesian sampler, or of a winner.
+  package var hasDeferredValues: Bool { arm.isAdaptive || repeatsWinner }
+
+  /// Whether the coordinator has yet to do so.
+  package var hasUnsampledValues: Bool {
+    isFinal ? finalSettings == .awaitingWinner : arm.isAdaptive && sampledValues.isEmpty
+  }
 
   /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
   var hasDeferredChoice: Bool { alternativesDigest != nil }

@@ -163,6 +163,7 @@ package final class Coordinator {
     }
     configuration.dismissesIdleWorkers = options.dismissesIdleWorkers
     configuration.order = options.order
+    configuration.prerequisites = options.prerequisites
     configuration.formerOwners = try store.owners()
     // The workers of one machine share their files without the coordinator.
     if options.endpoint?.usesNetwork == true { configuration.fileSharing = options.fileSharing }

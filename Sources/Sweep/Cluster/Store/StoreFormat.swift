@@ -23,6 +23,8 @@ package struct StoreFormat: Sendable {
       { try $0.execute("ALTER TABLE trial ADD COLUMN epochs TEXT") },
       // Arms may have another `globalPool` and further kinds of augmentation, which 2.0 would ignore.
       { _ in },
+      // Studies may have final trials, and epochs have their validation score.
+      { _ in },
     ])
 
   /// The version of heatsweep 1.0, whose tables are `StoreSchema.tables`. Lower ones are those of 0.x.

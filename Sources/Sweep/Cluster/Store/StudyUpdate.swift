@@ -105,6 +105,15 @@ extension StudyStore {
     }
   }
 
+  /// Removes the reported epochs of trials, whose next attempts report theirs from the first one on.
+  package func removeEpochs(of numbers: [Int]) throws {
+    try writeTransaction {
+      for number in numbers {
+        try database.writeRows(of: "trial", "UPDATE trial SET epochs = NULL WHERE number = ?", [number])
+      }
+    }
+  }
+
   /// Cancels trials that are not finished. No coordinator may be running.
   package func cancel(_ numbers: [Int]) throws {
     let unfinished = try trials().filter { numbers.contains($0.number) && !$0.state.isFinal }

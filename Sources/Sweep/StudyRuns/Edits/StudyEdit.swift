@@ -73,7 +73,7 @@ struct StudyEdit {
   }
 
   private var trialSummary: String {
-    let retrainedCount = reevaluations.count { $0.result.trainingVersion != TrainingVersion.current }
+    let retrainedCount = reevaluations.count { !Self.keepsModel($0) }
     let counts = [
       (count: edited.trials.count - matches.count, label: "new"),
       (count: reevaluations.count - retrainedCount, label: "evaluated again"),
@@ -103,17 +103,20 @@ struct StudyEdit {
     try store.update(to: serializedStudy, matching)
   }
 
+  /// A model is trained again if it is from another version of the training code, or if another score chose its epoch.
+  private static func keepsModel(_ reevaluation: Reevaluation) -> Bool {
+    let (match, result) = reevaluation
+    let mayCompareEpochs = match.new.arm.comparesEpochs || result.testedEpoch != result.epochs.count
+    return result.trainingVersion == TrainingVersion.current
+      && (!mayCompareEpochs || match.new.experiment.hasSameValidationScore(as: match.old.experiment))
+  }
+
   /// Writes the checkpoints from which finished models are evaluated again, and returns them by stored trial number.
-  /// Models from another version of the training code get none, and are trained again.
   private func makeCheckpoints() throws -> [Int: TrialFile] {
     var checkpoints: [Int: TrialFile] = [:]
-    for (match, result) in reevaluations where result.trainingVersion == TrainingVersion.current {
-      let trial = result.sampledValues.flatMap { edited.study.applying($0, to: match.new) } ?? match.new
-      let directory = OutputEntry.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
+    for (match, result) in reevaluations where Self.keepsModel((match, result)) {
       do {
-        let name = try Checkpoints(directory: directory).save(result, of: trial)
-        let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
-        checkpoints[match.stored.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
+        checkpoints[match.stored.number] = try edited.saveCheckpoint(of: result, for: match.new, id: match.stored.id)
       } catch let error as WeightsError {
         throw HeatsweepError("\(error); restore the weights file, or revert the edit of `evaluation` or `data`")
       }

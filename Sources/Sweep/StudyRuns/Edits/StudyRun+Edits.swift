@@ -1,7 +1,10 @@
 import Cluster
 import Coordination
 import Files
+import Foundation
 import Studies
+import Training
+import TrialResults
 
 extension StudyRun {
   /// Applies the edits of the study file since the last run to the output directory, which must be locked. If the
@@ -20,6 +23,17 @@ extension StudyRun {
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
   }
 
+  /// Writes the checkpoint from which a finished model is evaluated again.
+  /// - Parameter id: the ID under which the trial is stored.
+  /// - Throws: `WeightsError` if the model's file is missing or damaged.
+  func saveCheckpoint(of result: TrialResult, for planned: Trial, id: String) throws -> TrialFile {
+    let trial = result.sampledValues.flatMap { study.applying($0, to: planned, winnerRound: result.winnerRound) }
+    let folder = OutputEntry.modelDirectory(ofTrial: id, in: directory)
+    let name = try Checkpoints(directory: folder).save(result, of: trial ?? planned)
+    let bytes = try Data(contentsOf: folder.appending(path: name), options: .mappedIfSafe)
+    return TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
+  }
+
   /// Whether the stored study is identical to this one.
   package var isStored: Bool { (try? StoreHeader(directory: directory)).map { !differs(from: $0) } ?? false }
 
@@ -30,11 +44,14 @@ extension StudyRun {
     // Cancelling the last trials of a stopped study does not end it. The next run does.
     let lastState = try StoreHeader(directory: directory).lastRunState
     guard status.state == .complete || (status.state == .incomplete && lastState == .incomplete) else { return false }
+    return try StoredStudy(directory: directory).trials.allSatisfy(isSettled)
+  }
+
+  /// Returns whether this run leaves a trial as it is.
+  func isSettled(_ trial: StoredTrial) -> Bool {
     let lastingReasons: [String?] = timeLimits.lastingCauses.map(\.description)
-    return try StoredStudy(directory: directory).trials.allSatisfy { trial in
-      trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
-        || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))
-    }
+    return trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
+      || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))
   }
 
   private func differs(from old: StoreHeader) -> Bool {

@@ -12,7 +12,7 @@ extension StudyDirectory {
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void, executor: ExternalTestJob.Executor
   ) throws {
     let jobs = try study.experiments.compactMap { experiment -> ExternalTestJob? in
-      let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
+      let included = records.candidates.filter { $0.trial.experiment.name == experiment.name }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
       var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)

@@ -63,18 +63,27 @@ package struct RelatedObjects {
     return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
   }
 
-  /// Returns the images of a class that have a mask.
-  private func masked(in classIndex: Int) -> [Int] {
-    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
+  /// Whether the class can be predicted from the look of the irrelevant regions, or from whether images have any.
+  var irrelevantRegionsRevealClass: Bool {
+    let counts = 5...100
+    let presence = sample(perClass: counts, withMasks: false) { [images.hasIrrelevantPixels($0) ? 1.0 : 0] }
+    let looks = sample(perClass: counts) {
+      images.appearance(of: $0, ignoring: images.irrelevantPixels(of: $0).inverted)
+    }
+    return [images.format.masksMarkIrrelevantRegion ? presence : nil, looks].compactMap(\.self).contains {
+      explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) > Self.minExplained
+    }
   }
 
-  /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
+  /// Measures some images of each class; `nil` if a class has too few that can be measured.
   private func sample<Value>(
-    perClass counts: ClosedRange<Int>, _ measure: (Int) -> Value?
+    perClass counts: ClosedRange<Int>, withMasks: Bool = true, _ measure: (Int) -> Value?
   ) -> [(classIndex: Int, value: Value)]? {
     let classes = images.format.classes.indices
     let chosen = classes.flatMap { classIndex in
-      let members = masked(in: classIndex)
+      let members = (0..<images.count).filter {
+        images.classIndices[$0] == classIndex && (images.hasMask[$0] || !withMasks)
+      }
       let count = min(members.count, counts.upperBound)
       return (0..<count).map { members[$0 * members.count / count] }
     }

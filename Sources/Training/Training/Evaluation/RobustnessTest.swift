@@ -7,6 +7,20 @@ import TrialResults
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
 package struct RobustnessTest {
+  /// The images of each class whose irrelevant regions are pasted into others.
+  package enum Donors: Sendable {
+    case all
+
+    /// The correctly classified half with the highest confidence. These have the shortcut even if other test images
+    /// lack it. For heads on frozen layers, the probe of their `SharedEvaluation` classifies them.
+    case typical
+
+    /// Without a shortcut in the training images, typical donors would only be those whose noise sways the model most.
+    package init(for training: ImageDataset) {
+      self = RelatedObjects(training).irrelevantRegionsRevealClass ? .typical : .all
+    }
+  }
+
   /// The maximum number of classes with which heads share the images of all pairs of classes. With more, most of these
   /// images would serve no head.
   static let maxSharedClassCount = 5
@@ -23,30 +37,36 @@ package struct RobustnessTest {
   /// artifact.
   let imagesWithKnownRegion: [Int]
 
-  /// The images of each class whose irrelevant regions are pasted into others: the correctly classified half with the
-  /// highest confidence. If the model relies on irrelevant regions, it associates these with the class. For heads on
-  /// frozen layers, the probe of their `SharedEvaluation` classifies them.
+  /// The `Donors` of each class.
   private var sourceImages: [[Int]] = []
 
   /// - Parameter decisions: the decisions of the model on the unchanged images.
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
-  package init?(_ model: TrainedModel, on images: ImageDataset, decisions: [Decision], seed: UInt64) throws {
+  package init?(_ model: TrainedModel, on images: ImageDataset, decisions: [Decision], donors: Donors, seed: UInt64)
+    throws
+  {
     let classifier = EditedImageClassifier(models: [model], isCancelled: { false })
-    try self.init(classifier, on: BatchedImages(images), decisions: decisions, seed: seed)
+    try self.init(classifier, on: BatchedImages(images), decisions: decisions, donors: donors, seed: seed)
   }
 
-  init?(_ classifier: EditedImageClassifier, on input: BatchedImages, decisions: [Decision], seed: UInt64) throws {
+  init?(
+    _ classifier: EditedImageClassifier, on input: BatchedImages, decisions: [Decision], donors: Donors, seed: UInt64
+  ) throws {
     let images = input.images
     guard let (hasIrrelevantRegion, known) = Self.regions(of: images) else { return nil }
-    let ranking = try classifier.shared?.probeDecisions(on: input) ?? decisions
     interventions = RegionInterventions(classifier, images: images)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
     self.seed = seed
-    let margins = margins(ranking, Array(0..<images.count))
     sourceImages = images.format.classes.indices.map { classIndex in
-      let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted { first, second in
+      known.filter { images.classIndices[$0] == classIndex }
+    }
+    guard donors == .typical else { return }
+
+    let margins = margins(try classifier.shared?.probeDecisions(on: input) ?? decisions, Array(0..<images.count))
+    sourceImages = sourceImages.map { members in
+      let imagesOfClass = members.sorted { first, second in
         margins[first] == margins[second] ? first < second : margins[first] > margins[second]
       }
       let correctCount = imagesOfClass.count { margins[$0] > 0 }

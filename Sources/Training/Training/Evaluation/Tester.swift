@@ -18,6 +18,7 @@ package struct Tester {
 
   /// What the model shares with the other heads on its frozen layers; `nil` if it runs all layers itself.
   var shared: SharedEvaluation?
+  var donors = RobustnessTest.Donors.typical
 
   /// Receives the images on which the evaluation continues, such as `test images`.
   var willEvaluate: (_ images: String) -> Void = { _ in }
@@ -183,7 +184,7 @@ package struct Tester {
     var robustness = Robustness(.undefined)
     if plan.skipsRobustness {
       if RobustnessTest.applies(to: images) { robustness = Robustness(.unreliable(.notTested)) }
-    } else if let test = try RobustnessTest(classifier, on: input, decisions: decisions, seed: seed) {
+    } else if let test = try RobustnessTest(classifier, on: input, decisions: decisions, donors: donors, seed: seed) {
       willEvaluate("test images with changed regions")
       robustness = try test.run()
     }

@@ -19,6 +19,7 @@ package struct DataLoader {
   package struct Batch {
     package let input: ModelInput.Values
     let classes: [Int]
+    let subgroups: [Int]
 
     /// The mitigations' offsets to the logits, image by image; empty if there are none.
     let logitOffsets: [Float]
@@ -34,6 +35,7 @@ package struct DataLoader {
   private let batchSize: Int
   private let imageShape: Shape
   private let augmentation: Augmentation
+  private let balancesSubgroups: Bool
 
   /// The mitigations' offsets to the logits of each training image; empty if there are none.
   private let logitOffsets: [[Float]]
@@ -46,6 +48,7 @@ package struct DataLoader {
     batchSize = arm.batchSize
     imageShape = network.inputShape
     augmentation = arm.augmentation
+    balancesSubgroups = arm.mitigations.subgroupStepSize != nil
     mitigations = arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     logitOffsets = arm.mitigations.logitOffsets(of: images.training)
   }
@@ -57,8 +60,22 @@ package struct DataLoader {
 
   /// Returns the indices of the images of each batch of an epoch.
   package func shuffledIndices(using random: inout RandomGenerator) -> [[Int]] {
-    let order = random.permutation(of: trainingImages.count)
+    let order = balancesSubgroups ? balancedOrder(using: &random) : random.permutation(of: trainingImages.count)
     return ImageBatch.ranges(order.count, size: batchSize).map { Array(order[$0]) }
+  }
+
+  /// Returns as many images as there are, for which the subgroups take turns. Each is shuffled whenever it is used up.
+  private func balancedOrder(using random: inout RandomGenerator) -> [Int] {
+    let subgroups = trainingImages.imagesBySubgroup
+    var remaining = subgroups.map { _ in [Int]() }
+    var order: [Int] = []
+    while order.count < trainingImages.count {
+      for subgroup in random.permutation(of: subgroups.count) {
+        if remaining[subgroup].isEmpty { remaining[subgroup] = random.permutation(of: subgroups[subgroup].count) }
+        order.append(subgroups[subgroup][remaining[subgroup].removeLast()])
+      }
+    }
+    return Array(order.prefix(trainingImages.count))
   }
 
   /// Calls `body` with the position and the contents of each of some batches, while the next ones are loaded.
@@ -67,11 +84,13 @@ package struct DataLoader {
   ///   - epoch: the index of the epoch, from 0.
   package func forEachBatch(_ batches: ArraySlice<[Int]>, epoch: Int, _ body: (Int, Batch) throws -> Void) throws {
     try prefetcher.forEach(Array(batches.indices)) { position in
-      try load(batches[position], epoch: epoch)
+      // An image that is drawn several times in an epoch gets another augmentation in each batch.
+      try load(batches[position], epoch: epoch, draw: balancesSubgroups ? epoch * batchCount + position : epoch)
     } body: { position, loaded in
       let indices = batches[position]
       let batch = Batch(
         input: try input.values(loaded.input), classes: trainingImages.classIndices(indices),
+        subgroups: indices.map(trainingImages.subgroup),
         logitOffsets: logitOffsets.isEmpty ? [] : indices.flatMap { logitOffsets[$0] }, mitigations: loaded.mitigations)
       try body(position, batch)
     }
@@ -79,39 +98,44 @@ package struct DataLoader {
 
   /// Returns the pixels of an image after all mitigations have changed it.
   func changedPixels(of image: Int, epoch: Int) -> [Float] {
-    pixels(at: 0, of: [image], changedBy: masked(mitigations, for: [image], epoch: epoch), epoch: epoch)
+    pixels(at: 0, of: [image], changedBy: masked(mitigations, for: [image], draw: epoch), epoch: epoch, draw: epoch)
   }
 
-  private func load(_ batch: [Int], epoch: Int) throws -> (input: PendingTensor, mitigations: [MaskedMitigation]) {
-    let active = masked(mitigations.filter { epoch >= $0.delayEpochs }, for: batch, epoch: epoch)
+  /// - Parameter draw: the number on which the augmentation of an image depends.
+  private func load(_ batch: [Int], epoch: Int, draw: Int) throws -> (
+    input: PendingTensor, mitigations: [MaskedMitigation]
+  ) {
+    let active = masked(mitigations.filter { epoch >= $0.delayEpochs }, for: batch, draw: draw)
     if let features = input.features {
       // There may be several versions of all images, one after the other.
       let first = epoch % input.versionCount * trainingImages.count
       return (try features.load(batch.map { first + $0 }), active)
     }
     let images = PendingTensor(stacking: batch.count, of: imageShape) {
-      pixels(at: $0, of: batch, changedBy: active, epoch: epoch)
+      pixels(at: $0, of: batch, changedBy: active, epoch: epoch, draw: draw)
     }
     return (images, active)
   }
 
-  private func masked(_ mitigations: [AppliedMitigation], for batch: [Int], epoch: Int) -> [MaskedMitigation] {
+  private func masked(_ mitigations: [AppliedMitigation], for batch: [Int], draw: Int) -> [MaskedMitigation] {
     mitigations.map { applied in
       let masks = applied.masks
       guard augmentation.changesImages else { return (applied, masks.masks(of: batch)) }
       // With `MaskKind.otherImage`, the masks of other images need the transforms of the images that get them.
       let augmented = augmentation.applyToMasks(
-        of: masks.maskedImages(masks.sources(of: batch)), seeds: batch.map { augmentationSeed(of: $0, epoch: epoch) })
+        of: masks.maskedImages(masks.sources(of: batch)), seeds: batch.map { augmentationSeed(of: $0, draw: draw) })
       return (applied, masks.masks(of: batch, augmented: augmented))
     }
   }
 
   /// Returns an image of a batch after its augmentation and the changes of some mitigations.
-  private func pixels(at position: Int, of batch: [Int], changedBy active: [MaskedMitigation], epoch: Int) -> [Float] {
+  private func pixels(at position: Int, of batch: [Int], changedBy active: [MaskedMitigation], epoch: Int, draw: Int)
+    -> [Float]
+  {
     let index = batch[position]
     let channels = imageShape[2]
     var pixels = augmentation.pixels(
-      of: index, in: trainingImages, channels: channels, seed: augmentationSeed(of: index, epoch: epoch))
+      of: index, in: trainingImages, channels: channels, seed: augmentationSeed(of: index, draw: draw))
     for (applied, masks) in active where applied.mitigation.input == .changedImages {
       let image = BatchImage(at: position, of: masks, epoch: epoch, trialSeed: seed, channels: channels) {
         [pixels] in pixels
@@ -121,8 +145,8 @@ package struct DataLoader {
     return pixels
   }
 
-  private func augmentationSeed(of image: Int, epoch: Int) -> UInt64 {
-    RandomGenerator.derive(seed, "augmentation", "\(epoch)", "\(image)")
+  private func augmentationSeed(of image: Int, draw: Int) -> UInt64 {
+    RandomGenerator.derive(seed, "augmentation", "\(draw)", "\(image)")
   }
 }
 

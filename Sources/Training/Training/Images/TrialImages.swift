@@ -13,7 +13,7 @@ package struct TrialImages: Sendable {
   /// The same sets with all slices of the validation volumes, on which decisions on patients are calibrated.
   let withWholeVolumes: ImageSets
 
-  /// The counterexamples, with as many other images of each class; `nil` without counterexamples.
+  /// See `RetrainableModel.counterexamples`.
   let counterexamples: ImageSets?
 
   /// The `ImageSets.digest` of the images.
@@ -25,10 +25,13 @@ package struct TrialImages: Sendable {
   let maskCache = MitigationMasks.Cache()
 
   package init(_ sets: ImageSets) {
-    let separated = sets.separatingCounterexamples
+    self.init(sets, separated: sets.separatingCounterexamples.map { ($0, $1) })
+  }
+
+  private init(_ sets: ImageSets, separated: (heldOut: ImageSets, others: ImageSets)?) {
     withWholeVolumes = separated?.others ?? sets
     self.sets = withWholeVolumes.withoutUnselectedSlices
-    counterexamples = separated?.balanced
+    counterexamples = separated?.heldOut
     digest = sets.digest
   }
 
@@ -37,6 +40,12 @@ package struct TrialImages: Sendable {
     withWholeVolumes = sets
     self.counterexamples = counterexamples
     digest = sets.digest
+  }
+
+  /// Returns the images with half of the validation patients as counterexamples, if they have groups.
+  func halvingValidation(seed: UInt64) -> TrialImages {
+    guard sets.training.format.hasGroupColumn else { return self }
+    return TrialImages(withWholeVolumes, separated: withWholeVolumes.halvingValidation(seed: seed))
   }
 
   /// Returns the same selections of changed images; see `ImageSets.selected(from:)`.

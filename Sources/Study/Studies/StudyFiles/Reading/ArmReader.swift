@@ -70,7 +70,8 @@ struct ArmReader {
     let source = experiment.source
     let hasAttention = arm.isPretrained && model.network?.hasAttentionOverFeatureMap == true
     let masksMarkObjects = source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : hasAttention
-    return .recommended(masksMarkObjects: masksMarkObjects, isBackboneFrozen: arm.trainsPretrainedHead)
+    return .recommended(
+      masksMarkObjects: masksMarkObjects, isPretrained: arm.isPretrained, isBackboneFrozen: arm.trainsPretrainedHead)
   }
 
   /// Throws if the settings conflict with each other, the network or the dataset.

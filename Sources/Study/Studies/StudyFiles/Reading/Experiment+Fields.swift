@@ -27,6 +27,13 @@ extension Experiment {
       """
     ) { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) },
     Setting(
+      "final_trials",
+      """
+      After the searches, trains each arm's [winner](searching.md#tuning-and-comparing-methods) with this many new \
+      seeds, on every fold. Only these models are compared and exported. An arm without a search has no other trials.
+      """
+    ) { $0.finalTrials = try $1.integer(in: 1...Study.maxTrials) },
+    Setting(
       "min_selection_accuracy",
       """
       Models with a lower accuracy on validation images are excluded from comparisons; none by default. With masks, \
@@ -115,6 +122,10 @@ extension Experiment {
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, fields) in zip(arms, armFields.map(\.fields)) {
       if let error = pruningError(for: arm) { throw try fields.required("pruner").error(error) }
+    }
+    if let field = fields["final_trials"], !arms.contains(where: \.samplesTunedHyperparameters) {
+      throw field.error(
+        "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
     usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision.usesBFloat16
     roundTrialsUpToFolds()

@@ -79,6 +79,10 @@ extension MitigationSettings {
       others get [predicted regions](how-mitigations-work.md#the-localizer).
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
+    Setting(
+      Field.stepSize.rawValue,
+      "For `group_dro`, how fast the weights follow the losses: 0.01 by default, and 0 for plain balancing."
+    ) { $0.stepSize = try $1.number(in: StudyLimits.stepSize) },
     Setting(Field.delayEpochs.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {
       $0.delayEpochs = try $1.integer(in: StudyLimits.delayEpochs)
     },
@@ -93,11 +97,12 @@ extension MitigationSettings {
     case maskFraction = "mask_fraction"
     case delayEpochs = "delay_epochs"
     case scale
+    case stepSize = "step_size"
 
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
     func reasonForNoEffect(on kind: MitigationKind) -> String? {
       let correctsOnlyHead = if case .headCorrection = kind.mechanism { true } else { false }
-      if correctsOnlyHead, [.mask, .maskFraction, .weight, .delayEpochs].contains(self) {
+      if correctsOnlyHead || kind == .groupDRO, [.mask, .maskFraction, .weight, .delayEpochs].contains(self) {
         return "uses no masks and adds no term to the loss"
       }
       switch self {
@@ -116,6 +121,8 @@ extension MitigationSettings {
         return kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
       case .weight:
         return kind.weightMeaning == .unused ? "adds no loss" : nil
+      case .stepSize:
+        return kind == .groupDRO ? nil : "has no weights of groups"
       case .maskFraction:
         return nil
       }

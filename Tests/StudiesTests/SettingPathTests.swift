@@ -1,0 +1,34 @@
+import Documents
+import Studies
+import Testing
+
+@Suite struct SettingPathTests {
+  private func arm(_ own: String, inheriting outer: String = "epochs: 2") throws -> Arm {
+    let text = """
+      {name: s, \(outer), arms: [{name: a, \(own)}],
+        experiments: [{name: e, scenario: size, images: {training: 8, validation: 4, test: 4}}]}
+      """
+    return try StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0]
+  }
+
+  @Test(arguments: [
+    ("epochs: 2", "augmentation.rotation: 5", "augmentation: {rotation: 5}"),
+    ("epochs: 2", "mitigation: dice, mitigation.weight: 3", "mitigation: {type: dice, weight: 3}"),
+    (
+      "augmentation: {noise: 0.1, shift: {low: 0, high: 0.2}}", "augmentation.shift: 0.1",
+      "augmentation: {noise: 0.1, shift: 0.1}"
+    ),
+    ("mitigation: [dice, paper]", "mitigation2.weight: 3", "mitigation: [dice, {type: paper, weight: 3}]"),
+    ("mitigation: [dice, {choice: [paper, l1]}]", "mitigation2: l1", "mitigation: [dice, l1]"),
+  ])
+  func `path changes one entry of its setting`(outer: String, path: String, nested: String) throws {
+    #expect(try arm(path, inheriting: outer) == arm(nested, inheriting: outer))
+  }
+
+  @Test(arguments: [
+    "mitigation.weight: 3", "mitigation: dice, mitigation2.weight: 3", "augmentation.rotaton: 3", "epochs.x: 1",
+  ])
+  func `path to nothing is refused`(path: String) {
+    #expect(throws: DocumentError.self) { try arm(path) }
+  }
+}

@@ -1,0 +1,89 @@
+import Foundation
+import Networks
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+import TrialResults
+
+extension EndToEndTests {
+  /// Searches whose winners are trained again, in real processes.
+  @Suite struct FinalTrialTests {
+    private static let layers = ["conv 4x4x4 stride 4", "global average", "dense 2"]
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+      try sandbox.writePhotos()
+      try Network.sequential("layers", inputShape: [32, 32, 1], layers: Self.layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
+    }
+
+    private func write(arms: String, trials: Int = 3, _ fields: String = "final_trials: 3") throws {
+      let text = """
+        name: tuned
+        model: {layers: \(yamlList(Self.layers))}
+        weights: start.safetensors
+        epochs: 2
+        sampler: sobol
+        trials_per_arm: \(trials)
+        arms: [\(arms)]
+        experiments: [{name: e, data: {folder: photos}}]
+        \(fields)
+        """
+      try sandbox.write(text, to: "small.yaml")
+    }
+
+    /// Runs the study, and checks that the final trials repeat the winners, and give the models.
+    private func run() throws -> (finals: [TrialRecord], log: String) {
+      let log = try sandbox.succeed("run", "small.yaml", "--output", "output", "--workers", "2").errors
+      let results = try StudyDirectory(sandbox.output)
+      let searches = results.records.filter { !$0.trial.isFinal }
+      let finals = results.records.filter(\.trial.isFinal)
+      for record in finals where record.state == .done {
+        let name = record.trial.arm.name
+        let winner = Ranking(searches, in: results.study.experiments[0]).best { $0.name == name }
+        #expect(record.trial.sampledValues == winner?.trials[0].trial.sampledValues ?? [:])
+        #expect(!searches.map(\.trial.seed).contains(record.trial.seed))
+        #expect(try results.ensembleMembers(experiment: nil, arm: name).allSatisfy(\.trial.isFinal))
+      }
+      #expect(!log.contains(/unusable|failed|refused/), "\(log)")
+      return (finals, log)
+    }
+
+    @Test func `each arm searches in its own way, and a killed study resumes`() throws {
+      let arms = """
+        {name: a, pruner: asha, learning_rate: {low: 1e-4, high: 0.1}}, {name: probe, trainable_layers: head},
+          {name: b, sampler: bayesian, augmentation: {noise: {low: 0, high: 0.1}}}
+        """
+      try write(arms: arms, "")
+      #expect(try run().log.contains("add `final_trials: 5`"))
+      try write(arms: arms)
+      let first = try sandbox.start(SmallStudy.run)
+      try eventually("a final trial ends; it wrote: \(first.errors)") { first.errors.contains("final-00 done") }
+      first.signal(SIGKILL)
+      try first.waitForExit()
+      let (finals, log) = try run()
+      #expect(
+        finals.map(\.trial.arm.name) == ["a", "a", "a", "probe", "b", "b", "b"] && finals.allSatisfy(\.isIncluded))
+      #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains("3 seeds"), "\(log)")
+    }
+
+    @Test func `final models are trained again only if another configuration wins`() throws {
+      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}")
+      let first = try run().finals
+      try write(arms: "{name: a, learning_rate: {low: 1e-8, high: 1e-7}}", trials: 4, "final_trials: 4")
+      #expect(try run().finals.prefix(3).map(\.result?.modelDigest) == first.map(\.result?.modelDigest))
+      #expect(sandbox.text("output/logs/trials/e-a-final-00.log").contains("continuing from"))
+      try write(arms: "{name: a, learning_rate: {low: 0.03, high: 0.1}}", trials: 5, "final_trials: 4")
+      let last = try run().finals
+      #expect(last.allSatisfy { $0.trial.winnerRound == 4 } && last[0].result?.epochs != first[0].result?.epochs)
+      #expect(try run().finals == last)
+    }
+
+    @Test func `winner without randomness is trained once`() throws {
+      try write(arms: "{name: a, trainable_layers: head, learning_rate: 1e-8, optimizer: {choice: [adamw, lbfgs]}}")
+      #expect(try run().finals.map(\.state) == [.done, .pruned, .pruned])
+    }
+  }
+}
