@@ -143,8 +143,9 @@ let sweep = group(
     .target(
       name: "StudyRuns",
       dependencies: [
-        "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "Datasets", "Documents",
-        "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism", "Processes", "PyTorch",
+        "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "DatasetSources", "Datasets",
+        "Documents", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism", "Processes",
+        "PyTorch",
         "Report", "SQLite", "Search", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
       ]),
   ])

@@ -201,6 +201,18 @@ import Testing
       message { _ = try classes(["cat", "dog"], "positive: bird") }?.contains("`positive`: expected one of") == true)
   }
 
+  @Test func `format of half of one class has an AUROC of three quarters`() throws {
+    try ImageFolder.withNoise((0..<45).map { "\($0 < 30 ? "ill" : "normal")/\($0).png" }) { folder in
+      var random = RandomGenerator(seed: 2)
+      for number in 45..<60 {
+        let pixels = (0..<3072).map { _ in UInt8(random.uniform(below: 256)) }
+        try folder.write(PNGWriter.encode(pixels, width: 32, height: 32, as: .rgb), to: "normal/\(number).png")
+      }
+      let format = try #require(folder.survey().summary.properties.first { $0.kind == .format })
+      #expect(abs(format.separation.auroc - 0.75) < 1e-6)
+    }
+  }
+
   @Test func `links have the properties of their files`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])

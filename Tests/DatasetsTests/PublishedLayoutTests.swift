@@ -284,13 +284,13 @@ private func expectLesions(
     }
   }
 
-  @Test func `several columns of labels are rejected with the line that selects one`() throws {
+  @Test func `several columns of labels are rejected with the line that trains all`() throws {
     try LesionFolder.with { set in
       try set.write(images: "N.png")
       try set.writeTable(header: "scan,Edema,Mass", row: "N.png,D,1", to: "findings.csv")
       let expected = """
-        set/findings.csv line 3: the image has the labels `Edema` and `Mass`, but several labels per image are not \
-        supported. To train a binary classifier for one label, name its column: `columns: {label: Edema}`
+        set/findings.csv line 3: the image has the labels `Edema` and `Mass`. To train a binary classifier for each \
+        label, set `labels: all`
         """
       #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
       #expect(try DatasetSurvey(folder: set.url.path).notes.contains { $0.contains("from the column `Edema`") })

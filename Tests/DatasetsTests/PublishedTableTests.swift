@@ -55,8 +55,8 @@ import Testing
       #expect(
         folder.message(yaml)
           == """
-          Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes, but several labels per \
-          image are not supported. To train a binary classifier for one label, set `single_label: Effusion`. To keep \
+          Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes. To train a binary \
+          classifier for each label, set `labels: all`. To keep \
           only images with a single class, list the classes, such as `classes: [Effusion, Hernia]`
           """
       )

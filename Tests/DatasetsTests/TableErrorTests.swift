@@ -97,8 +97,8 @@ private struct TableFolder {
         ),
         (
           changed("i1.npy", to: "i0.npy"),
-          "images.csv line 3: `i0.npy` is already listed in line 2 with another `label`, but several labels per image "
-            + "are not supported. To train a binary classifier for one label, set `single_label: b`"
+          "images.csv line 3: `i0.npy` is already listed in line 2 with another `label`. "
+            + "To train a binary classifier for each label, set `labels: all`"
         ),
         (
           changed("m1.npy", to: "i1.npy"),
@@ -228,10 +228,10 @@ private struct TableFolder {
 
   @Test func `labels that list several classes are rejected`() throws {
     try inFolder { folder in
-      for (list, first) in [("a|b", "a"), ("b | c", "b"), ("a;b", "a")] {
+      for list in ["a|b", "b | c", "a;b"] {
         let expected = """
-          images.csv line 7: the label `\(list)` lists several classes, but several labels per image are not \
-          supported. To train a binary classifier for one label, set `single_label: \(first)`. To keep only images \
+          images.csv line 7: the label `\(list)` lists several classes. To train a binary classifier \
+          for each label, set `labels: all`. To keep only images \
           with a single class, list the classes, such as `classes: [a, b]`
           """
         #expect(folder.message(changed("i5.npy,b", to: "i5.npy,\(list)")) == expected)

@@ -12,7 +12,15 @@ import Testing
   }
 
   private func falseFindings(of study: NullStudy) -> Set<Finding> {
-    let conclusion = study.report.conclusions[0]
+    let conclusions = study.report.conclusions
+    let findings = Set(conclusions.flatMap { falseFindings(in: $0, of: study) })
+    guard let mean = conclusions[0].labels?.means.first?.auroc.interval else { return findings }
+    // With several labels, the headline holds their mean against chance.
+    let differs = study.design.signal == 0 && !(mean.lower...mean.upper).contains(0.5)
+    return findings.subtracting([.differsFromChance]).union(differs ? [.differsFromChance] : [])
+  }
+
+  private func falseFindings(in conclusion: Conclusion, of study: NullStudy) -> Set<Finding> {
     var findings: Set<Finding> = []
     if conclusion.differences.contains(where: { [.better, .worse].contains($0.outcome) }) {
       findings.insert(.armsDiffer)
@@ -55,7 +63,10 @@ import Testing
       )
     }
     let rows = evidence.verdicts[evidence.verdicts.count - 1].rows
-    return (StandardTest.findsDifference(rows[0].comparison, testCount: rows.count), rows[0].outcome == .better)
+    return (
+      StandardTest.findsDifference(rows[0].comparison, testCount: rows.count * study.design.labelCount),
+      rows[0].outcome == .better
+    )
   }
 
   /// The effect shrinks after each study in which the standard test finds it, and grows nine times as much otherwise.
@@ -72,7 +83,8 @@ import Testing
     let standard = results.count(where: \.standard)
     let own = results.count(where: \.own)
     print("\(kind): effect \(effect), standard test \(standard) of \(count), report \(own)")
-    #expect(own >= (isThorough ? count * 8 / 10 : count * 6 / 10))
+    // The aim is 80 % against 90 %. With a few sites, no effect brings the standard test that far.
+    #expect(own >= (isThorough ? min(count * 8 / 10, standard * 8 / 9) : count * 6 / 10))
     guard isThorough else { return }
     let falseCount = (0..<count).count { findings(of: NullStudy(kind, seed: $0, effect: 0)).standard }
     print("\(kind): standard test without an effect \(falseCount) of \(count)")

@@ -6,6 +6,9 @@ struct NullDesign {
   enum Kind: CaseIterable {
     case rareClass, manyClasses, rareClassInFolds, manyClassesInFolds, patientsWithManyImages, sites
     case fewMasks, swapTest, externalTestSet, seedsOfManyArms, search, searchInFolds, tunedArms, tilesOfSlides
+
+    /// Several labels of the same patients.
+    case labels
   }
 
   let kind: Kind
@@ -45,6 +48,7 @@ struct NullDesign {
     let partCount = hasFolds ? size(kind == .rareClassInFolds ? 3...10 : 3...5) : 3
     let counts: [Int]
     switch kind {
+    case .labels: counts = [size(20...40), size(3...15)]
     case .rareClass: counts = [size(10...60), size(1...20)]
     case .tilesOfSlides: counts = [size(3...8), size(3...8)]
     case .rareClassInFolds: counts = [size(4...20), size(1...4)]
@@ -76,6 +80,7 @@ struct NullDesign {
     maskFraction = kind == .fewMasks ? 0.1 + 0.6 * random.uniform() : 0
   }
 
+  var labelCount: Int { kind == .labels ? 6 : 1 }
   var classCount: Int { patientCounts[0].count }
 
   var foldCount: Int? { hasFolds ? patientCounts.count : nil }

@@ -52,7 +52,7 @@ struct NullStudy {
       addPatients(counts, to: part)
     }
     addPatients(design.externalCounts, to: nil)
-    study.experiments = [experiment]
+    study.experiments = (0..<design.labelCount).map(experiment)
     if kind == .tunedArms { study.experiments[0].finalTrials = 5 }
     var seen: [Int: [Image]] = [:]
     let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
@@ -66,7 +66,7 @@ struct NullStudy {
       }
       let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
       if trial.replicate == 0 { seen = [:] }
-      let hasEffect = design.testsReliance || trial.arm.name == "arm1"
+      let hasEffect = design.testsReliance || (trial.arm.name == "arm1" && trial.experiment.name == "scans0")
       seen[network] = seen[network] ?? imagesOfAnotherNetwork(effect: hasEffect ? effect ?? 0 : 0)
       let result = train(trial, on: seen[network] ?? [])
       records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
@@ -82,7 +82,8 @@ struct NullStudy {
     test.add(stored, of: study.experiments[0], records: records)
     return StudyReport(
       study: study, studyText: "", records: records, images: [], examples: [],
-      datasets: [DatasetRecord(experiment: "scans", folds: folds)], externalTests: others.isEmpty ? [] : [test],
+      datasets: study.experiments.map { DatasetRecord(experiment: $0.name, folds: folds) },
+      externalTests: others.isEmpty ? [] : [test],
       versions: SyntheticStudy.versions)
   }
 
@@ -155,7 +156,7 @@ struct NullStudy {
     return (others.filter { !validates($0) }, others.filter(validates), images.filter { $0.part == fold })
   }
 
-  private var experiment: Experiment {
+  private func experiment(label: Int) -> Experiment {
     let counts = (0..<(design.foldCount ?? 1)).map { split(images, fold: $0) }.map {
       ImageCounts(training: $0.training.count, validation: $0.validation.count, test: $0.test.count)
     }
@@ -168,13 +169,18 @@ struct NullStudy {
     dataset.foldCounts = design.hasFolds ? counts : nil
     dataset.settings.folds = design.foldCount.map { design.kind == .sites ? .sites : .random($0) }
     dataset.hasRareClasses = Set(design.patientCounts[0]).count > 1
+    if design.kind == .labels {
+      dataset.settings.label = "\(label)"
+      dataset.labelSet = LabelSet(name: "scans", labels: (0..<design.labelCount).map(String.init), omitted: [])
+    }
     let arms = (0..<design.armCount).map { number in
       var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
       if design.kind != .seedsOfManyArms, design.kind != .tunedArms { arm.optimizer = .lbfgs }
       return arm
     }
     return Experiment(
-      name: "scans", source: .custom(dataset), images: counts[0], trialsPerArm: counts.count * design.roundCount,
+      name: "scans\(label)", source: .custom(dataset), images: counts[0],
+      trialsPerArm: counts.count * design.roundCount,
       minValidationAccuracy: 0, arms: arms)
   }
 

@@ -161,6 +161,16 @@ import Testing
     #expect(!accuracies[1].exceeds(accuracies[0]))
   }
 
+  @Test func `mean over labels gains only from patients that they do not share`() throws {
+    let metric = try #require(LinearizedMetric(meanOf: (0..<400).map { $0 % 5 == 0 ? 0 : 1 }))
+    let label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 400)
+    let means = [0, 400].map {
+      ModelScores.mean(of: [label, label], patients: [Array(0..<400), Array($0..<$0 + 400)])
+    }
+    let widths = ([label.mean()] + means).compactMap { $0?.interval }.map { $0.upper - $0.lower }
+    #expect(abs(widths[1] / widths[0] - 1) < 1e-9 && abs(widths[2] / widths[0] - 0.5.squareRoot()) < 0.01)
+  }
+
   @Test func `repeated folds add nothing`() throws {
     let arm = [0.82, 0.85, 0.79, 0.88, 0.84]
     let reference = [0.8, 0.8, 0.81, 0.81, 0.85]

@@ -5,11 +5,16 @@ import Testing
 import TrialResults
 
 @Suite struct ValidationScoreTests {
-  private func score(_ areCorrect: [Bool], _ classes: [Int], subgroups: [[Int]] = [], robust: Double? = nil)
+  private func score(
+    _ areCorrect: [Bool], _ classes: [Int], subgroups: [[Int]] = [], robust: Double? = nil, confidence: Float = 1
+  )
     -> ValidationScore
   {
     ValidationScore(
-      areCorrect: areCorrect, classes: classes, patients: classes.indices.map { [$0] }, subgroups: subgroups,
+      areCorrect: areCorrect,
+      logits: zip(areCorrect, classes).map { isCorrect, own in
+        (0...max(own, 1)).map { ($0 == own) == isCorrect ? confidence : 0 }
+      }, classes: classes, patients: classes.indices.map { [$0] }, subgroups: subgroups,
       robustAccuracy: robust)
   }
 
@@ -47,5 +52,17 @@ import TrialResults
     }
     #expect(experiment.arms[0].keptEpoch(of: epochs) == 1)
     #expect(epochs.map { $0.pruningValue(in: experiment) } == [0, 0.5])
+  }
+
+  @Test func `epoch whose weights have hardly moved is not kept, and prunes nothing`() throws {
+    let experiment = try SimulatedSweep("keep: best\npatience: 1").study.experiments[0]
+    let classes = (0..<80).map { $0 % 2 }
+    for (confidence, isTrained) in [(Float(0.01), false), (2, true)] {
+      var epochs = SimulatedSweep.epochs([0.9, 1])
+      epochs[0].score = score((0..<80).map { $0 < 72 }, classes, robust: 0.7, confidence: confidence)
+      epochs[1].score = score(classes.map { _ in true }, classes, robust: 0, confidence: 2)
+      #expect(experiment.arms[0].keptEpoch(of: epochs) == (isTrained ? 0 : 1))
+      #expect((epochs[0].pruningValue(in: experiment) > 0) == isTrained)
+    }
   }
 }

@@ -44,6 +44,12 @@ import TrialTestKit
     }
   }
 
+  @Test func `norm of a gradient that overflows is left out of the result`() throws {
+    var mitigations = try Self.arm("[{type: mask}]").mitigations
+    mitigations[0].weight = 1e30
+    #expect(try Self.train(mitigations).result.epochs[0].gradientNorms == nil)
+  }
+
   @Test func `each loss of a list has its own masks`() throws {
     // With masks of the whole image, the gradient of the second loss is 0.
     let both = try Self.arm("[{type: mask}, {type: right_reasons, mask: whole}]").mitigations

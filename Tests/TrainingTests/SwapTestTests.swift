@@ -2,6 +2,7 @@ import Autodiff
 import Datasets
 import Images
 import Kernels
+import Mitigations
 import Models
 import Networks
 import Randomness
@@ -56,6 +57,23 @@ import TrialResults
       }
     }
     #expect(result[.swapAccuracy]?.testedImages == expected)
+  }
+
+  @Test func `negatives borrow the masks of positives, and are as many`() throws {
+    var format = Self.images().format
+    format.backgroundClass = 0
+    let images = ImageDataset(
+      format: format, intensities: Self.images().intensities,
+      masks: (0..<40 * 256).map { $0 < 1024 && $0 % 256 < 64 ? 1 : 0 },
+      classIndices: (0..<40).map { $0 < 4 ? 1 : 0 }, hasMask: (0..<40).map { $0 < 4 })
+    let tested = try #require(try result(on: images)[.swapAccuracy]).testedImages
+    #expect(tested.count == 8 && tested.count(where: images.isBackground) == 4)
+    let sets = TrialImages(ImageSets(training: images, validation: images, test: images))
+    let areas = [NegativeMask.missing, .empty, .borrowed].map { negatives in
+      let masks = MitigationMasks(.inside, of: sets, negatives: negatives, seed: 1)
+      return masks.masks(of: [9]).hasMask == nil ? masks.irrelevantPixels(of: 9).count { $0 } : nil
+    }
+    #expect(areas == [nil, 256, 192])
   }
 
   @Test func `regions that are nearly empty or whole, and single images, allow no test`() throws {

@@ -23,7 +23,8 @@ extension EndToEndTests {
       let run = try sandbox.start(["run", "photos/", "--model", "compact", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
-      #expect(!run.errors.contains("warning:"), "\(run.errors)")
+      let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
+      #expect(warnings.count == 1 && warnings[0].contains("Border color alone tells “day”"), "\(run.errors)")
       #expect(run.errors.contains("only a baseline") && run.errors.contains("positive: night; swap_test: never"))
       #expect(
         try text("photos.yaml").hasPrefix(

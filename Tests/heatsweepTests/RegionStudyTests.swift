@@ -74,7 +74,7 @@ extension EndToEndTests {
     @Test func `models find regions in new images, and classify patients by both views`() throws {
       try writePatients(0..<32, to: "scans")
       try writePatients(100..<110, to: "new")
-      try runStudy(arms: ["region_pooling", "second_pass"], settings: "external: new")
+      try runStudy(arms: ["region_pooling", "second_pass"], settings: "external: new\npatient_input: features")
       for (id, row) in try sandbox.results() {
         func number(_ column: String) -> Double {
           row[column].flatMap(Double.init) ?? .nan

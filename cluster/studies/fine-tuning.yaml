@@ -25,7 +25,7 @@ experiments:
       size: [154, 196]
     arms:
       - {name: baseline}
-      - {name: variance, mitigation: variance}
+      - {name: variance, mitigation: {type: variance, weight: 48}}
 
 comparisons:
   - {reference: baseline, arms: [variance], metrics: [worst_group_accuracy, hirescam_inside]}

@@ -21,6 +21,9 @@ package struct DatasetManifest {
   /// The names of the metadata columns, such as the site.
   package var columnNames = ColumnNames()
 
+  /// The columns that have one label each; empty unless they are the labels of a multi-label dataset.
+  package var labelColumns: [String] = []
+
   /// Messages for the user, such as files that were ignored.
   package var notes: [ManifestNote] = []
 

@@ -69,12 +69,11 @@ extension DatasetSettings {
 
     guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
     let examples = ClassName.sorted(labels.filter { !isList($0) }).prefix(2)
-    let firstListedLabel = manifest.hasLabelColumn ? MultiLabel.labels(in: entry.label).first : nil
-    let advice = firstListedLabel.map { "\(MultiLabel.advice(label: $0)). " } ?? ""
+    let advice = manifest.hasLabelColumn ? "\(MultiLabel.advice). " : ""
     throw DatasetError(
       entry.location,
       """
-      the label \(quoted(entry.label)) lists several classes, but \(MultiLabel.problem). \(advice)To keep only \
+      the label \(quoted(entry.label)) lists several classes. \(advice)To keep only \
       images with a single class, list the classes, such as \(ClassName.yamlLine(examples))
       """)
   }

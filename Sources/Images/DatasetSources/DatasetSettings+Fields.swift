@@ -125,7 +125,8 @@ extension DatasetSettings {
       `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \
       the dataset defines splits, a missing validation split is taken from the training images, and a missing test \
       split from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
-      `{folds: site}` to test each [site](testing.md#sites) with models that have not seen it.
+      `{folds: site}` to test each [site](testing.md#sites) with models that have not seen it, or \
+      `{folds: NAME}` for the folds in a column.
       """),
     FieldDefinition(
       "balance",

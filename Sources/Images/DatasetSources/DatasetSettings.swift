@@ -17,6 +17,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The classes to use, in this order; `nil` for all, in the order of `ACDC.diagnoses` or sorted.
   package var classes: [String]?
 
+  /// The label of the experiment, if the dataset has `LabelRule.several`; `nil` for the dataset as a whole.
+  package var label: String?
+
   /// The positive class of a binary task, for sensitivity and AUROC; `nil` to choose it by the names of the classes.
   package var positive: String?
 
@@ -97,13 +100,17 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var name: String { source.name }
 
+  /// The meaning of blank and uncertain labels; `nil` unless the field `labels` is set.
+  package var labelPolicy: LabelPolicy? { source.layout?.labelRule.policy }
+
   /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
   package var needsMasks: Bool { crop?.center == .mask }
 
-  /// A copy without the settings that select metadata columns or the positive class, which affect no prepared image.
+  /// A copy without the settings that select columns, a label or the positive class. They affect no prepared image.
   package var forPreparation: DatasetSettings {
     var settings = self
     settings.positive = nil
+    settings.label = nil
     settings.group = nil
     settings.dismissedColumns = []
     return settings

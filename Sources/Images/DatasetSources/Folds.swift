@@ -8,6 +8,12 @@ package enum Folds: Sendable, Equatable {
   /// Each site is one fold.
   case sites
 
+  /// Each value of a column, or of a path placeholder, is one fold.
+  case column(String)
+
+  /// Whether the dataset says to which fold an image belongs.
+  package var areGiven: Bool { if case .random = self { false } else { true } }
+
   package static let maxCount = 20
 
   init(_ field: DocumentField) throws {
@@ -15,8 +21,10 @@ package enum Folds: Sendable, Equatable {
       self = .sites
     } else if let count = try? field.integer(in: SplitFractions.minFolds...Self.maxCount) {
       self = .random(count)
+    } else if let name = field.node.text, name.contains(where: \.isLetter) {
+      self = .column(name)
     } else {
-      throw field.error(expected: "an integer from \(SplitFractions.minFolds) to \(Self.maxCount), or `site`")
+      throw field.error(expected: "an integer from \(SplitFractions.minFolds) to \(Self.maxCount), `site`, or a column")
     }
   }
 }
@@ -24,12 +32,17 @@ package enum Folds: Sendable, Equatable {
 /// Folds are encoded in the same form as in study files.
 extension Folds: Codable {
   package init(from decoder: any Decoder) throws {
-    self = (try? String(from: decoder)) == "site" ? .sites : .random(try Int(from: decoder))
+    switch try? String(from: decoder) {
+    case "site": self = .sites
+    case let name?: self = .column(name)
+    case nil: self = .random(try Int(from: decoder))
+    }
   }
 
   package func encode(to encoder: any Encoder) throws {
     switch self {
     case .random(let count): try count.encode(to: encoder)
+    case .column(let name): try name.encode(to: encoder)
     case .sites: try "site".encode(to: encoder)
     }
   }

@@ -11,6 +11,9 @@ package struct ManifestEntry {
 
   package var label: String
 
+  /// The labels of a multi-label dataset, from which `label` is derived for each experiment.
+  package var labels = ImageLabels()
+
   /// The patient in the image. All images of a patient are in the same split.
   package var patient: Patient
 

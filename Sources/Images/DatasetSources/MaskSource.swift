@@ -36,6 +36,9 @@ package struct MaskShape: Hashable, Sendable {
   /// The size to which the coordinates refer: `.unit` (1 x 1) for normalized coordinates, `nil` for the image's own.
   package var imageSize: PixelSize?
 
+  /// The labels of a multi-label dataset to whose masks the object belongs; `nil` for all, such as a lung or a ruler.
+  package var labels: [String]?
+
   package init(value: UInt8, outline: Outline, imageSize: PixelSize? = nil) {
     self.value = value
     self.outline = outline

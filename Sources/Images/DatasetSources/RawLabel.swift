@@ -61,11 +61,11 @@ package struct RawLabel: Codable, Sendable, Equatable {
 
   private static func emptyLabelWarning(_ classes: [String], missing: [String]) -> String? {
     guard missing.contains(""), classes.allSatisfy({ [0, 1].contains(decimalNumber($0)) }),
-      let positive = classes.first(where: { decimalNumber($0) == 1 })
+      classes.contains(where: { decimalNumber($0) == 1 })
     else { return nil }
     return """
       Empty labels are left out. In datasets such as CheXpert, they commonly mean that the finding is absent. To \
-      count all labels except 1 as negative, set `single_label: \(YAMLText.scalar(positive))`.
+      count them as negative, name the column in `labels` instead of `columns`.
       """
   }
 

@@ -107,6 +107,9 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
 
   package var screening = ColumnScreening()
 
+  /// See `ImageFormat.backgroundClass`.
+  var backgroundClass: Int?
+
   /// Whether each fold of the cross-validation is a site.
   package var areFoldsSites = false
 

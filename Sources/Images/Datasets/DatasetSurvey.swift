@@ -16,6 +16,12 @@ package struct DatasetSurvey: Sendable {
 
   package let imageCount: Int
 
+  /// The labels of a multi-label dataset; empty for others.
+  package let labels: [String]
+
+  /// The column with the dataset's own folds, and their number; `nil` if it has none that can be used.
+  package let folds: (column: String, count: Int)?
+
   /// Whether the files define the splits.
   package let definesSplits: Bool
 
@@ -89,7 +95,7 @@ package struct DatasetSurvey: Sendable {
     subject = ImageSubject(sample: sizes.map(\.2), hasVolumes: sizes.contains(where: \.3))
     hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
-    hasViews = !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
+    hasViews = settings.labelPolicy == nil && !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
     hasColumns =
       !classes.isEmpty
@@ -100,6 +106,13 @@ package struct DatasetSurvey: Sendable {
     definesSplits = manifest.randomSplits.count < DatasetSplit.allCases.count
     self.settings = settings
     self.classes = classes
+    labels = manifest.findings
+    let given = manifest.columnNames.others.filter(ColumnMeaning.namesFolds).compactMap { name in
+      let folds = try? ColumnFolds(
+        name, of: entries, classes: entries.map(\.label), names: manifest.columnNames, location: folder)
+      return folds.map { (column: name, count: Set($0.indices).count) }
+    }
+    folds = definesSplits ? nil : given.first
     imageCount = entries.count
     notes = proposal.notes
     patients = proposal.patients

@@ -17,7 +17,8 @@ struct DatasetWriter {
     let labeled = try settings.addingMaskClasses(to: listed)
     manifest = labeled
     do {
-      let chosen = try settings.classNames(in: labeled)
+      // Images with several labels are read and split as one nameless class.
+      let chosen = settings.labelPolicy == nil ? try settings.classNames(in: labeled) : [""]
       manifest.entries.removeAll { !chosen.contains($0.label) }
       try manifest.requireTrainingAndTestImages(of: chosen, location: settings.source.path)
       manifest.discardValidationSplit(ifLackingAnyOf: chosen)
@@ -33,6 +34,7 @@ struct DatasetWriter {
     let windows = CTWindows(settings.intensities == nil ? manifest.entries : [])
     if let note = windows.note { manifest.notes.append("\(note)") }
     self.settings = settings
+    self.settings.label = nil
     self.settings.ctWindow = windows.common
     self.seed = RandomGenerator.derive(seed, "dataset")
   }
@@ -44,14 +46,29 @@ struct DatasetWriter {
       ).read(progress: progress)
     }
     try progress("Looking for related images among \(images.samples.count)")
-    try settings.validateMasks(of: images)
+    if images.masksByLabel.isEmpty { try settings.validateMasks(of: images) }
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
     let related = try assignSplits(to: &images, pixels: pixels)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: manifest, excludedCount: excludedCount, images: images,
       pixels: pixels, related: related)
-    try draft.finish(builder.metadata(of: draft, seed: seed))
+    guard let policy = settings.labelPolicy else {
+      try draft.add(builder.metadata(of: draft, seed: seed))
+      return try draft.finish(labels: [])
+    }
+    var labels = LabelSummary.all(in: manifest, samples: images.samples, policy: policy)
+    for (index, label) in labels.enumerated() where label.omission == nil {
+      try progress("Checking labels: \(index) of \(labels.count)")
+      let metadata = try builder.selecting(label.name, by: policy).metadata(of: draft, seed: seed)
+      labels[index].maskCount = metadata.splits.flatMap(\.hasMask).count { $0 }
+      try draft.add(metadata, of: label.name)
+    }
+    guard labels.contains(where: { $0.omission == nil }) else {
+      throw DatasetError(settings.source.path, "`labels`: no label has enough images")
+        .adding(details: labels.prefix(10).compactMap(\.omissionSentence))
+    }
+    try draft.finish(labels: labels)
   }
 
   /// Assigns the images that have no split yet, so that related ones stay together.
@@ -68,7 +85,8 @@ struct DatasetWriter {
         + manifest.notes(ofKinds: .mergedPatients).map(\.text)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
-    if settings.followsVersion1 != true,
+    let canMove = if case .column = settings.folds { false } else { settings.followsVersion1 != true }
+    if canMove,
       let linked = LinkedPatients(
         unsplit, splitByPatients: images.samples, groups: related.groups, areFoldsSites: settings.folds == .sites)
     {
@@ -79,7 +97,8 @@ struct DatasetWriter {
   }
 
   private func assign(_ samples: inout [Sample]) throws {
-    let assigner = SplitAssigner(settings: settings, classes: classes)
+    let assigner = SplitAssigner(
+      settings: settings, classes: classes, columnNames: manifest.columnNames, labels: manifest.labels)
     try assigner.assign(&samples, randomSplits: manifest.randomSplits, seed: seed)
   }
 

@@ -35,7 +35,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     let sources = ["images", "folder", "table"]
     let fields = try field.fields(
-      known: sources + ["masks", "patients", "allow_mismatch"] + DatasetLayout.tableFields.names)
+      known: sources + ["masks", "patients", "allow_mismatch"]
+        + DatasetLayout.tableFields.names.filter { !$0.hasSuffix("labels") })
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
     }
@@ -104,8 +105,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let training = model.settings
     if layout.masks != nil, !layout.hasLabelField { layout.maskClass = training.source.layout?.maskClass }
     layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
+    if let policy = training.labelPolicy { layout.labelRule = .several(policy) }
     var settings = DatasetSettings(source: .files(layout))
-    settings.classes = model.format.classes
+    if training.labelPolicy == nil {
+      settings.classes = model.format.classes
+    } else if layout.table == nil, !layout.hasLabelField {
+      settings.annotations = LabelProposal.annotations(in: layout.root).first
+    }
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
@@ -113,6 +119,12 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       patientPatterns: model.patientPatterns, patientRule: patients)
     var manifest = try settings.addingMaskClasses(to: listed)
     manifest.foundLayout = stated
+    if let policy = training.labelPolicy {
+      manifest = try manifest.withMasks(of: settings)
+      guard let label = training.label else { return manifest }
+      guard manifest.labels.contains(label) else { throw DatasetError(path, "no image has the label \(quoted(label))") }
+      return manifest.selecting(label, by: policy)
+    }
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
       throw missingClassesError(model)

@@ -20,6 +20,39 @@ package struct LayoutProposal {
 
   /// - Throws: `DatasetError` if no layout fits the folder.
   package init(folder: String) throws {
+    let withClasses = Result { try Self(classesIn: folder) }
+    let classes = try? withClasses.get()
+    let areNumbers = classes?.hasNumbersForClasses == true
+    guard areNumbers || classes?.hasStatedClasses != true,
+      let labeled = LabelProposal.best(in: folder, tables: Self.tables(in: folder), replacesNumbers: areNumbers)
+    else {
+      self = try withClasses.get()
+      return
+    }
+    self.init(labeled.settings, labeled.manifest)
+    notes = labeled.notes
+  }
+
+  /// Whether a table or the folders give each image one class.
+  private var hasStatedClasses: Bool {
+    let isStated = !manifest.rawLabels.isEmpty || areClassesFolders
+    return isStated && (try? settings.classNames(in: manifest)) != nil
+  }
+
+  private var areClassesFolders: Bool {
+    settings.source.layout?.images.contains { $0.text.contains(/\{label\}.*\//) } == true
+  }
+
+  /// Whether the classes only count files or folders, as in `crop_2.png` or `upload3/`, unlike `0/` or `grade_3/`.
+  private var hasNumbersForClasses: Bool {
+    let stems = Set(manifest.entries.map { $0.label.filter { !$0.isNumber } })
+    guard manifest.rawLabels.isEmpty, stems.count == 1, let first = manifest.entries.first,
+      first.label.contains(where: \.isNumber), !first.path.contains(/(?i)(class|label|grade|stage|type|level)[ _-]?\d/)
+    else { return false }
+    return stems != [""] || !first.path.split(separator: "/").contains { $0 == first.label }
+  }
+
+  private init(classesIn folder: String) throws {
     let table = Result { try Self.table(in: folder).map { try Self(addingMasksTo: $0, folder: folder) } }
     self = try Self.best(for: folder, table: table)
     // The table may have other classes than the folders, or the patients.

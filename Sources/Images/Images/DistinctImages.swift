@@ -19,11 +19,16 @@ package struct DistinctImages: Sendable {
   private let locations: [(dataset: Int, index: Int)]
 
   /// Reads all pixels once.
-  private init(of sets: ImageSets) {
+  private init(of sets: ImageSets, digests: Digests?) {
     let splits = DatasetSplit.allCases.map { sets[$0] }
     datasets = splits + [sets.omitted]
     let images = datasets.enumerated().flatMap { dataset, images in
-      (0..<images.count).map { (digest: images.pixelDigest(of: $0), location: (dataset: dataset, index: $0)) }
+      (0..<images.count).map {
+        (
+          digest: digests?.digest(of: $0, in: images) ?? images.pixelDigest(of: $0),
+          location: (dataset: dataset, index: $0)
+        )
+      }
     }
     let locationByDigest = Dictionary(images.map { ($0.digest, $0.location) }) { first, _ in first }
     let sorted = locationByDigest.sorted { $0.key.lexicographicallyPrecedes($1.key) }
@@ -47,13 +52,32 @@ package struct DistinctImages: Sendable {
     return datasets[location.dataset].pixels(of: location.index, channels: channels)
   }
 
+  /// The digests of the images in one file, which the sets of all its labels share.
+  package final class Digests: Sendable {
+    private let byPosition = Mutex<[Int: [UInt8]]>([:])
+
+    package init() {}
+
+    fileprivate func digest(of index: Int, in images: ImageDataset) -> [UInt8] {
+      let position = images.metadata.intensityPositions[index]
+      let digest = byPosition.withLock { $0[position] } ?? images.pixelDigest(of: index)
+      byPosition.withLock { $0[position] = digest }
+      return digest
+    }
+  }
+
   /// The distinct images of some sets, which are found when they are first needed, and shared by all copies.
   final class Cache: Sendable {
     private let known = Mutex<DistinctImages?>(nil)
+    private let digests: Digests?
+
+    init(digests: Digests?) {
+      self.digests = digests
+    }
 
     func images(of sets: ImageSets) -> DistinctImages {
       known.withLock { known in
-        let images = known ?? DistinctImages(of: sets)
+        let images = known ?? DistinctImages(of: sets, digests: digests)
         known = images
         return images
       }

@@ -18,6 +18,9 @@ package struct ImageColumn: Codable, Sendable, Equatable {
     case demographic
 
     case category
+
+    /// A property of the images, such as their size. Its value is the class of which it is typical.
+    case property
   }
 
   package let name: String

@@ -1,5 +1,6 @@
 import Files
 import Foundation
+import Randomness
 
 /// The properties that all images of a dataset share.
 package struct ImageFormat: Codable, Sendable, Equatable {
@@ -36,6 +37,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   package var hasVolumes = false
 
   package var patients = PatientFormat()
+
+  /// The class whose images are all background, since masks mark the finding that they lack; `nil` for none.
+  package var backgroundClass: Int?
 
   package static let defaultPositiveClass = 1
 
@@ -170,6 +174,34 @@ package struct ImageDataset: Sendable {
   /// Returns whether an image takes part if its fold is used for a split.
   package func isUsed(_ index: Int, for split: DatasetSplit) -> Bool {
     metadata.uses?[index].contains(ImageUses(split)) ?? true
+  }
+
+  /// Returns whether an image is known to have no relevant region; see `ImageFormat.backgroundClass`.
+  package func isBackground(_ index: Int) -> Bool {
+    classIndices[index] == format.backgroundClass
+  }
+
+  /// Returns a random positive image of the same fold for each one that `isBackground`. With their masks, both classes
+  /// have the same shapes, and lack one equally often.
+  package func maskLenders(seed: UInt64) -> [Int: Int] {
+    var lenders: [Int: Int] = [:]
+    for (fold, members) in Dictionary(grouping: 0..<count, by: fold(of:)) {
+      var random = RandomGenerator(seed: RandomGenerator.derive(seed, "lenders", "\(fold)"))
+      let positives = members.filter { !isBackground($0) }
+      for image in members where isBackground(image) && !positives.isEmpty {
+        lenders[image] = positives[random.uniform(below: positives.count)]
+      }
+    }
+    return lenders
+  }
+
+  /// Returns the same images with other classes.
+  package func relabeled(_ indices: [Int], as classes: [String]) -> ImageDataset {
+    var images = self
+    images.format.classes = classes
+    images.metadata.classIndices = indices
+    images.metadata.digest = nil
+    return images
   }
 
   /// Returns a hash of an image's pixels, by which the same image is recognized in another dataset.

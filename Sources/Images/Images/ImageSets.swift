@@ -23,10 +23,10 @@ package struct ImageSets: Sendable {
   package private(set) var validation: ImageDataset
   package private(set) var test: ImageDataset
 
-  /// The images that are in no split, since the classes were balanced. Another seed or other labels would select them.
+  /// The images that are in no split, since the classes were balanced or their label is unknown.
   package let omitted: ImageDataset
 
-  private let distinctImagesCache = DistinctImages.Cache()
+  private let distinctImagesCache: DistinctImages.Cache
 
   /// The sets that these were selected from; `nil` unless these are the sets of a later fold of a cross-validation.
   package private(set) var origin: Origin?
@@ -46,7 +46,12 @@ package struct ImageSets: Sendable {
     }
   }
 
-  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset, omitted: ImageDataset? = nil) {
+  /// - Parameter digests: those of the file that has all the images; `nil` if there is none.
+  package init(
+    training: ImageDataset, validation: ImageDataset, test: ImageDataset, omitted: ImageDataset? = nil,
+    digests: DistinctImages.Digests? = nil
+  ) {
+    distinctImagesCache = DistinctImages.Cache(digests: digests)
     self.training = training
     self.validation = validation
     self.test = test

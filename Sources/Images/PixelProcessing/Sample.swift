@@ -19,6 +19,13 @@ package struct Sample {
   package var insideFraction: Double
 
   package var classIndex: Int
+
+  /// See `ManifestEntry.labels`.
+  package var labels = ImageLabels()
+
+  /// The same image with the mask of each label that has objects in it.
+  package var byLabel: [String: Sample] = [:]
+
   package var patient: Patient
 
   /// The split of the image; `nil` until it is assigned.
@@ -56,9 +63,18 @@ extension Sample {
   ) {
     self.init(
       pixelPosition: pixelPosition, maskPosition: maskPosition, maskContent: image.maskContent,
-      maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, patient: entry.patient,
+      maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, labels: entry.labels,
+      patient: entry.patient,
       split: entry.split, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells, name: name,
       digests: digests, hashes: hashes, file: file)
+  }
+
+  /// Takes the mask of another version of the image.
+  package mutating func setMask(of other: Sample) {
+    maskPosition = other.maskPosition
+    maskContent = other.maskContent
+    maskLoss = other.maskLoss
+    insideFraction = other.insideFraction
   }
 
   /// The name of the file, without the slice.

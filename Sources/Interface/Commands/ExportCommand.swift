@@ -48,7 +48,8 @@ struct ExportCommand: ParsableCommand {
       "path",
       """
       Output file (default: STUDY-ARM or STUDY-TRIAL, with the format as extension). For tensorboard, a directory \
-      (default: tensorboard in the output directory).
+      (default: tensorboard in the output directory). For several labels, a directory with a file for each \
+      (default: STUDY-models).
       """))
   var output: String?
 
@@ -61,6 +62,9 @@ struct ExportCommand: ParsableCommand {
     if selectedFormat == .tensorboard, !selection.isEmpty {
       throw ValidationError("--format tensorboard exports all trials; remove --trial, --arm and --experiment")
     }
+  }
+
+  private func requireFormat() throws {
     if let output, selectedFormat == nil {
       throw ValidationError(
         """
@@ -87,10 +91,16 @@ struct ExportCommand: ParsableCommand {
   }
 
   private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
-    let ensemble = try selection.ensembleMembers(in: results)
-    let export = try ModelExport(ensemble, of: results)
-    let file = try export.write(as: format ?? export.defaultFormat, to: output)
-    selection.logSelection(ensemble, in: results)
+    let ensembles = try selection.ensembles(in: results)
+    let file: URL
+    if ensembles.count == 1 {
+      try requireFormat()
+      let export = try ModelExport(ensembles[0], of: results)
+      file = try export.write(as: format ?? export.defaultFormat, to: output)
+    } else {
+      file = try ModelExport.write(labels: ensembles, of: results, as: format, to: output)
+    }
+    selection.logSelection(ensembles, in: results)
     writeOutput(file.path)
   }
 }

@@ -25,17 +25,20 @@ struct ModelSelectionOptions: ParsableArguments {
     }
   }
 
-  /// Returns the trials whose models form the selected ensemble. By default, these are of the arm that the report
+  /// Returns the trials of the selected ensemble, or of one per label. By default, they are of the arm that the report
   /// recommends, and an outdated report is written again so that it names the same arm.
-  func ensembleMembers(in results: StudyDirectory) throws -> [TrialRecord] {
-    if let trial { return [try results.trainedTrial(trial)] }
+  func ensembles(in results: StudyDirectory) throws -> [[TrialRecord]] {
+    if let trial { return [[try results.trainedTrial(trial)]] }
     // Errors are ignored, since the directory may be read-only.
     if arm == nil { try? results.updateReport() }
-    return try results.ensembleMembers(experiment: experiment, arm: arm)
+    return try results.ensembles(experiment: experiment, arm: arm)
   }
 
-  /// Logs which study and which of its models are used. `members` must not be empty.
-  func logSelection(_ members: [TrialRecord], in results: StudyDirectory) {
+  /// Logs which study and which of its models are used. There is at least one.
+  func logSelection(_ ensembles: [[TrialRecord]], in results: StudyDirectory) {
+    guard ensembles.count == 1, let members = ensembles.first else {
+      return results.logSelection(of: "the models of \(ensembles.count) labels; --experiment selects one")
+    }
     let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the ensemble of \(members.count) models"
     let hasOtherArms = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
     let hint = hasOtherArms ? "; --arm selects another" : ""
@@ -50,7 +53,7 @@ struct ModelPathArgument: ParsableArguments {
       "model",
       """
       A study: its output directory, or the study file or folder of images that was run. Or a .heatsweep or .onnx \
-      file.
+      file, or a folder of them that 'heatsweep export' wrote for several labels.
       """), completion: .file())
   var path: String
 

@@ -106,26 +106,30 @@ struct PredictCommand: ParsableCommand {
 
   private func classify() throws -> PredictionTable {
     switch try model.read() {
-    case .file(let pipeline, _):
-      guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
-      guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-      return try classify(with: pipeline)
+    case .file(let pipeline, _): return try classify(withFiles: [pipeline])
+    case .labels(let pipelines): return try classify(withFiles: pipelines)
     case .study(let results):
-      let members = try selection.ensembleMembers(in: results)
+      let ensembles = try selection.ensembles(in: results)
       if images.isEmpty, mask.isEmpty {
-        selection.logSelection(Predictor.modelsForTestImages(among: members), in: results)
+        selection.logSelection(ensembles.map(Predictor.modelsForTestImages), in: results)
         return try device.request.infer {
           try Predictor.classifyTestImages(
-            count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
+            count: count, of: ensembles, in: results, sensitivity: sensitivity, heatmaps: writer)
         }
       }
-      selection.logSelection(members, in: results)
-      return try classify(with: results.pipeline(of: members))
+      selection.logSelection(ensembles, in: results)
+      return try classify(with: ensembles.map(results.pipeline))
     }
   }
 
-  private func classify(with pipeline: Pipeline) throws -> PredictionTable {
-    try device.request.infer { try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input) }
+  private func classify(withFiles pipelines: [Pipeline]) throws -> PredictionTable {
+    guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
+    guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
+    return try classify(with: pipelines)
+  }
+
+  private func classify(with pipelines: [Pipeline]) throws -> PredictionTable {
+    try device.request.infer { try Predictor(pipelines, sensitivity: sensitivity, heatmaps: writer).classify(input) }
   }
 
   private var writer: HeatmapWriter? {

@@ -59,6 +59,8 @@ struct TestCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     switch try model.read(defaultClasses: dataset.classes()) {
     case .file(let pipeline, let thirdParty): try testModelFile(pipeline, thirdParty: thirdParty)
+    case .labels:
+      throw HeatsweepError("\(model.path): to test all labels, name their study; or else one of these files")
     case .study(let results): try testStudy(results)
     }
   }

@@ -87,6 +87,10 @@ package enum Caveat: Codable, Sendable, Equatable {
 
   case dataset(warning: DatasetWarning)
 
+  /// These properties of the images reveal the class, and too few images contradict them to test whether models do
+  /// anything else.
+  case inseparableProperties(names: [String])
+
   /// The chosen arm relies on the irrelevant region, or may.
   case reliance(reliance: ShortcutReliance)
 
@@ -114,5 +118,11 @@ package enum Caveat: Codable, Sendable, Equatable {
   case betterModelsExcluded(excludedAccuracy: Double, includedAccuracy: Double)
 
   /// Whether the caveat is about a property of the images that reveals a class.
-  package var isAboutProperty: Bool { if case .dataset(let warning) = self { warning.property != nil } else { false } }
+  package var isAboutProperty: Bool {
+    switch self {
+    case .dataset(let warning): warning.property != nil
+    case .inseparableProperties: true
+    default: false
+    }
+  }
 }

@@ -52,6 +52,9 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let nextSteps: [NextStep]
 
+  /// The results of all labels; `nil` except in the first conclusion of a finished experiment with several labels.
+  package internal(set) var labels: LabelResults?
+
   init(_ evidence: Evidence, furtherCaveats: [Caveat], earlierChoice: EarlierChoice?) {
     let verdict = evidence.verdict
     experiment = evidence.experiment.name
@@ -102,6 +105,7 @@ extension Conclusion {
     let doubts = allCaveats.filter { caveat in
       switch caveat {
       case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
+      case .inseparableProperties: true
       case .initialWeights, .changedChoice, .fallFromValidation, .undefinedFolds, .optimistic: true
       case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions, .mixedObjectives: true
       default: false

@@ -13,7 +13,7 @@ extension Evidence {
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
       [mixedTrainingVersions, frozenRandomLayers],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
-      [fallFromValidation, optimism, undefinedFolds],
+      [fallFromValidation, inseparableProperties(mainResult), optimism, undefinedFolds],
       [worseThanGuessing(despite: mainResult), missingFolds], omissions, harms(besides: mainResult),
       [untestedModels, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
       externalLosses(of: chosenArm), missedClasses,
@@ -39,7 +39,8 @@ extension Evidence {
     let missed = caveats.first { if case .missedClasses = $0 { true } else { false } }
     // A model that guesses misses classes as a matter of course.
     let namesClasses = !mainResult.isGuessing || verdict.isExternal
-    return [weights, loss, fallFromValidation, namesClasses ? missed : nil].compactMap(\.self)
+    return [weights, loss, fallFromValidation, inseparableProperties(mainResult), namesClasses ? missed : nil]
+      .compactMap(\.self)
   }
 
   /// Returns the caveats that keep the main result from reading like an all-clear. Unless the reliance of the models
@@ -49,11 +50,19 @@ extension Evidence {
     var all = [optimism, undefinedFolds]
     if swapTests.isEmpty, !experiment.hasValues(.robustAccuracy), shortcuts.isEmpty {
       all += [
-        caveats.first(where: \.isAboutProperty),
+        inseparableProperties(mainResult) == nil ? caveats.first(where: \.isAboutProperty) : nil,
         caveats.first { $0 == untestedBackground } ?? skippedSwapTest(mainResult),
       ]
     }
     return all.compactMap(\.self)
+  }
+
+  /// A shortcut that was found, or a failure on the test images, says more.
+  private func inseparableProperties(_ mainResult: MainResult) -> Caveat? {
+    guard !verdict.isExternal, !mainResult.isGuessing, shortcuts.isEmpty, fallFromValidation == nil else { return nil }
+    let untestable = columns.filter { $0.effects.isEmpty || !$0.column.isContradicted }.map(\.column)
+    let names = untestable.filter { $0.kind == .property && $0.isNamed }.map(\.name)
+    return names.isEmpty ? nil : .inseparableProperties(names: names)
   }
 
   private var fallFromValidation: Caveat? {

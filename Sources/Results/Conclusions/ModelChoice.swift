@@ -57,7 +57,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     let comparisons = challengers.compactMap { arm in
       ScoreComparison(
         experiment.candidate(of: arm), with: experiment.candidate(of: defaultArm), in: experiment.source,
-        columns: columns, testCount: testCount)
+        columns: columns, testCount: testCount * experiment.source.labelCount)
     }
     .sorted { $0.gain > $1.gain }
     let won = comparisons.first(where: \.isSignificant)

@@ -36,7 +36,9 @@ package struct DataReport: Sendable {
     let sections = try items.enumerated().flatMap { index, item in
       try item.sections(id: "data-\(index + 1)")
     }
-    let imageCount = items.flatMap(\.sets.splits).reduce(0) { $0 + $1.images.count }
+    let imageCount = items.uniqued { $0.source.labelSet?.name ?? $0.name }.flatMap(\.sets.splits).reduce(0) {
+      $0 + $1.images.count
+    }
     return HTMLWriter.page(
       Document(
         title: "Images of \(studyName)", overline: "heatsweep data",
@@ -72,7 +74,7 @@ extension ImageSets {
 
 extension ImageDataset {
   func maskFraction(of index: Int) -> Double {
-    Double(mask(of: .inside, image: index).count { $0 }) / Double(format.pixelsPerImage)
+    Double(format.area(of: .inside, in: mask(of: index))) / Double(format.pixelsPerImage)
   }
 
   /// Returns the index, the class and the file name of an image, as texts.
@@ -116,7 +118,7 @@ extension DataReport.Item {
 
   private func figure(_ split: String, _ images: ImageDataset, id: String) throws -> Figure? {
     let classes = images.format.classes.indices.prefix(Self.maxImageCount)
-    let imagesPerClass = min(6, Self.maxImageCount / classes.count)
+    let imagesPerClass = min(source.labelCount > 2 ? 2 : 6, Self.maxImageCount / classes.count)
     let subject = classes.count < images.format.classes.count ? "the first \(classes.count) classes" : "each class"
     let panels = try classes.compactMap { classIndex -> Panel? in
       let shown = (0..<images.count).filter { images.classIndices[$0] == classIndex }.prefix(imagesPerClass)

@@ -22,13 +22,17 @@ extension StudyReport {
     let isPropertyFirst = conclusions.first?.leadingCaveats.contains(where: \.isAboutProperty) == true
     // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
     let isModelFirst = main?.experiment.settings.isSearch == true
-    let results: [Section?] = [
-      isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
-      groupSection, try mainMaps.flatMap(heatmapSection), verdictSection, isModelFirst ? nil : modelSection,
-      nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
-      isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try mainMaps.flatMap(findingSection),
-      otherVerdictsSection, replicationSection,
-    ]
+    let warnings = list("caveats", "Caveats", style: .warning, caveats)
+    let results: [Section?] =
+      findings.mainLabels != nil
+      ? [labelSection, nextStepSection, warnings, otherVerdictsSection]
+      : [
+        isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
+        groupSection, try mainMaps.flatMap(heatmapSection), verdictSection, isModelFirst ? nil : modelSection,
+        nextStepSection, warnings, isSwapFirst ? nil : swap,
+        isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try mainMaps.flatMap(findingSection),
+        labelSection, otherVerdictsSection, replicationSection,
+      ]
     let limitations = findings.furtherCaveats + remarks + omissionNotes(selection)
     let details: [Section?] = [
       try regionSection(showsImages: selection != .none), columnSection, predictionSection, shortcutSection,
@@ -57,7 +61,8 @@ extension StudyReport {
 
   /// The question that the title answers.
   private var subtitle: String {
-    let experiment = analysis.experiments.count > 1 ? main.map { "Experiment \($0.experiment.name)." } : nil
+    let experiment =
+      study.experimentsByBaseName.count > 1 ? main.map { "Experiment \($0.experiment.settings.baseName)." } : nil
     return [study.question.map { "Question: \($0)" }, experiment].compactMap(\.self).joined(separator: " ")
   }
 

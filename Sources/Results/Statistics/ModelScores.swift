@@ -93,6 +93,18 @@ package struct ModelScores: Sendable {
     return Estimate(value: value, interval: ConfidenceInterval(lower: lower, upper: upper, confidence: 0.95))
   }
 
+  /// Returns the mean over several tasks, such as labels, with its 95 % interval. A patient's influences on all tasks
+  /// are added before they are squared, so that the interval allows for errors that tasks have in common.
+  /// - Parameter patients: for each task, the number among all tasks of each of its patients.
+  package static func mean(of tasks: [ModelScores], patients: [[Int]]) -> Estimate? {
+    guard var all = tasks.first, tasks.count > 1 else { return tasks.first?.mean() }
+    let means = zip(tasks, patients).compactMap { LinearizedMetric.mean($0.units.valuesInKeyOrder)?.clustered(by: $1) }
+    all.byReplicate = LinearizedMetric.mean(means).map { [0: $0] } ?? [:]
+    all.patientCount = tasks.map(\.patientCount).max() ?? 0
+    all.strata = []
+    return all.mean()
+  }
+
   /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models
   /// would reach on the same patients. It is `nil` unless at least two of them differ.
   package var intervalOverModels: ConfidenceInterval? {

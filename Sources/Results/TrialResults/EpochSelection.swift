@@ -5,10 +5,7 @@ extension Arm {
   /// Whether training ends after the epochs with these results.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
-    // `max` returns the first of several equally good epochs.
-    guard let patience,
-      let best = comparedEpochs(results).max(by: { results[$0].scoreValue < results[$1].scoreValue })
-    else { return false }
+    guard let patience, let best = bestEpoch(of: results, by: { $0.scoreValue < $1.scoreValue }) else { return false }
     // While the learning rate is low, a lack of progress says nothing.
     return results.count - max(best + 1, warmupEpochs) >= patience
   }
@@ -17,8 +14,15 @@ extension Arm {
   package func keptEpoch(of results: [EpochResult]) -> Int? {
     let last = results.indices.last
     guard keep == .best else { return last }
-    let best = comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) }
-    return best ?? last
+    return bestEpoch(of: results) { $0.isWorse(than: $1) } ?? last
+  }
+
+  /// Compares each epoch with the best so far, whose weights are the only ones that are kept.
+  private func bestEpoch(of results: [EpochResult], by isWorse: (EpochResult, EpochResult) -> Bool) -> Int? {
+    comparedEpochs(results).reduce(nil) { best, next in
+      guard let best else { return next }
+      return isWorse(results[best], results[next]) || results[best].isPremature(beside: results[next]) ? next : best
+    }
   }
 
   /// Epochs since the start of the last mitigation, since earlier models were trained without it.
@@ -30,6 +34,14 @@ extension Arm {
 
 extension EpochResult {
   fileprivate var scoreValue: Double { score?.value ?? selectionAccuracy }
+
+  /// Whether a later epoch is more accurate, and has learned more than twice as much. This one then owes its worst case
+  /// to a lack of training, and would hide what the training learns.
+  fileprivate func isPremature(beside later: EpochResult) -> Bool {
+    guard let own = score?.explainedLoss, let other = later.score?.explainedLoss else { return false }
+    return other > 2 * abs(own)
+      && later.balancedAccuracy ?? later.validationAccuracy > balancedAccuracy ?? validationAccuracy
+  }
 
   /// Whether the other epoch is preferred: it has the higher score or, with an equal score, the lower loss.
   package func isWorse(than other: EpochResult) -> Bool {

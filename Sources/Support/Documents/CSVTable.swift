@@ -37,6 +37,10 @@ package struct CSVTable: Equatable, Sendable {
     let (bytes, encoding) = try TextEncoding.decode(data, file: file)
     var parser = CSVParser(bytes: bytes, file: file, delimiter: CSVDelimiter(detectedIn: bytes))
     var rows = try parser.rows().map { Row(line: $0.line, cells: $0.cells.map(SpreadsheetText.unescaped)) }
+    // Some headers end with delimiters that no row has, such as that of NIH's boxes.
+    if let width = rows.dropFirst().map(\.cells.count).max(), rows[0].cells.dropFirst(width).allSatisfy(\.isEmpty) {
+      rows[0].cells = Array(rows[0].cells.prefix(width))
+    }
     guard let first = rows.first else {
       throw CSVError(file: file, expected: "a header row and data", found: "an empty file")
     }

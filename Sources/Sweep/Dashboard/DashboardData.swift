@@ -264,6 +264,10 @@ package struct DashboardConclusion: Codable, Sendable {
 
   package var caveats: [String]
 
+  /// The table of a study with several labels, with the titles in its first row; otherwise empty.
+  package var labels: [[String]] = []
+  package var labelCaption = ""
+
   /// The report as an HTML document.
   package var report: String
 

@@ -23,6 +23,23 @@ extension StudyDirectory {
     return members
   }
 
+  /// Returns the ensemble of each label of a multi-label experiment, and otherwise only `ensembleMembers`.
+  package func ensembles(experiment name: String?, arm: String?) throws -> [[TrialRecord]] {
+    let named = study.experimentsByBaseName.filter { name == nil || $0[0].baseName == name }
+    guard named.count == 1, named[0][0].source.label != nil else {
+      return [try ensembleMembers(experiment: name, arm: arm)]
+    }
+    let conclusions = arm == nil ? try conclusions() : []
+    let all = named[0].map { experiment in
+      arm.map { bestModels(of: $0, in: experiment) }
+        ?? conclusions.first { $0.experiment == experiment.name }?.models(among: records) ?? []
+    }
+    let missing = zip(named[0], all).filter { $1.isEmpty }.compactMap(\.0.source.label)
+    guard missing.count < all.count else { return [try ensembleMembers(experiment: named[0][0].name, arm: arm)] }
+    if !missing.isEmpty { Logger.console.warning("labels without such a model are left out: \(missing.list("and"))") }
+    return all.filter { !$0.isEmpty }
+  }
+
   private func findExperiment(named name: String?, withArm arm: String?) throws -> Experiment {
     var candidates = study.experiments
     if let name {
@@ -36,7 +53,7 @@ extension StudyDirectory {
     guard candidates.count == 1 else {
       throw HeatsweepError(
         "\(url.path): models of different experiments are not comparable; choose one with --experiment: "
-          + candidates.map(\.name).joined(separator: ", "))
+          + candidates.map(\.baseName).uniqued().joined(separator: ", "))
     }
     return candidates[0]
   }

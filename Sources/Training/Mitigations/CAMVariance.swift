@@ -22,6 +22,7 @@ struct CAMVariance: Mitigation {
   var input: MitigationInput { variance.input }
 
   var requirement: MitigationRequirement? { .masks }
+  var negativeMask: NegativeMask { .empty }
 
   func unsupportedLayer(of network: Network) -> String? {
     pooling.unsupportedLayer(of: network)

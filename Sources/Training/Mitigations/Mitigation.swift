@@ -16,6 +16,9 @@ package protocol Mitigation: Sendable {
   /// The annotation that the dataset must have; `nil` for none.
   var requirement: MitigationRequirement? { get }
 
+  /// The mask of the images of `ImageFormat.backgroundClass`.
+  var negativeMask: NegativeMask { get }
+
   /// Returns the first layer that the mitigation does not support, or `nil` if it supports all.
   func unsupportedLayer(of network: Network) -> String?
 
@@ -59,6 +62,8 @@ package protocol Mitigation: Sendable {
 
 extension Mitigation {
   package var input: MitigationInput { .nothing }
+
+  package var negativeMask: NegativeMask { input == .changedImages ? .borrowed : .missing }
 
   package func unsupportedLayer(of network: Network) -> String? {
     nil
@@ -125,6 +130,18 @@ package enum MitigationInput: Sendable {
 
   /// The images, which `Mitigation.changedPixels(of:)` changes.
   case changedImages
+}
+
+/// The mask that a mitigation gives an image without the finding that masks mark.
+package enum NegativeMask: Sendable {
+  /// None, since a loss that draws heatmaps into the mask has no target.
+  case missing
+
+  /// One in which everything is background.
+  case empty
+
+  /// That of a positive image. If only positives were edited, the traces of the edit would reveal the class.
+  case borrowed
 }
 
 /// An annotation of a dataset without which a mitigation cannot work.

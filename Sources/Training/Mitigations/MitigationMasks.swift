@@ -28,10 +28,13 @@ package struct MitigationMasks: Sendable {
   /// The image whose mask each image gets with `MaskKind.otherImage`.
   private let shuffledSources: [Int]
 
+  /// The image whose mask each negative one gets with `NegativeMask.borrowed`.
+  private let lenders: [Int: Int]
+
   /// The predicted map of each image, or `nil` if it has none; empty if no image has one.
   private let predictedMaps: [RegionMap?]
 
-  /// Identifies the predicted regions; empty without any.
+  /// Identifies the predicted and the borrowed regions.
   private let regionDigest: String
 
   /// Whether each image has a mask that is used, or a predicted region.
@@ -69,7 +72,8 @@ package struct MitigationMasks: Sendable {
   ///   - fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
   ///   - predicted: the predicted regions of the dataset.
   package init(
-    _ kind: MaskKind, ofTrainingImagesIn sets: ImageSets, fraction: Double, predicted: PredictedRegions?, seed: UInt64,
+    _ kind: MaskKind, ofTrainingImagesIn sets: ImageSets, fraction: Double, negatives: NegativeMask,
+    predicted: PredictedRegions?, seed: UInt64,
     cache: Cache
   ) {
     let images = sets.training
@@ -82,7 +86,7 @@ package struct MitigationMasks: Sendable {
     shuffledSources = Self.shuffledSources(of: images, seed: self.seed)
     let maps = predicted.map { regions in positions.map { regions[$0] } } ?? []
     predictedMaps = maps
-    regionDigest = predicted?.digest ?? ""
+    regionDigest = "\(predicted?.digest ?? "") \(negatives)"
 
     func isPredicted(_ image: Int) -> Bool {
       !maps.isEmpty && maps[image] != nil
@@ -90,7 +94,11 @@ package struct MitigationMasks: Sendable {
 
     // The masks are sampled from the whole dataset, so that all folds and the localizer use the same ones.
     let isSampled = sets.usedMasks(fraction: fraction, seed: seed)
-    let isUsed = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
+    let isMasked = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
+    let lenders = negatives == .borrowed ? images.maskLenders(seed: self.seed) : [:]
+    let areEmptyUsed = negatives == .empty && isMasked.contains(true)
+    let isUsed = isMasked.indices.map { isMasked[lenders[$0] ?? $0] || (areEmptyUsed && images.isBackground($0)) }
+    self.lenders = lenders
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
     let fold = images.fold(of:)
@@ -128,9 +136,9 @@ package struct MitigationMasks: Sendable {
     return sources
   }
 
-  /// The training images whose masks the images of a batch get: their own, unless the kind is `otherImage`.
+  /// The training images whose masks the images of a batch get: their own, unless they are shuffled or borrowed.
   package func sources(of batch: [Int]) -> [Int] {
-    kind == .otherImage ? batch.map { shuffledSources[$0] } : batch
+    (kind == .otherImage ? batch.map { shuffledSources[$0] } : batch).map { lenders[$0] ?? $0 }
   }
 
   /// - Parameter augmented: the images whose masks are used (see `sources`), augmented.
@@ -140,7 +148,7 @@ package struct MitigationMasks: Sendable {
     if kind != .whole {
       // Augmentation may move a mask out of the image.
       let isMasked = sources(of: batch).enumerated().map { position, source in
-        isUsed[source] && (augmented?.hasMask[position] ?? true)
+        isUsed[source] && (augmented?.hasMask[position] != false || images.isBackground(source))
       }
       if isMasked.contains(false) { hasMask = isMasked }
     }

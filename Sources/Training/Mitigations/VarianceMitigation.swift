@@ -13,6 +13,7 @@ struct VarianceMitigation: Mitigation {
   var input: MitigationInput { settings.targetLayers.isEmpty ? .targetLayers : .allLayers }
 
   var requirement: MitigationRequirement? { .masks }
+  var negativeMask: NegativeMask { .empty }
 
   private var loss: VarianceLoss { VarianceLoss(method: settings.activationMap, layers: settings.targetLayers) }
 

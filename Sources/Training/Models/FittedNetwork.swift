@@ -20,6 +20,11 @@ package struct FittedNetwork: Sendable {
   /// The number of `weights` that belong to each layer and the layers before it.
   private let weightCounts: [Int]
 
+  /// The same object in all copies of this value, which then need no slow comparison.
+  private let token = Token()
+
+  private final class Token: Sendable {}
+
   /// - Parameter parameters: at least the parameters of the network.
   package init(_ network: Network, _ parameters: Parameters, lastFrozenLayer: Int = Network.imagesIndex) {
     var weights: [(name: String, value: Value)] = []
@@ -48,6 +53,7 @@ package struct FittedNetwork: Sendable {
       network.layers[layer].name == other.network.layers[layer].name,
       network.layers[layer].shape == other.network.layers[layer].shape
     else { return false }
+    if token === other.token { return true }
     let sharesWeights = weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
       $0.value.buffer === $1.value.buffer
     }

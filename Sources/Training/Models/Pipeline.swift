@@ -97,19 +97,31 @@ package struct Pipeline: Codable, Sendable {
   package func decisions(
     for images: ImageDataset, inspect: (ImageBatch, Range<Int>, [Decision]) throws -> Void = { _, _, _ in }
   ) throws -> Decisions {
+    try Self.decisions(of: [self], for: images) { try inspect($0, $1, $2[0]) }[0]
+  }
+
+  /// Does the same for several pipelines with one preprocessing, which share their frozen layers.
+  package static func decisions(
+    of pipelines: [Pipeline], for images: ImageDataset, inspect: (ImageBatch, Range<Int>, [[Decision]]) throws -> Void
+  ) throws -> [Decisions] {
+    let models = pipelines.flatMap(\.models)
     for fitted in models.flatMap(\.networks) {
       try fitted.network.requireMemory(imageCount: min(images.count, ImageBatch.size))
     }
-    var byImage: [Decision] = []
-    var oodLevels: [OODLevel] = []
-    let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
-      let decisions = Decision.means(of: byModel)
-      byImage += decisions
-      oodLevels += try models[0].oodLevels(in: batch)
-      try inspect(batch, range, decisions)
+    func means(_ byModel: [[Decision]]) -> [[Decision]] {
+      var rest = byModel[...]
+      return pipelines.map { Decision.means(of: $0.models.map { _ in rest.removeFirst() }) }
     }
-    let byPatient = images.hasPatients ? Decision.means(of: all.map(\.patients)) : byImage
-    return Decisions(images: byImage, patients: byPatient, oodLevels: oodLevels)
+    var oodLevels = pipelines.map { _ in [OODLevel]() }
+    let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
+      for (index, pipeline) in pipelines.enumerated() {
+        oodLevels[index] += try pipeline.models[0].oodLevels(in: batch)
+      }
+      try inspect(batch, range, means(byModel))
+    }
+    let byImage = means(all.map(\.images))
+    let byPatient = images.hasPatients ? means(all.map(\.patients)) : byImage
+    return pipelines.indices.map { Decisions(images: byImage[$0], patients: byPatient[$0], oodLevels: oodLevels[$0]) }
   }
 
   /// Returns a heatmap for each class in each request, averaged over the models.

@@ -79,7 +79,9 @@ struct ModelPreparation {
     return try trial.arm.mitigations.filter { trial.arm.isLinearProbe && $0.type.hasQuadraticLoss }.compactMap {
       try $0.implementation.probePenalty(
         for: branch(with: parameters).network, images: features.batches(.training, of: trialImages.sets, after: steps),
-        masks: MitigationMasks($0.mask, of: trialImages, fraction: $0.maskFraction, seed: seed), seed: seed)
+        masks: MitigationMasks(
+          $0.mask, of: trialImages, fraction: $0.maskFraction, negatives: $0.implementation.negativeMask, seed: seed),
+        seed: seed)
     }
   }
 

@@ -88,14 +88,16 @@ struct TrainingStep {
     return zip(trainableNames, gradients).map { (name: $0, gradient: $1) }
   }
 
-  /// Returns the norms of the gradients of both terms of the loss; `nil` without a heatmap term.
+  /// Returns the norms of the gradients of both terms of the loss; `nil` without a heatmap term, or if one overflows.
   func gradientNorms(_ state: TrainingState, on batch: DataLoader.Batch) -> GradientNorms? {
     guard batch.mitigations.contains(where: { $0.applied.lossTerm != nil }) else { return nil }
     let parameters = state.parameters.requiringGradients(for: trainableNames)
     let pass = forwardPass(parameters, batch, in: state)
-    return pass.objective.gradientNorms(
+    let norms = pass.objective.gradientNorms(
       logits: pass.outputs.logits, classes: batch.classes, batches: pass.batches,
       parameters: trainableNames.map { parameters[$0] })
+    // Results are stored as JSON, which has only finite numbers.
+    return (norms.classification + norms.heatmap).isFinite ? norms : nil
   }
 
   private struct ForwardPass {

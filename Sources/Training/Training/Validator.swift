@@ -36,7 +36,7 @@ struct Validator {
     let decisions = heldOut.logits.map { model.rule($0) }
     epoch.robustAccuracy = try robustAccuracy(of: model, decisions: decisions)
     epoch.score = ValidationScore(
-      areCorrect: zip(decisions, classes).map { $0.classIndex == $1 }, classes: classes,
+      areCorrect: zip(decisions, classes).map { $0.classIndex == $1 }, logits: heldOut.logits, classes: classes,
       patients: images.validation.imagesByPatient, subgroups: images.validation.scoredSubgroups,
       robustAccuracy: trial.experiment.scoresRobustness ? epoch.robustAccuracy : nil)
     return epoch

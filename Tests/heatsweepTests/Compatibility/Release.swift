@@ -18,8 +18,8 @@ enum Release: String, CaseIterable {
 
   /// Returns what later versions keep of a table or a JSON file that this release has written.
   func promises(in file: URL, hasSearch: Bool = false) throws -> PromisedOutput {
-    let output = try PromisedOutput(file)
-    return self == .version1 ? output.withoutCorrectedStatistics(hasSearch: hasSearch) : output.withoutCorrectedAdvice
+    let output = try PromisedOutput(file).withoutCorrectedAdvice
+    return self == .version1 ? output.withoutCorrectedStatistics(hasSearch: hasSearch) : output
   }
 
   /// Returns a study file of this release with the changes that the changelog asks for.

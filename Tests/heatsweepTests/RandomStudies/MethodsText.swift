@@ -21,6 +21,8 @@ struct MethodsText {
 
   /// Returns what the text says wrongly about the trials, or leaves out.
   func errors(about trials: [Trial]) -> [String] {
+    // The first of several labels stands for all.
+    let trials = trials.filter { $0.experiment.name == trials[0].experiment.name }
     // Most replicates and folds repeat the settings of the trial before them.
     let distinct = trials.indices.filter { $0 == 0 || trials[$0].arm != trials[$0 - 1].arm }.map { trials[$0] }
     var errors =
@@ -190,9 +192,11 @@ extension Passage {
     for term in terms {
       expect(term.type.title.lowercased())
     }
-    guard arm.dimensions(within: "mitigation").allSatisfy({ $0.distribution.bounds == nil }) else {
-      return expect("with settings sampled")
+    let ranges = arm.dimensions(within: "mitigation").compactMap(\.distribution.bounds)
+    for range in ranges {
+      expect("\(range.lowerBound.text) to \(range.upperBound.text)")
     }
+    guard ranges.isEmpty else { return }
     let weighted = terms.filter { $0.type.weightMeaning != .unused }
     expect(each: weighted.map(\.weight), after: "(weight ")
     expect(each: terms.filter { $0.maskFraction < 1 }.map { 100 * $0.maskFraction }, after: ", for ")

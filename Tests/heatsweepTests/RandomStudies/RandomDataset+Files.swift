@@ -139,10 +139,13 @@ extension RandomDataset {
       switch labels {
       case .names: break
       case .numbers: columns[1].1 = ["0.2", "0.9"][scan.classIndex]
+      case .findings:
+        columns[1].1 = scan.patient < 2 ? ["", "n/a"][scan.patient] : columns[1].1 + (scan.patient < 6 ? "|rare" : "")
       case .lists: columns[1].1 = ["Mass", "Effusion|Mass"][scan.classIndex]
       }
       let round = scan.patient / classCount
       let scanner = (scan.classIndex == 0) != (round % 4 == 3) ? "old" : "new"
+      if data["split"] == "{folds: round}" { columns.append(("round", "\(round % 3)")) }
       return columns + [("site", "clinic\(round % 3)"), ("scanner", scanner), ("age", "\(40 + scan.patient * 7 % 30)")]
     }
     try writeTable(rows, to: folder.appending(path: "columns.csv"))

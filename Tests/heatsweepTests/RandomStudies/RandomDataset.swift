@@ -34,6 +34,9 @@ struct RandomDataset {
   /// What the column of labels contains.
   enum Labels {
     case names, numbers, lists
+
+    /// Each class is a label of its own, and some images have a rare one too.
+    case findings
   }
 
   let seed: UInt64
@@ -135,9 +138,12 @@ struct RandomDataset {
     masks = draw.one(of: [.none, .binary, .binary, .codes, .partial, .soft, .marker])
     draw.some(of: ["group": ["scanner"]], 0.6, into: &data)
     draw.some(of: ["not_shortcuts": ["[age]"]], 0.2, into: &data)
-    if classCount == 2 { labels = draw.one(of: [.names, .names, .numbers, .lists]) }
+    if classCount == 2 { labels = draw.one(of: [.names, .names, .numbers, .lists, .findings, .findings]) }
     if labels == .numbers { data["label_threshold"] = "0.5" }
     if labels == .lists { data["single_label"] = "Effusion" }
+    guard labels == .findings else { return }
+    data["labels"] = draw.one(of: ["all", "[kind1, kind0]", "kind1"])
+    draw.some(of: ["blank_labels": ["ignore"], "uncertain_labels": ["negative", "positive"]], 0.5, into: &data)
   }
 
   private mutating func drawArrays(_ draw: inout Draw) {
@@ -192,7 +198,9 @@ struct RandomDataset {
   }
 
   private mutating func drawSplit(_ draw: inout Draw) {
-    let folds = classCount > 12 ? [] : ["{folds: 3}", layout == .table ? "{folds: site}" : "{folds: 3}"]
+    let folds =
+      classCount > 12
+      ? [] : ["{folds: 3}", layout == .table ? draw.one(of: ["{folds: site}", "{folds: round}"]) : "{folds: 3}"]
     draw.some(of: ["split": folds + ["{training: 0.5, validation: 0.25, test: 0.25}"]], 0.4, into: &data)
     if !hasFolds { draw.some(of: ["balance": ["none", "oversample", "undersample"]], 0.2, into: &data) }
   }

@@ -15,7 +15,8 @@ import Testing
   private static var seeds: [UInt64] {
     let all = [UInt64](0..<500)
     let files = all.map { (seed: $0, file: RandomStudyFile(seed: $0)) }.filter { $0.file.dataset?.classCount ?? 0 < 4 }
-    let kinds = Dictionary(grouping: files) { _, file in
+    // The folds of so few patients can leave out all of several labels, and then no arm is accepted.
+    let kinds = Dictionary(grouping: files.filter { !$0.file.text.contains("labels: ") }) { _, file in
       ["folds: ", "start.", "global average"].map(file.text.contains)
     }
     // The kinds with an odd number of the three features still have each combination of two.
@@ -92,6 +93,7 @@ private struct StudyVariants {
     file = RandomStudyFile(seed: seed)
     file.study["comparisons"] = nil
     file.study["published"] = nil
+    file.experiment["final_trials"] = nil
     try file.write(to: sandbox.root)
     // The less an arm says, the more defaults it has.
     let plain: [YAMLFields] = [
@@ -102,7 +104,7 @@ private struct StudyVariants {
       if let alone = try? study(with: [fields]) { arms.append((fields, alone)) }
     }
     // A few studies have images that are refused.
-    #expect(arms.count > 1 || isThorough)
+    #expect(arms.count > 1 || isThorough, "\(Result { try study(with: [plain[0]]).name })")
   }
 
   private func study(with arms: [YAMLFields]) throws -> Study {

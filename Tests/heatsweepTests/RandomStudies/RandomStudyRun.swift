@@ -114,10 +114,12 @@ final class RandomStudyRun {
     try require(sandbox.exists("report.html"), "there is no report: \(run.errors)")
     let records = try StudyDirectory(sandbox.output).records
     try require(records.allSatisfy { $0.result != nil }, "a trial has no result: \(run.errors)")
-    let tested = Set(records.filter { $0.state == .done }.map { [$0.trial.arm.name, "\($0.trial.round)"] })
+    let tested = Set(
+      records.filter { $0.state == .done }.map { [$0.trial.experiment.name, $0.trial.arm.name, "\($0.trial.round)"] })
     for trial in records.filter({ $0.state == .pruned }).map(\.trial) {
       try require(
-        !tested.contains([trial.arm.name, "\(trial.round)"]), "\(trial.id) is pruned without its other folds")
+        !tested.contains([trial.experiment.name, trial.arm.name, "\(trial.round)"]),
+        "\(trial.id) is pruned without its other folds")
       try require(!sandbox.text("output/images.csv").contains(trial.id), "\(trial.id) is pruned, but was tested")
     }
     return records
@@ -159,9 +161,9 @@ final class RandomStudyRun {
     }
     let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
     try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
-    let mean = all.filter { $0["trial_id"] == "discs-\(trial.arm.name)-mean" }
+    let mean = all.filter { $0["trial_id"] == "\(trial.experiment.name)-\(trial.arm.name)-mean" }
     guard !mean.isEmpty else { return }
-    for model in try exportedModels(["--arm", trial.arm.name]) {
+    for model in try exportedModels(["--experiment", trial.experiment.name, "--arm", trial.arm.name]) {
       try requirePredictions(by: model, of: "external/images.csv", mean)
     }
   }

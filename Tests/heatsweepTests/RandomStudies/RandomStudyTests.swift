@@ -24,7 +24,7 @@ import Testing
   private static var sampleSeeds: [Int] {
     let texts = [
       "sampler: bayesian", "{choice: ", "pruner: asha", "folds: ", "trainable_layers: head", "{patient}",
-      "final_trials", "group_dro",
+      "final_trials", "group_dro", "labels: all",
     ]
     var features: [(RandomStudyFile) -> Bool] = texts.map { text in { $0.text.contains(text) } }
     features += ["keep", "ema_decay"].map { field in { $0.hasLargeCheckpoints(with: field) } }

@@ -11,14 +11,14 @@ extension EndToEndTests {
     private static let text = """
       name: search
       seed: 5
-      images: {training: 32, validation: 32, test: 8}
+      images: {training: 96, validation: 32, test: 8}
       trials_per_arm: 12
       epochs: 6
       batch_size: 8
       sampler: bayesian
       pruner: asha
       optimizer: {choice: [adam, sgd]}
-      learning_rate: {low: 1e-5, high: 1e-2}
+      learning_rate: {low: 1e-4, high: 1e-2}
       weight_decay: {low: 1e-3, high: 0.1}
       mitigation: {choice: [none, {type: paper, weight: {low: 0.01, high: 10}}]}
       evaluation: {methods: [hirescam], robustness: false}

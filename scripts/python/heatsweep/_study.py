@@ -1,10 +1,11 @@
 """The results in an output directory."""
 
 import json
+import os
 import pathlib
 
 from ._configuration import Configuration
-from ._program import Error, status
+from ._program import Error, command, status
 
 
 def load(directory):
@@ -23,6 +24,7 @@ class Study:
     curves     curves.csv as a data frame: a row per model and epoch, including those of running trials
     classes    classes.csv as a data frame: a row per model and class
     images     images.csv as a data frame: a row per model and test image
+    labels     with several labels, a data frame with the AUROC and the average precision of each label and arm
     """
 
     def __init__(self, directory):
@@ -76,6 +78,25 @@ class Study:
     @property
     def images(self):
         return self._table("images.csv")
+
+    @property
+    def labels(self):
+        """A row per label and arm, and one per arm for the means, whose label is missing."""
+        rows = []
+        for table in filter(None, (conclusion.get("labels") for conclusion in self.summary["conclusions"])):
+            for label in [*table["rows"], {"arms": table["means"]}]:
+                for cell in label["arms"]:
+                    row = {"label": label.get("label"), "experiment": label.get("experiment"), "arm": cell["arm"]}
+                    for metric in "auroc", "average_precision":
+                        row[metric] = cell[metric]["value"]
+                        row |= {f"{metric}_{end}": cell[metric].get("interval", {}).get(end) for end in ("lower", "upper")}
+                    rows.append(row)
+        return _pandas().DataFrame(rows)
+
+    def export(self, path):
+        """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""
+        command(["export", f"--output={os.fspath(path)}"], self.directory)
+        return pathlib.Path(path)
 
     def _file(self, name):
         """The path of a file of the report. Raises `Error` if the directory is from a newer version."""

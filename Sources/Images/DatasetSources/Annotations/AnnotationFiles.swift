@@ -38,6 +38,10 @@ package struct AnnotationFiles {
     let url = URL(filePath: path)
     switch PathKind(of: path) {
     case .directory: try addFiles(below: url)
+    case .file where ColumnDetector.isTable(path):
+      let table = try BoxTable(path: path)
+      images = table.images
+      formatNotes = [table.formatNote]
     case .file:
       let classes = Result { try YOLOClasses(folder: url.deletingLastPathComponent(), paths: []) }
       try add(AnnotationFile(path: url.lastPathComponent, location: url.path, yoloClasses: classes))

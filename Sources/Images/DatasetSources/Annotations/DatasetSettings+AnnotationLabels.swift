@@ -11,7 +11,7 @@ extension DatasetSettings {
     manifest.notes.add(
       .omission, "Ignored images without annotated objects", files: named.filter { $1.isEmpty }.map(\.0))
     manifest.notes.add(
-      .omission, "Ignored images with objects of several categories, since an image has one class",
+      .omission, "Ignored images with objects of several categories, which `labels: all` would keep",
       files: named.filter { $1.count > 1 }.map(\.0))
     manifest.entries = []
     for (var entry, categories) in zip(unlabeled.entries, categoriesByEntry) {
@@ -27,7 +27,7 @@ extension DatasetSettings {
 
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
   /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
-  private func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>] {
+  func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>] {
     let annotatedImages = try AnnotationFiles(path: path).images
     let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.matchKeys), location: path)
     let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)

@@ -18,7 +18,27 @@ extension DatasetSettings {
       removeListedMasks(from: &manifest, replacedBy: "annotations")
       try addObjects(of: path, to: &manifest)
     }
+    try assignObjectsToLabels(in: &manifest)
     if !irrelevantBoxes.isEmpty { maskValues.reserveValueForIrrelevantBoxes(hasMasks: manifest.entries.hasMasks) }
+  }
+
+  private func assignObjectsToLabels(in manifest: inout DatasetManifest) throws {
+    guard let rule = source.layout?.labelRule, rule.readsLists else { return }
+    let regions = maskValues.regionByValue
+    for (index, entry) in manifest.entries.enumerated() {
+      guard case .shapes(var shapes) = entry.mask else { continue }
+      // An artifact is irrelevant to every label.
+      for position in shapes.indices where regions[Int(shapes[position].value)] != .inside {
+        shapes[position].labels = nil
+      }
+      guard !needsMasks || shapes.allSatisfy({ $0.labels == nil }) else {
+        throw DatasetError(
+          source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal it")
+      }
+      manifest.entries[index].mask = .shapes(shapes)
+      guard let label = rule.singleLabel else { continue }
+      manifest.entries[index].mask = MaskSource.shapes(shapes).selecting(entry.label == label ? label : nil)
+    }
   }
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
@@ -33,9 +53,14 @@ extension DatasetSettings {
   private mutating func addObjects(of path: String, to manifest: inout DatasetManifest) throws {
     let files = try AnnotationFiles(path: path)
     try maskValues.validateCategoryNames(against: files.categories, location: path)
+    let labels = manifest.labels(ofCategories: files.categories)
+    let listed = maskValues.labels.map(\.name)
     let values = maskValues.assignValues(to: files.categories)
     let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
-    let shapesByImage = matched.shapesByImage(values: values)
+    let shapesByImage = matched.shapesByImage(values: values) { category in
+      // Beside objects of labels, others count only if the study file lists them: they may be other findings.
+      labels[category].map { [$0] } ?? (labels.isEmpty || listed.contains(category) ? nil : [])
+    }
     guard !shapesByImage.isEmpty else {
       let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCountSummary)")

@@ -30,12 +30,17 @@ struct MatchedAnnotations {
   }
 
   /// Returns the objects whose categories have a mask value, for each image that has any.
-  func shapesByImage(values: [String: UInt8]) -> [(image: ImageMatcher.Image, shapes: [MaskShape])] {
+  /// - Parameter labels: returns `MaskShape.labels` for a category.
+  func shapesByImage(values: [String: UInt8], labels: (String) -> [String]?) -> [(
+    image: ImageMatcher.Image, shapes: [MaskShape]
+  )] {
     var shapes: [ImageMatcher.Image: [MaskShape]] = [:]
     for case (let annotated, let image?) in pairs {
       for object in annotated.objects {
         guard let value = values[object.category] else { continue }
-        shapes[image, default: []].append(MaskShape(value: value, outline: object.outline, imageSize: annotated.size))
+        var shape = MaskShape(value: value, outline: object.outline, imageSize: annotated.size)
+        shape.labels = labels(object.category)
+        shapes[image, default: []].append(shape)
       }
     }
     return matcher.images.compactMap { image in shapes[image].map { (image, $0) } }

@@ -104,6 +104,7 @@ extension DatasetLayout {
       let columns = names.compactMap { name in table.columns[name].map { (name: name, value: YAMLValue.text($0)) } }
       if !columns.isEmpty { entries.append(.field(prefix + "columns", .mapping(columns))) }
     }
+
     if let maskClass { entries.append(.field("label_from_mask", .text(maskClass.rawValue))) }
     return entries
   }

@@ -7,8 +7,8 @@ extension DatasetSettings {
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(patientPatterns: patients.patterns)
     try validatePatients(in: &manifest)
-    // Leave-one-site-out cross-validation replaces the splits of the dataset.
-    if folds == .sites { manifest.entries.set(\.split, to: nil) }
+    // The folds of sites or of a column replace the splits of the dataset.
+    if folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.markSplitsForRandomAssignment()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
@@ -47,6 +47,7 @@ extension DatasetSettings {
     if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
     try ensureLabelSource(of: listing, in: &manifest)
 
+    guard labelPolicy == nil else { return manifest }
     let labelsComeFromMasks = layout.maskClass != nil
     // The name of a class folder is never a missing value, even if it is `NA`.
     let labelsAreFolderNames = layout.hasClassFolders && layout.labelRule == .name
@@ -56,7 +57,15 @@ extension DatasetSettings {
 
   /// Takes the labels from the annotations if the layout has none, and rejects annotations that would be unused.
   private func ensureLabelSource(of listing: ImageListing, in manifest: inout DatasetManifest) throws {
-    if listing.lacksLabels {
+    if listing.lacksLabels, labelPolicy != nil {
+      guard let annotations else {
+        try listing.table?.requireColumns(for: [FieldName.label])
+        throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
+      }
+      for (index, categories) in try categories(of: manifest.entries, annotatedIn: annotations).enumerated() {
+        manifest.entries[index].labels = ImageLabels(listed: categories)
+      }
+    } else if listing.lacksLabels {
       // The categories of annotations become the classes only if no path placeholder or column could be the label.
       let candidates = LabelCandidates(listing)
       guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }

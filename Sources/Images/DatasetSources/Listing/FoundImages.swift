@@ -24,7 +24,7 @@ struct ImageRecord {
   /// The value of each field, such as `label`, from a path placeholder or a table cell. Empty cells are included.
   var values: [String: String] = [:]
 
-  /// The table rows of the image. They differ only in their boxes and, if `single_label` is set, in their labels.
+  /// The table rows of the image. They differ only in their boxes and, if it may have several, in their labels.
   var rows: [CSVTable.Row] = []
 
   /// The value of a field; `nil` if it is missing or empty.

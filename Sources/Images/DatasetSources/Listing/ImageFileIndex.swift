@@ -17,6 +17,7 @@ struct ImageFileIndex {
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let fileName = path.components.last else { return [] }
     let candidates = files(named: ImageFileName(fileName))
+    guard !candidates.isEmpty else { return [] }
     let bestCount = candidates.map(path.commonFolderCount).max() ?? 0
     let minCount = path.isOutsideRoot ? bestCount : path.components.count - 1
     let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }

@@ -33,6 +33,7 @@ extension ImageListing {
   private func addMetadata(to manifest: inout DatasetManifest) {
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
+    manifest.labelColumns = labelColumns?.names ?? []
     manifest.suspectedPatientColumn = suspectedPatientColumn
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(MultiLabel.classes)
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
@@ -80,11 +81,20 @@ extension ImageListing {
       return ManifestEntry(
         pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
         label: try layout.labelRule.className(labels: labels, location: location(of: record, field: FieldName.label)),
-        patient: patient, split: split, group: record[FieldName.group], view: record.values[FieldName.view],
+        labels: self.labels(of: record, in: record.rows), patient: patient, split: split,
+        group: record[FieldName.group], view: record.values[FieldName.view],
         site: record[FieldName.site], cells: placeholderValues + tableCells,
         rawLabel: hasCSVColumn(for: FieldName.label) ? label : nil, location: location(of: record),
         name: record.file.name, path: record.file.path)
     }
+  }
+
+  /// Returns the labels in some rows of an image; none unless it may have several.
+  private func labels(of record: ImageRecord, in rows: [CSVTable.Row]) -> ImageLabels {
+    guard layout.labelRule.readsLists else { return ImageLabels() }
+    if let labelColumns { return labelColumns.labels(in: rows) }
+    let cells = rows.compactMap { table?.values(of: $0)[FieldName.label] }
+    return ImageLabels(listed: (cells.isEmpty ? [record[FieldName.label] ?? ""] : cells).flatMap(MultiLabel.labels))
   }
 
   private func split(of record: ImageRecord, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {
@@ -118,7 +128,11 @@ extension ImageListing {
     let patternMask = MaskSource(record.masks, of: image, location: location(of: record))
     // A pattern for masks overrides the table, and only a row that lists a file can have its mask.
     guard layout.masks == nil, let table, table.listsFiles, !record.rows.isEmpty else { return patternMask }
-    let shapes = try record.rows.compactMap { try table.box(in: $0, isVolume: image.isVolume) }
+    let shapes = try record.rows.compactMap { row in
+      var box = try table.box(in: row, isVolume: image.isVolume)
+      if layout.labelRule.readsLists { box?.labels = labels(of: record, in: [row]).present }
+      return box
+    }
     guard shapes.isEmpty else { return .shapes(shapes) }
     guard let path = record[FieldName.mask] else { return patternMask }
     let location = location(of: record, field: FieldName.mask)

@@ -7,6 +7,9 @@ package struct ImageListing {
   let table: MetadataTable?
   let found: FoundImages
 
+  /// The columns of a multi-label table; `nil` if the labels are elsewhere.
+  let labelColumns: LabelColumns?
+
   /// The finder that has located the table's images. Its index of the folder is reused for the table's masks.
   let finder: TableFileFinder
 
@@ -22,11 +25,14 @@ package struct ImageListing {
     // A pattern for masks replaces the masks and boxes of the table.
     let fileFields = layout.masks == nil ? FieldName.files : [FieldName.image]
     table = try layout.table.map {
-      try MetadataTable($0, in: folder, placeholders: layout.perImageFields, fileFields: fileFields)
+      try MetadataTable(
+        $0, in: folder, placeholders: layout.perImageFields, fileFields: fileFields,
+        hasSeveralLabels: layout.labelRule.policy != nil)
     }
     var found = FoundImages()
     if layout.isTableOnly {
-      try table?.requireColumns(for: needsLabels ? [FieldName.image, FieldName.label] : [FieldName.image])
+      let needsColumn = needsLabels && layout.labelRule.policy == nil
+      try table?.requireColumns(for: needsColumn ? [FieldName.image, FieldName.label] : [FieldName.image])
     } else {
       try table?.requireJoinColumn(placeholders: layout.perImageFields)
       found = try PatternSearch(layout).images(classes: classes, tableJoinKeys: table?.joinKeys ?? [])
@@ -35,6 +41,7 @@ package struct ImageListing {
     if let table { try TableJoin(table: table, layout: layout, folder: folder).apply(to: &found, finder: &finder) }
     self.layout = layout
     self.found = found
+    labelColumns = layout.labelRule.policy == nil ? nil : table.flatMap(LabelColumns.init)
     self.finder = finder
   }
 
@@ -43,6 +50,7 @@ package struct ImageListing {
     // With an empty root, paths are relative to the working directory and appear in messages as they were given.
     layout = DatasetLayout(root: "", images: [])
     table = nil
+    labelColumns = nil
     finder = TableFileFinder(layout.rootFolder)
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)
@@ -55,7 +63,7 @@ package struct ImageListing {
 
   /// Whether there are images, but nothing to take their labels from. A label column counts even if it is empty.
   var lacksLabels: Bool {
-    guard !records.isEmpty else { return false }
+    guard !records.isEmpty, labelColumns == nil else { return false }
     if layout.maskClass != nil { return records.allSatisfy(\.masks.isEmpty) }
     return records.allSatisfy { $0.values[FieldName.label] == nil }
   }

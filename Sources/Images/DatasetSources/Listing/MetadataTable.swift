@@ -27,12 +27,12 @@ struct MetadataTable {
   ///   - extraFields: the fields that the table may have in addition to `FieldName.attributes`.
   init(
     _ source: TableSource, in folder: DatasetFolder, placeholders: [String], fileFields: [String] = [],
-    extraFields: [String] = []
+    extraFields: [String] = [], hasSeveralLabels: Bool = false
   ) throws {
     var csv = try source.read(in: folder)
     boxColumns = fileFields.contains(FieldName.box) ? csv.mergeBoxColumns(mapping: source.columns) : nil
     let needsLabel = !(placeholders + source.ignoredFields).contains(FieldName.label)
-    if needsLabel, csv.hasHeader { csv.mergeOneHotColumns(mapping: source.columns) }
+    if needsLabel, !hasSeveralLabels, csv.hasHeader { csv.mergeOneHotColumns(mapping: source.columns) }
     self.csv = csv
 
     let bound = try source.columnIndices(of: placeholders + fileFields + extraFields + FieldName.attributes, in: csv)
@@ -64,8 +64,8 @@ struct MetadataTable {
 
   /// Returns the cells on which a row is joined: its file, or the values of its join keys.
   func name(of row: CSVTable.Row) -> String {
-    let values = values(of: row)
-    return (listsFiles ? [FieldName.image] : joinKeys).compactMap { values[$0] }.joined(separator: ", ")
+    (listsFiles ? [FieldName.image] : joinKeys).compactMap { columns[$0] }.map { trimmed(row.cells[$0]) }.joined(
+      separator: ", ")
   }
 
   /// Returns the bounding box in a row; `nil` if it has none. A volume, or an image with a mask, must not have one.

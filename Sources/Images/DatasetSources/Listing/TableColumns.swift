@@ -8,8 +8,9 @@ enum TableColumns {
       "patientid",
     ],
     FieldName.label: [
-      "label", "labels", "labelname", "class", "classname", "category", "target", "y", "classification", "diagnosis",
-      "dx", "findinglabels", "finding",
+      "label", "labels", "labelname", "class", "classname", "category", "target", "findinglabels", "findinglabel", "y",
+      "classification", "diagnosis",
+      "dx", "finding",
     ],
     FieldName.patient: [
       "patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid",

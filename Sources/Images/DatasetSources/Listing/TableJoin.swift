@@ -79,9 +79,9 @@ struct TableJoin {
 
   /// Returns the record with the fields of the rows of one image or slice.
   private func merging(_ rows: [CSVTable.Row], into record: ImageRecord) throws -> ImageRecord {
-    // Rows may differ in the box, the spelling of the path and, for one-vs-rest classes (`single_label`), the label.
+    // Rows may differ in the box, the spelling of the path and, if an image may have several, the label.
     var fieldsThatMayDiffer = [FieldName.image, FieldName.box]
-    if layout.labelRule.singleLabel != nil { fieldsThatMayDiffer.append(FieldName.label) }
+    if layout.labelRule.readsLists { fieldsThatMayDiffer.append(FieldName.label) }
     try rejectContradictions(rows, fields: Set(table.columns.keys).subtracting(fieldsThatMayDiffer).sorted())
     var record = record
     record.rows = rows
@@ -103,8 +103,8 @@ struct TableJoin {
       var problem = "\(quoted(table.name(of: row))) is already listed in line \(rows[0].line) with another `\(field)`"
       if !table.listsFiles {
         problem += ". If the rows are for different files, name the column of the files in `columns`: `image: NAME`"
-      } else if field == FieldName.label, let label = values[field], !label.isEmpty {
-        problem += ", but \(MultiLabel.problem). \(MultiLabel.advice(label: label))"
+      } else if field == FieldName.label, values[field]?.isEmpty == false {
+        problem += ". \(MultiLabel.advice)"
       }
       throw DatasetError(table.location(of: row), problem)
     }

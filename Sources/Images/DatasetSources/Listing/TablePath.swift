@@ -26,7 +26,7 @@ struct TablePath {
 
   /// Whether the path starts outside the dataset's folder, as one with a drive letter does.
   var isOutsideRoot: Bool {
-    startsInParent || isNonexistentAbsolute || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil
+    startsInParent || isNonexistentAbsolute || (components.first?.count == 2 && components.first?.last == ":")
   }
 
   /// Returns the number of folders, from the innermost one, that the path has in common with another.

@@ -120,7 +120,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     return WildcardPattern(parts: [.literal(newPrefix + text.dropFirst(prefix.count))] + parts.dropFirst())
   }
 
-  func renaming(_ field: String, to newName: String) -> WildcardPattern {
+  package func renaming(_ field: String, to newName: String) -> WildcardPattern {
     WildcardPattern(
       parts: parts.map { part in
         guard case .field(field, let constraint) = part else { return part }

@@ -29,6 +29,8 @@ extension DatasetChecks {
   }
 
   func checkMaskCoverage() {
+    // Objects that are named after the label are the right ones, whatever their size.
+    guard summary.backgroundClass == nil else { return }
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
       samples.filter { sample in
         guard let fraction = settings.maskValues.markedFraction(of: sample) else { return false }
@@ -62,7 +64,7 @@ extension DatasetChecks {
     let unchanged = samples.filter { $0.maskLoss == nil }
     // If no image has a mask, the report already says what it cannot measure.
     if samples.contains(where: { $0.maskContent != .missing }) {
-      let count = summary.splits.reduce(0) { $0 + $1.withoutMaskCount }
+      let count = samples.count { $0.maskContent == .missing && $0.classIndex != summary.backgroundClass }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
     }
     if settings.maskValues.marksIrrelevantRegion {
@@ -77,7 +79,7 @@ extension DatasetChecks {
     warn(
       isSerious: true, unchanged.filter { $0.maskContent == .unmappedValues }, "has", "have",
       "only values that belong to no region", ": treated as images without a mask; check `relevant`")
-    checkMasks(ofUnmarkedClasses: unmarked)
+    checkMasks(ofUnmarkedClasses: unmarked.filter { $0 != summary.backgroundClass })
   }
 
   /// Says why no image of some classes has a relevant region, and what follows from it.

@@ -3,40 +3,16 @@ import PixelProcessing
 import Statistics
 
 extension DatasetChecks {
-  /// The AUROC of a class against the rest from which a property counts as revealing it. The border of photographs
-  /// without a known shortcut, such as landscapes, reaches up to 0.96.
-  private static let minAUROC = 0.97
-
-  /// The accuracy from which a property reveals all classes, so that naming one would understate it.
-  private static let minAccuracyForAllClasses = 0.9
-
   /// The fraction of its lead over chance that a property must keep in the test images to count as present in them.
   private static let minRetainedLead = 0.35
 
   /// Warns of the property that reveals the classes best, or else a single class.
   func checkProperties() {
-    // With masks of objects, properties are measured inside the object, where classes may rightly differ.
-    let hasObjectMasks = !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.maskPosition != nil }
-    let candidates = summary.properties.filter { !(hasObjectMasks && $0.kind?.canBelongToObject == true) }
-    let revealing = candidates.filter(revealsClasses)
-    let separating = candidates.filter { $0.separation.auroc >= Self.minAUROC }
-    // Of the properties that do about equally well, the border is the one that a user can see.
-    let single =
-      separating.first { $0.kind == .borderColor } ?? separating.max { $0.separation.auroc < $1.separation.auroc }
-    if let best = revealing.first, single == nil || best.accuracy >= Self.minAccuracyForAllClasses {
-      warn(ofAllClasses: best, others: Array(revealing.dropFirst()))
-    } else if let single {
-      warn(ofOneClass: single)
+    switch RevealingProperties(in: summary, of: samples, settings) {
+    case .ofAllClasses(let best, let others): warn(ofAllClasses: best, others: others)
+    case .ofOneClass(let property): warn(ofOneClass: property)
+    case nil: break
     }
-  }
-
-  /// The limits are well above what datasets without a shortcut reach, and higher for properties in which objects can
-  /// differ. The border says something about the class in most photographs, and counts only by its AUROC.
-  private func revealsClasses(_ result: PropertyAccuracy) -> Bool {
-    let chance = summary.propertyChance
-    let lower = result.interval?.lower ?? result.accuracy
-    let limit = result.kind?.canBelongToObject == true ? 0.5 : 0.35
-    return result.kind != .borderColor && (lower - chance) / (1 - chance) > limit
   }
 
   private func warn(ofAllClasses best: PropertyAccuracy, others: [PropertyAccuracy]) {
@@ -82,14 +58,11 @@ extension DatasetChecks {
       \(absence ?? "Test the models on such images: heatsweep test DIRECTORY FOLDER")
       """, canOverturnConclusion: true, testSetBias: "\(name) alone \(bias)\(scope)")
     warning.property = result
+    warning.column = name
     warn(warning)
   }
 
   private func percent(_ fraction: Double) -> String {
     String(format: "%.0f %%", 100 * fraction)
   }
-}
-
-extension PropertyAccuracy {
-  fileprivate var kind: ImageProperty? { ImageProperty(rawValue: property) }
 }

@@ -6,6 +6,7 @@ import PixelProcessing
 
 /// An image with what its table and its path say about it.
 protocol DescribedImage {
+  var name: String { get }
   var patient: Patient { get }
   var group: String? { get }
   var site: String? { get }
@@ -38,7 +39,7 @@ extension [String] {
 /// The rule by which the texts of a column become the few values of an `ImageColumn`.
 struct ColumnCoding: Sendable {
   private enum Source {
-    case group, site, view
+    case group, site, view, name
 
     /// An index in `DescribedImage.cells`.
     case cell(Int)
@@ -48,6 +49,7 @@ struct ColumnCoding: Sendable {
       case .group: image.group ?? ""
       case .site: image.site ?? ""
       case .view: image.view ?? ""
+      case .name: image.name
       case .cell(let index): image.cells.indices.contains(index) ? image.cells[index] : ""
       }
     }
@@ -94,13 +96,21 @@ struct ColumnCoding: Sendable {
     return ImageColumn(name: "", kind: .site, values: values.names, indices: texts.map { values.indexByText[$0] ?? 0 })
   }
 
+  /// Creates the coding of a property that was measured in each image.
+  init(property: String, of images: [Sample], values: [String]) {
+    name = property
+    kind = .property
+    source = .name
+    self.values = ColumnValues(Dictionary(zip(images.map(\.name), values)) { first, _ in first })
+  }
+
   private init?(_ name: String, _ source: Source, _ texts: ColumnTexts) {
     let meaning = ColumnMeaning(name: name)
     let found: (kind: ImageColumn.Kind, values: ColumnValues?) =
       switch source {
       case .group: (.group, texts.allCategories)
       case .site: (.site, texts.allCategories)
-      case .view: (.category, texts.categories())
+      case .view, .name: (.category, texts.categories())
       case .cell: texts.values(of: meaning)
       }
     guard let values = found.values else { return nil }

@@ -34,13 +34,17 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     let testPatients = tested.patientNumbers
     let all = codings.map { (training: $0.column(of: training), test: $0.column(of: tested)) }
     let testClasses = tested.map(\.classIndex)
-    let test = AssociationTest(classes: classes, patients: patients, columnCount: all.count)
+    let test = AssociationTest(
+      classes: classes, patients: patients, columnCount: max(codings.count { $0.kind != .property }, 1))
     let screened = concurrentMap(all.count, threads: AvailableCores.count) { index in
       let column = all[index].training
       var random = RandomGenerator(seed: 1)
-      // The user has chosen the counterexamples, and with them how many each class has.
+      // The user has chosen the counterexamples, and with them how many each class has. A property has passed
+      // a stricter test.
       let isAssociated =
-        column.values != CounterexampleGroup.names && test.isAssociated(column.indices) { random.permutation(of: $0) }
+        column.kind == .property
+        || (column.values != CounterexampleGroup.names
+          && test.isAssociated(column.indices) { random.permutation(of: $0) })
       var screened = ScreenedColumn(
         column, classes: classes, classCount: classCount, patients: patients, isAssociated: isAssociated)
       screened.setTestImages(all[index].test, classes: testClasses, patients: testPatients)
@@ -50,8 +54,14 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     self.unscreened = unscreened
   }
 
-  /// The column that `heatsweep run FOLDER` makes the group; `nil` if none qualifies.
-  package var proposedGroup: ScreenedColumn? { columns.first(where: \.canBecomeGroup) }
+  /// The column that `heatsweep run FOLDER` makes the group; `nil` if none qualifies. Only the user knows whether a
+  /// property, such as color, is a true sign.
+  package var proposedGroup: ScreenedColumn? { columns.first { $0.canBecomeGroup && $0.kind != .property } }
+
+  /// Returns whether the dataset has a column, whether it was screened or not.
+  package func hasColumn(named name: String) -> Bool {
+    !Set(columns.map(\.name) + unscreened).isDisjoint(with: [name, DocumentField.truncated(name)])
+  }
 
   /// The columns that reports show, with the same group.
   package var reported: ColumnScreening {
@@ -84,7 +94,11 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 
     var screening = self
     screening.group = try settings.group.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
-    let dismissed = try settings.dismissedColumns.map { try name($0, in: "not_shortcuts") }
+    let dismissed = try settings.dismissedColumns.map { text in
+      // A property is a column only for the labels that it reveals.
+      try (try? name(text, in: "not_shortcuts")) ?? ImageProperty(rawValue: text)?.rawValue
+        ?? name(text, in: "not_shortcuts")
+    }
     for index in columns.indices {
       screening.columns[index].isDismissed = dismissed.contains(columns[index].name)
     }

@@ -68,8 +68,11 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// Whether heatsweep may make the column the group without being asked. Numbers are often findings, and sex and age
   /// often belong to the disease.
   package var canBecomeGroup: Bool {
-    isNamed && kind != .number && kind != .demographic && isContradicted(by: allPatientCounts)
+    isNamed && kind != .number && kind != .demographic && isContradicted
   }
+
+  /// Whether enough patients of any split contradict the column to show what models do without it.
+  package var isContradicted: Bool { isContradicted(by: allPatientCounts) }
 
   /// Whether heatsweep may also train an arm that is adjusted for the column.
   package var canBeAdjustedFor: Bool { canBecomeGroup && isContradicted(by: patientCounts) }

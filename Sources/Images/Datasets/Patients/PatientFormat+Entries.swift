@@ -12,9 +12,9 @@ extension PatientFormat {
     patterns = layout?.patternsForNewFiles(stated: settings.patients.patterns, entries: named).map(\.text) ?? []
     let patients = Dictionary(grouping: entries, by: \.patient).values
     maxFileCount = patients.map { Set($0.map(\.pixels)).count }.max() ?? 0
-    // The slices of a single volume belong together without a name.
+    // The slices of a single volume belong together without a name. Findings belong to images, and not to patients.
     isRequired =
-      Self.canLearn(from: Set(entries.map(\.pixels)).count, ofPatients: patients.count)
+      settings.label == nil && Self.canLearn(from: Set(entries.map(\.pixels)).count, ofPatients: patients.count)
       && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
     if isRequired { views = Self.views(among: entries.compactMap(\.view)) }
   }

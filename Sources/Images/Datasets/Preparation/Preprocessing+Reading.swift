@@ -32,7 +32,7 @@ extension Preprocessing {
     images.setViews(samples.map(\.view))
     return NewImages(
       images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list),
-      remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize))
+      remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize), labels: samples.map(\.labels))
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
@@ -98,4 +98,7 @@ package struct NewImages {
 
   /// The size of each image in its file.
   package let fileSizes: [PixelSize]
+
+  /// The labels of each image in a multi-label test set.
+  package let labels: [ImageLabels]
 }

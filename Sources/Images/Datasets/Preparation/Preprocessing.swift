@@ -25,6 +25,22 @@ package struct Preprocessing: Codable, Sendable, Equatable {
 
   package var width: Int { format.width }
 
+  /// The label that the model detects; `nil` unless it is one of several in its dataset.
+  package var label: String? { settings.label }
+
+  /// Returns whether two models detect different labels in images that are prepared in the same way.
+  package func isOfOtherLabel(than other: Preprocessing) -> Bool {
+    label != other.label && settings.forPreparation == other.settings.forPreparation
+      && fingerprint?.line == other.fingerprint?.line
+  }
+
+  /// The same preprocessing for the models of all labels of the dataset, which can then share the images.
+  package var forAllLabels: Preprocessing {
+    var preprocessing = self
+    preprocessing.settings.label = nil
+    return preprocessing
+  }
+
   /// The same preprocessing without the location of the training images, for files that leave this machine.
   package var withoutPaths: Preprocessing {
     var preprocessing = self

@@ -121,9 +121,42 @@ struct DatasetReader {
 extension DatasetReader {
   /// - Parameter format: the format of all images; `nil` for the first one, which determines it.
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
-    let first = entries[entries.startIndex]
-    var stack = try target?.readStack(first) ?? StackReader.read(first, for: settings)
+    var first = entries[entries.startIndex]
+    let mask = first.mask
+    let isOfAllLabels = settings.labelPolicy != nil && settings.label == nil
+    if isOfAllLabels { first.mask = mask?.selecting(nil) }
+    let stack = try target?.readStack(first) ?? StackReader.read(first, for: settings)
     let hash = try stack.hash(of: first)
+    var images = try images(of: entries, in: stack, hash: hash, format)
+    guard isOfAllLabels, target == nil, let sample = images.samples.first else { return images }
+    for label in mask?.labels ?? [] {
+      first.mask = mask?.selecting(label)
+      var masked = stack
+      try masked.readMask(of: first, settings)
+      masked.reorient(to: planes)
+      var histogram = convertMasks(of: &masked)
+      let image = try ImagePreparation(settings, masked, location: first.location).image(of: 0)
+      histogram.add(prepared: image.mask ?? [])
+      images.samples[0].byLabel[label] = try store(image, images.format, first, slice: 0, sample.file)
+      images.masksByLabel[label] = histogram
+    }
+    return images
+  }
+
+  /// Gives the masks of a stack the values that are stored, and returns those that they had.
+  private func convertMasks(of stack: inout PixelStack) -> MaskHistogram {
+    var histogram = MaskHistogram()
+    histogram.add(stack)
+    stack.masks = masks(of: stack)
+    stack.lostMaskValues = Set(converted([Array(stack.lostMaskValues)])[0])
+    return histogram
+  }
+
+  private func images(
+    of entries: ArraySlice<ManifestEntry>, in original: PixelStack, hash: UInt64, _ format: StoredFormat?
+  ) throws -> StoredImages {
+    let first = entries[entries.startIndex]
+    var stack = original
     stack.reorient(to: planes)
     // A wrong slice number does not affect the other slices of the volume.
     var usable: [ManifestEntry] = []
@@ -137,10 +170,7 @@ extension DatasetReader {
       }
     }
     guard !usable.isEmpty else { return StoredImages(unusable: unusable) }
-    var masks = MaskHistogram()
-    masks.add(stack)
-    stack.masks = self.masks(of: stack)
-    stack.lostMaskValues = Set(converted([Array(stack.lostMaskValues)])[0])
+    var masks = convertMasks(of: &stack)
     let file = SourceFile(first.pixels, stack, hash: hash, keepsDetail: settings.maxResolution == nil)
     let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
     let preparation = try ImagePreparation(
@@ -212,7 +242,7 @@ extension DatasetReader {
     return Sample(
       image, of: entry, pixelPosition: pixelPosition,
       maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
-      // Only new images can lack a class.
+      // New images can lack a class, and those with several labels get one for each.
       classIndex: classes.firstIndex(of: entry.label) ?? 0,
       name: file.stack.isVolume ? "\(entry.name) slice \(slice)" : entry.name, digests: digests, hashes: hashes,
       file: file)

@@ -17,6 +17,9 @@ package struct ImageList {
   /// The layout in which the images of an external test set were found; `nil` for other lists.
   package private(set) var layout: DatasetLayout?
 
+  /// The labels of an external test set for multi-label models; empty for other lists.
+  package private(set) var labels: [String] = []
+
   enum Purpose {
     /// The entries have their true classes, and may be a part of what a table lists.
     case test
@@ -46,11 +49,18 @@ package struct ImageList {
   /// - Parameter warn: receives a line for each class whose name is spelled differently.
   /// - Throws: `DatasetError` if there are none, or if the model needs their patients or views and cannot get them.
   package init(_ dataset: ExternalDataset, for preprocessing: Preprocessing, warn: (String) -> Void = { _ in }) throws {
-    let classes = preprocessing.format.classes
     purpose = .test
     let manifest = try dataset.manifest(for: preprocessing)
     layout = manifest.foundLayout
+    labels = manifest.labels
     add(manifest)
+    if preprocessing.settings.labelPolicy == nil {
+      keepImages(of: preprocessing.format.classes, in: dataset, warn: warn)
+    }
+    try keepImagesWithPatients(dataset.patients, preprocessing, location: dataset.path)
+  }
+
+  private mutating func keepImages(of classes: [String], in dataset: ExternalDataset, warn: (String) -> Void) {
     let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
       entries[$0].label
     }
@@ -68,7 +78,6 @@ package struct ImageList {
       }
     }
     entries.removeAll { !classes.contains($0.label) }
-    try keepImagesWithPatients(dataset.patients, preprocessing, location: dataset.path)
   }
 
   /// Lists images without labels. Their names are their paths as given.

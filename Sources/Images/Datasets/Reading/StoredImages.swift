@@ -21,6 +21,9 @@ struct StoredImages {
   var masks = MaskHistogram()
   var maskEncoding = MaskEncoding.labels
 
+  /// The masks of `Sample.byLabel`.
+  var masksByLabel: [String: MaskHistogram] = [:]
+
   /// The entries from which the images were read.
   var entries: [ManifestEntry] = []
 
@@ -36,8 +39,28 @@ struct StoredImages {
     files += other.files
     remarks += other.remarks
     masks.add(other.masks)
+    for (label, masks) in other.masksByLabel {
+      masksByLabel[label, default: MaskHistogram()].add(masks)
+    }
     entries += other.entries
     unusable += other.unusable
+  }
+
+  /// Returns the images for which a label is known, with its classes and masks.
+  func selecting(_ label: String, by policy: LabelPolicy) -> StoredImages {
+    func selected(_ original: Sample) -> Sample? {
+      guard let classIndex = policy.classIndex(of: original.labels[label]) else { return nil }
+      var sample = original
+      sample.classIndex = classIndex
+      if classIndex == 1, let masked = original.byLabel[label] { sample.setMask(of: masked) }
+      return sample
+    }
+    var images = self
+    images.samples = samples.compactMap(selected)
+    images.unselectedSlices = unselectedSlices.compactMap(selected)
+    images.entries = entries.selecting(label, by: policy)
+    images.masks.add(masksByLabel[label] ?? MaskHistogram())
+    return images
   }
 
   var minIntensity: Float { files.reduce(.infinity) { min($0, $1.minIntensity) } }

@@ -6,14 +6,14 @@ import PixelProcessing
 /// Images of a dataset that are not independent: copies, neighboring frames, and DICOM files of one patient.
 struct RelatedImages {
   /// The index of the first sample that each sample duplicates; `nil` if there is none.
-  let originals: [Int?]
+  private(set) var originals: [Int?]
 
   /// The identifier of the patient in each sample's DICOM file; empty if the files do not group the samples.
   /// Identifiers must not be displayed.
   private let identifiers: [String?]
 
   /// The index of the first sample to which each sample is related, directly or through others.
-  let groups: [Int]
+  private(set) var groups: [Int]
 
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   private(set) var grouping: String?
@@ -107,6 +107,15 @@ struct RelatedImages {
     }
     samples = together
     grouping = "Patients who share a duplicate or near-duplicate are in the same random split."
+  }
+
+  /// Returns the relations among some of the samples, after all were split.
+  func subset(_ indices: [Int]) -> RelatedImages {
+    let positions = Dictionary(uniqueKeysWithValues: zip(indices, 0...))
+    var subset = self
+    subset.originals = indices.map { originals[$0].flatMap { positions[$0] } }
+    subset.groups = indices.map { groups[$0] }.firstIndices
+    return subset
   }
 
   /// Returns the copies that are in another split than their original for some model, as indices in `samples`.

@@ -8,6 +8,10 @@ import Randomness
 struct SplitAssigner {
   let settings: DatasetSettings
   let classes: [String]
+  let columnNames: ColumnNames
+
+  /// The labels of a multi-label dataset, by all of which it is stratified.
+  let labels: [String]
 
   private var location: String { settings.source.path }
 
@@ -18,8 +22,11 @@ struct SplitAssigner {
       guard randomSplits.count == DatasetSplit.allCases.count else {
         throw DatasetError(location, "remove `split.folds` from the study file: the dataset defines the splits")
       }
-      guard case .random(let count) = folds else { return try assignSites(&samples, seed: seed) }
-      try assignFolds(&samples, maxCount: count, seed: seed)
+      switch folds {
+      case .sites: return try assignSites(&samples, seed: seed)
+      case .random(let count): try assignFolds(&samples, maxCount: count, seed: seed)
+      case .column(let name): try assignFolds(&samples, column: name)
+      }
     } else {
       try assignCounterexamples(&samples, seed: seed)
       let fractions = try fractions(randomSplits)
@@ -94,6 +101,22 @@ struct SplitAssigner {
     for (index, fold) in try randomAssignment(samples, fractions, names: names, seed: seed) {
       samples[index].fold = fold
       samples[index].split = DatasetSplit(fold: fold)
+    }
+  }
+
+  private func assignFolds(_ samples: inout [Sample], column: String) throws {
+    let folds = try ColumnFolds(
+      column, of: samples, classes: samples.map { classes[$0.classIndex] }, names: columnNames, location: location)
+    for (index, fold) in folds.indices.enumerated() {
+      samples[index].fold = fold
+      samples[index].split = DatasetSplit(fold: fold)
+    }
+  }
+
+  /// Returns a negative number for each label that an image is known to have or to lack.
+  private func labelStrata(of sample: Sample) -> [Int] {
+    labels.enumerated().compactMap { index, label in
+      settings.labelPolicy?.classIndex(of: sample.labels[label]).map { -1 - 2 * index - $0 }
     }
   }
 
@@ -176,10 +199,12 @@ struct SplitAssigner {
     let patients = unassigned.map { patientIndices[samples[$0].patient] ?? 0 }
     var counts = [[Int: Int]](repeating: [:], count: patientIndices.count)
     for (index, patient) in zip(unassigned, patients) {
-      counts[patient][stratum(of: samples[index]), default: 0] += 1
+      for stratum in [stratum(of: samples[index])] + labelStrata(of: samples[index]) {
+        counts[patient][stratum, default: 0] += 1
+      }
     }
     var patientCounts = [Int](repeating: 0, count: classes.count)
-    for stratum in counts.flatMap(\.keys) {
+    for stratum in counts.flatMap(\.keys) where stratum >= 0 {
       patientCounts[stratum % classes.count] += 1
     }
     let rare = zip(classes, patientCounts).filter { $1 < names.count }
@@ -211,7 +236,8 @@ package enum StratifiedPatientSplit {
   private static let maxAttempts = 100
 
   /// The split of each patient; `nil` if no attempt gave every split every class.
-  /// - Parameter counts: for each patient, the number of images of each class that it has.
+  /// - Parameter counts: for each patient, the number of images of each class that it has. A split may lack classes
+  ///   with negative numbers.
   package static func splits(counts: [[Int: Int]], fractions: [Double], seed: UInt64) -> [Int]? {
     for attempt in 0..<maxAttempts {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "split", "\(attempt)"))
@@ -250,6 +276,7 @@ package enum StratifiedPatientSplit {
       }
     }
     // Patients without images are in the first split.
-    return imageCounts.allSatisfy { $0.count == patientsByClass.count } ? splits.map { $0 ?? 0 } : nil
+    let required = patientsByClass.keys.filter { $0 >= 0 }
+    return imageCounts.allSatisfy { required.allSatisfy($0.keys.contains) } ? splits.map { $0 ?? 0 } : nil
   }
 }

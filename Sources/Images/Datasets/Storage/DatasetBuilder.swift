@@ -9,19 +9,48 @@ struct DatasetBuilder {
 
   private static let maxListedDuplicates = 20
 
-  let settings: DatasetSettings
-  let classes: [String]
+  var settings: DatasetSettings
+  var classes: [String]
 
   /// The manifest, with only the entries of these classes.
-  let manifest: DatasetManifest
+  var manifest: DatasetManifest
 
   let excludedCount: Int
 
   /// The images, each of which has been assigned to a split.
-  let images: StoredImages
+  var images: StoredImages
 
   let pixels: StoredPixels
-  let related: RelatedImages
+  var related: RelatedImages
+
+  /// The images whose label is unknown. They stay in the file's list, so that all labels share their features.
+  var unlabeled: [Sample] = []
+
+  let measurements = PropertyTest.Measurements()
+
+  /// Returns the builder for one label of a multi-label dataset.
+  func selecting(_ label: String, by policy: LabelPolicy) -> DatasetBuilder {
+    func isKnown(_ sample: Sample) -> Bool {
+      policy.classIndex(of: sample.labels[label]) != nil
+    }
+    var builder = self
+    builder.settings.label = label
+    builder.classes = MultiLabel.classes(of: label)
+    builder.manifest = manifest.selecting(label, by: policy)
+    builder.images = images.selecting(label, by: policy)
+    builder.related = related.subset(images.samples.indices.filter { isKnown(images.samples[$0]) })
+    builder.unlabeled = (images.samples + images.unselectedSlices).filter { !isKnown($0) }
+    return builder
+  }
+
+  /// See `ImageFormat.backgroundClass`.
+  private var backgroundClass: Int? {
+    guard let label = settings.label ?? settings.source.layout?.labelRule.singleLabel,
+      let negative = classes.firstIndex(where: { $0 != label }),
+      !images.masksByLabel.isEmpty || images.samples.contains(where: { $0.maskPosition != nil })
+    else { return nil }
+    return images.samples.contains { $0.classIndex == negative && $0.maskPosition != nil } ? nil : negative
+  }
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     try checkGroupCount()
@@ -32,6 +61,7 @@ struct DatasetBuilder {
     format.positiveClass = settings.hashedPositiveClass ?? ImageFormat.defaultPositiveClass
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
+    format.backgroundClass = backgroundClass
     format.ctWindow = settings.ctWindow
     format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume)
     // All images without a mask share a mask of zeros.
@@ -50,13 +80,14 @@ struct DatasetBuilder {
     let hasOtherUses = !images.unselectedSlices.isEmpty || stamper != nil
     let selections = splits.map { ImageOrder.interleaved($0.balanced) }
     let omitted = Set(images.samples.indices).subtracting(selections.joined()).sorted()
-    let versionsBySplit = try (selections + [omitted]).map { indices in
+    var versionsBySplit = try (selections + [omitted]).map { indices in
       let selected = indices.map { images.samples[$0] }
       var versions: [(sample: Sample, uses: ImageUses)] =
         selected.map { ($0, .all) } + unselectedSlices(besides: selected).map { ($0, [.validation, .test]) }
       if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }
       return versions
     }
+    versionsBySplit[selections.count] += unlabeled.map { ($0, .all) }
     let metadata = versionsBySplit.map { versions in
       let samples = versions.map(\.sample)
       let patientNames = samples.map { (namesPatients ? $0.patient.name : nil) ?? volumeNames[$0.patient] ?? "" }
@@ -72,13 +103,30 @@ struct DatasetBuilder {
         isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil,
         hashes: samples.map(\.hashes))
     }
-    let (codings, unscreened) = ColumnCoding.all(
-      of: images.samples, classes: images.samples.map(\.classIndex), names: manifest.columnNames)
-    let screening = ColumnScreening(codings, unscreened: unscreened, samples: images.samples, classCount: classes.count)
+    let properties = PropertyTest(
+      samples: images.samples, randomSplits: manifest.randomSplits, pixels: pixels,
+      maskValues: settings.resolving(images.maskEncoding).maskValues, measurements: measurements)
+    var summary = summary(splits, format, properties)
+    let codings = screenColumns(into: &summary, properties)
+    summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
     let used = versionsBySplit.dropLast().joined().map(\.sample)
     return DatasetMetadata(
-      format: format, splits: metadata, columns: codings.map { $0.column(of: used) },
-      summary: summary(splits, format, screening))
+      format: format, splits: metadata, columns: codings.map { $0.column(of: used) }, summary: summary)
+  }
+
+  /// Screens the columns of the dataset and the properties that reveal the class, and returns their codings.
+  private func screenColumns(into summary: inout DatasetSummary, _ properties: PropertyTest) -> [ColumnCoding] {
+    var (codings, unscreened) = ColumnCoding.all(
+      of: images.samples, classes: images.samples.map(\.classIndex), names: manifest.columnNames)
+    let all = images.samples + images.unselectedSlices
+    for result in RevealingProperties(in: summary, of: images.samples, settings)?.all ?? [] {
+      guard !codings.contains(where: { $0.name == result.property }) else { continue }
+      let values = properties.likeliestClasses(of: all, by: result).map { "as in \(classes[$0])" }
+      codings.append(ColumnCoding(property: result.property, of: all, values: values))
+    }
+    summary.screening = ColumnScreening(
+      codings, unscreened: unscreened, samples: images.samples, classCount: classes.count)
+    return codings
   }
 
   private func stamper(for draft: DatasetDraft, seed: UInt64) throws -> LetterStamper? {
@@ -134,9 +182,8 @@ struct DatasetBuilder {
     }
   }
 
-  private func summary(_ splits: [Split], _ format: ImageFormat, _ screening: ColumnScreening) -> DatasetSummary {
+  private func summary(_ splits: [Split], _ format: ImageFormat, _ properties: PropertyTest) -> DatasetSummary {
     let duplicates = duplicates
-    let properties = PropertyTest(samples: images.samples, randomSplits: manifest.randomSplits)
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
       sourceSizes: sourceSizes, insideFractions: insideFractions, minIntensity: Double(images.minIntensity),
@@ -144,17 +191,16 @@ struct DatasetBuilder {
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
       foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 },
-      properties: properties.results(in: pixels, maskValues: settings.resolving(images.maskEncoding).maskValues),
+      properties: properties.results,
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
     summary.layout = manifest.layoutDescription
     summary.labels = manifest.rawLabels
     summary.maskValues = MaskValueArea.all(in: images, settings)
-    summary.screening = screening
     summary.hasPatients = format.hasVolumes || manifest.entries.contains(where: \.patient.isNamed)
+    summary.backgroundClass = format.backgroundClass
     summary.areFoldsSites = settings.folds == .sites
-    summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
     return summary
   }
 

@@ -16,10 +16,19 @@ package struct PreparedDataset: Sendable {
   package let columns: [ImageColumn]
 
   /// The digest of the images and their columns, by which the file is found. Without columns, it is that of the images.
-  package let fileDigest: String
+  package var fileDigest: String { index.digest }
 
   /// The summary in the file, which knows no group and no dismissed column.
   private let storedSummary: DatasetSummary
+
+  private let index: DatasetIndex
+  private let digests: DistinctImages.Digests
+
+  /// The label whose classes and masks the images have; `nil` unless the dataset has several.
+  private let label: String?
+
+  /// All labels of a multi-label dataset; empty for others.
+  package var labelSummaries: [LabelSummary] { index.labels }
 
   /// The dataset file, mapped from disk or only in memory. Other machines can use a copy of it.
   package let file: Data
@@ -29,15 +38,22 @@ package struct PreparedDataset: Sendable {
 
   /// Fails if the data is not a complete dataset file.
   init?(file: Data, path: String? = nil) {
-    guard let metadata = DatasetFile.metadata(of: file) else { return nil }
+    guard let index = DatasetFile.index(of: file), let first = index.parts.first else { return nil }
+    self.init(first, of: index, file: file, path: path, digests: DistinctImages.Digests())
+  }
+
+  private init?(
+    _ part: DatasetIndex.Part, of index: DatasetIndex, file: Data, path: String?, digests: DistinctImages.Digests
+  ) {
+    guard let metadata = DatasetFile.metadata(at: part.range, in: file) else { return nil }
+    self.index = index
+    self.digests = digests
+    label = part.label
     let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: file, metadata: $0) }
-    let images = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3])
-    self.sets = images
+    self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3], digests: digests)
     summary = metadata.summary
     storedSummary = metadata.summary
     columns = metadata.columns
-    let described = metadata.columns.map { "\($0.name) \($0.kind) \($0.digest)" }
-    fileDigest = described.isEmpty ? images.digest : sha256(([images.digest] + described).map { Array($0.utf8) })
     self.file = file
     self.path = path
   }
@@ -47,10 +63,16 @@ package struct PreparedDataset: Sendable {
   /// The column whose values are the groups of the images; `nil` if they have none.
   package var group: ImageColumn? { columns.first { $0.name == summary.screening.group } }
 
-  /// Returns the dataset with the positive class and the group of some settings, and without their dismissed columns.
+  /// Returns the dataset with the label, the positive class, the group and the dismissed columns of some settings.
   /// None of these is a part of the file, so that changing them reads no image again.
   /// - Throws: `DatasetError` if the settings name a class or columns that the dataset does not have.
   package func applying(_ settings: DatasetSettings) throws -> PreparedDataset {
+    if let name = settings.label, name != label {
+      guard let part = index.parts.first(where: { $0.label == name }),
+        let selected = PreparedDataset(part, of: index, file: file, path: path, digests: digests)
+      else { throw DatasetError(settings.source.path, "`labels`: too few images have the label \(quoted(name))") }
+      return try selected.applying(settings)
+    }
     var dataset = self
     dataset.summary = storedSummary
     dataset.summary.screening = try storedSummary.screening.applying(settings)
@@ -77,25 +99,48 @@ struct DatasetMetadata: Codable {
   var summary: DatasetSummary
 }
 
-/// The format of dataset files: the pixels and masks of all images in any order, and `DatasetMetadata` as JSON, after a
-/// header of 128 bytes: lines with the name of the format and the position of the JSON, and spaces.
+/// The table of contents of a dataset file.
+struct DatasetIndex: Codable {
+  /// A `DatasetMetadata`: the only one, or that of a label. Only those that are needed are decoded.
+  struct Part: Codable {
+    let label: String?
+    let range: Range<Int>
+
+    /// The digest of the images and their columns.
+    let digest: String
+  }
+
+  let parts: [Part]
+  let labels: [LabelSummary]
+
+  var digest: String { parts.count == 1 ? parts[0].digest : sha256(parts.map { Array($0.digest.utf8) }) }
+}
+
+/// The format of dataset files: the pixels and masks of all images in any order, with `DatasetMetadata` and at last a
+/// `DatasetIndex` as JSON. A header of 128 bytes has lines with the name of the format and the position of the index.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 9"
+  private static let formatName = "heatsweep dataset 10"
 
-  static func header(metadataPosition: Int) -> Data {
-    let text = "\(formatName)\n\(metadataPosition)\n"
+  static func header(indexPosition: Int) -> Data {
+    let text = "\(formatName)\n\(indexPosition)\n"
     return Data(text.utf8) + Data(repeating: UInt8(ascii: " "), count: headerSize - text.utf8.count)
   }
 
-  static func metadata(of file: Data) -> DatasetMetadata? {
+  static func index(of file: Data) -> DatasetIndex? {
     guard file.count > headerSize else { return nil }
     let lines = String(decoding: file[..<headerSize], as: UTF8.self).split(separator: "\n")
-    guard lines.count > 1, lines[0] == formatName, let metadataPosition = Int(lines[1]),
-      (headerSize...file.count).contains(metadataPosition),
-      let metadata = try? JSONDecoder().decode(DatasetMetadata.self, from: file[metadataPosition...]),
+    guard lines.count > 1, lines[0] == formatName, let indexPosition = Int(lines[1]),
+      (headerSize...file.count).contains(indexPosition)
+    else { return nil }
+    return try? JSONDecoder().decode(DatasetIndex.self, from: file[indexPosition...])
+  }
+
+  static func metadata(at range: Range<Int>, in file: Data) -> DatasetMetadata? {
+    guard range.lowerBound >= headerSize, range.upperBound <= file.count,
+      let metadata = try? JSONDecoder().decode(DatasetMetadata.self, from: file[range]),
       metadata.splits.count == 4,
-      metadata.splits.allSatisfy({ $0.isValid(metadata.format, pixelsEnd: metadataPosition) })
+      metadata.splits.allSatisfy({ $0.isValid(metadata.format, pixelsEnd: range.lowerBound) })
     else { return nil }
     let imageCount = metadata.splits.dropLast().reduce(0) { $0 + $1.classIndices.count }
     return metadata.columns.allSatisfy { $0.isValid(imageCount: imageCount) } ? metadata : nil
@@ -109,6 +154,8 @@ final class DatasetDraft: Sendable {
 
     /// The positions in the file, by the digest of pixels or a mask. Equal ones are stored once.
     var positions: [String: Int] = [:]
+
+    var parts: [DatasetIndex.Part] = []
 
     /// The contents of the file; empty if the file is on disk.
     var memory = Data(count: DatasetFile.headerSize)
@@ -154,20 +201,47 @@ final class DatasetDraft: Sendable {
     state.withLock { $0 = State() }
   }
 
-  /// Adds the metadata, including the digest of each split. The file is then complete.
-  func finish(_ metadata: DatasetMetadata) throws {
+  /// Adds the metadata of the dataset or of one of its labels, with the digest of each split.
+  func add(_ metadata: DatasetMetadata, of label: String? = nil) throws {
     var metadata = metadata
-    let pixels = try data()
-    // The splits are hashed in parallel, since a large dataset takes several seconds.
-    let digests = concurrentMap(metadata.splits.count, threads: AvailableCores.count) { [metadata] split in
-      ImageDataset(format: metadata.format, file: pixels, metadata: metadata.splits[split]).digest
-    }
-    for (split, digest) in digests.enumerated() {
+    for (split, digest) in try (label == nil ? digests(of: metadata) : indirectDigests(of: metadata)).enumerated() {
       metadata.splits[split].digest = digest
     }
+    let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: Data(), metadata: $0) }
+    let images = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3]).digest
+    // Properties follow from the images. Studies that were stored without them therefore keep their digest.
+    let columns = metadata.columns.filter { $0.kind != .property }.map { "\($0.name) \($0.kind) \($0.digest)" }
+    let digest = columns.isEmpty ? images : sha256(([images] + columns).map { Array($0.utf8) })
     let json = try JSONEncoder().encode(metadata)
+    let start = try json.withUnsafeBytes(add)
+    state.withLock {
+      $0.parts.append(DatasetIndex.Part(label: label, range: start..<start + json.count, digest: digest))
+    }
+  }
+
+  private func digests(of metadata: DatasetMetadata) throws -> [String] {
+    let pixels = try data()
+    // The splits are hashed in parallel, since a large dataset takes several seconds.
+    return concurrentMap(metadata.splits.count, threads: AvailableCores.count) { split in
+      ImageDataset(format: metadata.format, file: pixels, metadata: metadata.splits[split]).digest
+    }
+  }
+
+  /// Hashes the known digests of pixels and masks, so that they are not read again for each label.
+  private func indirectDigests(of metadata: DatasetMetadata) throws -> [String] {
+    let known = state.withLock { Dictionary(uniqueKeysWithValues: $0.positions.map { ($1, $0) }) }
+    let format = [UInt8](try JSONEncoder.stable.encode(metadata.format))
+    return metadata.splits.map { split in
+      let contents = (split.intensityPositions + split.maskPositions).compactMap { known[$0] }.joined()
+      return sha256([format, Array("\(contents) \(split.classIndices) \(split.foldIndices)".utf8)])
+    }
+  }
+
+  /// Adds the index. The file is then complete.
+  func finish(labels: [LabelSummary]) throws {
+    let json = try JSONEncoder().encode(DatasetIndex(parts: state.withLock(\.parts), labels: labels))
     let end = state.withLock { $0.end }
-    let header = DatasetFile.header(metadataPosition: end)
+    let header = DatasetFile.header(indexPosition: end)
     if let file {
       try json.withUnsafeBytes { try file.write($0, at: end) }
       try header.withUnsafeBytes { try file.write($0, at: 0) }

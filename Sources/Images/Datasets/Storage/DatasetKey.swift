@@ -11,6 +11,8 @@ func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: 
   hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
   var manifestWithoutEntries = manifest
   manifestWithoutEntries.entries = []
+  // A note counts them.
+  manifestWithoutEntries.missingFiles = []
   hash.add("\(manifestWithoutEntries)")
   // The arrays in an archive are not files of their own, so the archive itself is added.
   if case .archive(let path, _) = settings.source { hash.add(file: path) }
@@ -53,6 +55,7 @@ private struct DatasetKeyHash {
     add(entry.pixels)
     if let site = entry.site { add("site \(site)") }
     add(entry.cells.joined(separator: "\0"))
+    add(entry.labels.key)
     switch entry.mask {
     case nil: add("no mask")
     case .unusable(let error): add("unusable mask \(error)")
@@ -82,6 +85,7 @@ private struct DatasetKeyHash {
 
   private mutating func add(_ shape: MaskShape) {
     add("shape \(shape.value) in \(shape.imageSize.map { "\($0)" } ?? "pixels")")
+    add(shape.labels.map { "of \($0)" } ?? "")
     switch shape.outline {
     case .box(let left, let top, let right, let bottom): add("box \(left) \(top) \(right) \(bottom)")
     case .polygons(let polygons):

@@ -5,12 +5,16 @@ import Images
 import Parallelism
 import Processes
 import Statistics
+import Synchronization
 
 /// Measures how well incidental properties of images, such as sharpness, predict their class, using the nearest
 /// neighbors among other patients. If classes come from different sources, models learn these instead of the objects.
 package struct PropertyTest {
   private static let maxImages = 2000
   private static let neighborCount = 25
+
+  /// The number of images with the very same value, such as a format, from which no others are neighbors.
+  private static let minTieCount = 5
 
   /// The number of patients that a class needs to take part in the test.
   package static let minPatients = 10
@@ -19,6 +23,18 @@ package struct PropertyTest {
   package static let maxClasses = maxImages / minPatients
 
   private let samples: [Sample]
+  private let pixels: StoredPixels
+  private let measurements: Measurements
+
+  /// Whether each mask value is relevant; `nil` to measure whole images.
+  private let isRelevant: [Bool]?
+
+  /// The properties of the images that have been measured, which the tests of all labels of a dataset share.
+  package final class Measurements: Sendable {
+    fileprivate let byImage = Mutex<[String: ImageProperties]>([:])
+
+    package init() {}
+  }
 
   /// The indices of the training images of each class that takes part.
   private let imagesByClass: [[Int]]
@@ -37,8 +53,16 @@ package struct PropertyTest {
 
   /// - Parameter randomSplits: the splits that were sampled from the same images. If the training images are among
   ///   them, the others differ from these only by chance, and count as training images.
-  package init(samples: [Sample], randomSplits: [DatasetSplit]) {
+  package init(
+    samples: [Sample], randomSplits: [DatasetSplit], pixels: StoredPixels, maskValues: MaskValues,
+    measurements: Measurements
+  ) {
     self.samples = samples
+    self.pixels = pixels
+    self.measurements = measurements
+    // If only some images have a mask, different parts of the images would be compared.
+    let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
+    isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
     let splits: [DatasetSplit?] = randomSplits.contains(.training) ? randomSplits : [.training]
     let training = samples.indices.filter { splits.contains(samples[$0].split) }
     let all = Dictionary(grouping: training) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
@@ -53,22 +77,7 @@ package struct PropertyTest {
   package var classCount: Int { imagesByClass.count }
 
   /// The accuracies of all properties that differ between training images, best first.
-  package func results(in pixels: StoredPixels, maskValues: MaskValues) -> [PropertyAccuracy] {
-    // If only some images have a mask, different parts of the images would be compared.
-    let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
-    let isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
-    let patients = samples.map(\.patient).firstIndices
-
-    func measured(_ imagesByClass: [[Int]]) -> [MeasuredImage] {
-      let chosen = imagesByClass.enumerated().flatMap { index, images in chosenImages(among: images).map { (index, $0) }
-      }
-      return concurrentMap(chosen.count, threads: AvailableCores.count) { position in
-        let (classIndex, image) = chosen[position]
-        let properties = ImageProperties(samples[image], pixels, isRelevant: isRelevant)
-        return MeasuredImage(classIndex: classIndex, patient: patients[image], properties: properties)
-      }
-    }
-
+  package var results: [PropertyAccuracy] {
     let training = measured(imagesByClass)
     // Only one image of each patient in each class is predicted, so that the predictions are independent.
     let cases = training.uniqued { [$0.classIndex, $0.patient] }
@@ -89,6 +98,36 @@ package struct PropertyTest {
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
+  /// Returns the class of which the property of each image is most typical. Images with equal values get the same one.
+  package func likeliestClasses(of images: [Sample], by result: PropertyAccuracy) -> [Int] {
+    guard let property = result.kind else { return [] }
+    let measuredImages = concurrentMap(images.count, threads: AvailableCores.count) {
+      MeasuredImage(classIndex: 0, patient: -1, properties: properties(of: images[$0]))
+    }
+    return votes(for: measuredImages, from: measured(imagesByClass), by: property).map { fractions in
+      samples[imagesByClass[fractions.indices.max { fractions[$0] < fractions[$1] } ?? 0][0]].classIndex
+    }
+  }
+
+  private func properties(of sample: Sample) -> ImageProperties {
+    let key = "\(sample.name) \(sample.pixelPosition) \(isRelevant == nil ? 0 : sample.maskPosition ?? 0)"
+    let properties =
+      measurements.byImage.withLock { $0[key] } ?? ImageProperties(sample, pixels, isRelevant: isRelevant)
+    measurements.byImage.withLock { $0[key] = properties }
+    return properties
+  }
+
+  private func measured(_ imagesByClass: [[Int]]) -> [MeasuredImage] {
+    let patients = samples.map(\.patient).firstIndices
+    let chosen = imagesByClass.enumerated().flatMap { index, images in
+      chosenImages(among: images).map { (index, $0) }
+    }
+    return concurrentMap(chosen.count, threads: AvailableCores.count) { position in
+      let (classIndex, image) = chosen[position]
+      return MeasuredImage(classIndex: classIndex, patient: patients[image], properties: properties(of: samples[image]))
+    }
+  }
+
   /// Chooses the same number of images of each class, as far as possible, evenly distributed over the dataset.
   private func chosenImages(among images: [Int]) -> [Int] {
     let count = Self.maxImages / classCount
@@ -102,13 +141,36 @@ package struct PropertyTest {
     for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty
   ) -> ClassifierPredictions? {
     guard !tested.isEmpty else { return nil }
+    var votes = votes(for: tested, from: chosen, by: property)
+    let predicted = votes.enumerated().map { position, fractions in
+      // If classes are about equally likely, the choice must not favor any.
+      let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
+      return best[position % best.count]
+    }
+    // An image is missing from the votes for its own class, which would rank images of equal value in reverse.
+    let ties = Dictionary(grouping: tested.indices) { tested[$0].properties.values[property] }.values
+    for members in ties where members.count >= Self.minPatients {
+      let mean = (0..<classCount).map { index in members.reduce(0) { $0 + votes[$1][index] } / Double(members.count) }
+      for member in members {
+        votes[member] = mean
+      }
+    }
+    return ClassifierPredictions(
+      classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: predicted,
+      logits: votes.joined().map { Float(log($0 + 1e-3)) })
+  }
+
+  /// Returns for each image the fraction of each class that is among its neighbors.
+  private func votes(for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty)
+    -> [[Double]]
+  {
     let classes = chosen.map(\.classIndex)
     let patients = chosen.map(\.patient)
     // Arrays and volumes lack the properties of image files.
     let missing = (chosen[0].properties.values[property] ?? []).map { _ in 0.0 }
     let values = chosen.flatMap { $0.properties.values[property] ?? missing }
     let dimensions = missing.count
-    let votes = concurrentMap(tested.count, threads: AvailableCores.count) { position -> (Int, [Float]) in
+    return concurrentMap(tested.count, threads: AvailableCores.count) { position in
       let patient = tested[position].patient
       let own = tested[position].properties.values[property] ?? missing
       var classSizes = [Double](repeating: 0, count: classCount)
@@ -127,19 +189,14 @@ package struct PropertyTest {
         nearest.insert(distance, at: nearest.firstIndex { distance < $0 } ?? nearest.count)
       }
       // All images with nearly equal values are neighbors.
-      let maxDistance = min(max(nearest[Self.neighborCount - 1], 1), .greatestFiniteMagnitude)
+      let radius = nearest[Self.minTieCount - 1] == 0 ? 0 : nearest[Self.neighborCount - 1]
+      let maxDistance = min(max(radius, 1), .greatestFiniteMagnitude)
       var counts = [Double](repeating: 0, count: classCount)
       for other in chosen.indices where distances[other] <= maxDistance {
         counts[classes[other]] += 1
       }
-      let fractions = zip(counts, classSizes).map { $0 / max($1, 1) }
-      // If classes are about equally likely, the choice must not favor any.
-      let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
-      return (best[position % best.count], fractions.map { Float(log($0 + 1e-3)) })
+      return zip(counts, classSizes).map { $0 / max($1, 1) }
     }
-    return ClassifierPredictions(
-      classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: votes.map(\.0),
-      logits: votes.flatMap(\.1))
   }
 }
 
@@ -162,4 +219,6 @@ package struct PropertyAccuracy: Codable, Sendable, Hashable {
 
   /// The AUROC of the class of `separation` on these test images.
   package var testAUROC: Estimate?
+
+  package var kind: ImageProperty? { ImageProperty(rawValue: property) }
 }

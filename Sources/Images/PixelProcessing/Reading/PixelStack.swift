@@ -114,11 +114,7 @@ package enum StackReader {
   ) throws -> PixelStack {
     var stack = try pixels(entry, reducingTo: target)
     if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
-    do {
-      if let mask = entry.mask { try stack.readMasks(mask, MaskColors(settings), location: entry.location) }
-    } catch let error as DatasetError {
-      throw error.defect.map { error.caused(by: $0.forMask) } ?? error
-    }
+    try stack.readMask(of: entry, settings)
     // Masks without a position have the voxel order of the file, and so they are read first.
     stack.cutAlongSliceAxis()
     return stack
@@ -254,6 +250,15 @@ package enum StackReader {
 }
 
 extension PixelStack {
+  /// Reads the mask of an entry, if it has one.
+  package mutating func readMask(of entry: ManifestEntry, _ settings: DatasetSettings?) throws {
+    do {
+      if let mask = entry.mask { try readMasks(mask, MaskColors(settings), location: entry.location) }
+    } catch let error as DatasetError {
+      throw error.defect.map { error.caused(by: $0.forMask) } ?? error
+    }
+  }
+
   /// Rejects the number of a slice that the file does not have.
   package func checkSlice(of entry: ManifestEntry) throws {
     guard let slice = entry.slice else { return }

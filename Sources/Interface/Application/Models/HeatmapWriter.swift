@@ -24,6 +24,13 @@ package struct HeatmapWriter {
     self.explainedClass = explainedClass
   }
 
+  /// Returns the writer for one of several labels. Its maps explain the label, and are in a folder of its name.
+  func forLabel(_ label: String) throws -> HeatmapWriter {
+    guard explainedClass == nil else { throw UsageError("--class: each heatmap explains its label; remove the option") }
+    return HeatmapWriter(
+      directory: directory.appending(path: Self.fileName(label)), methods: methods, explainedClass: label)
+  }
+
   /// Throws `HeatsweepError` if a model does not support a method, or lacks the class.
   func validate(for pipeline: Pipeline) throws {
     if let reason = pipeline.reasonForRejecting(methods) { throw HeatsweepError("--method: \(reason)") }

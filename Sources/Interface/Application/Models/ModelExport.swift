@@ -72,6 +72,23 @@ package struct ModelExport {
     return file
   }
 
+  /// Writes a file for each label into a folder, and returns the folder.
+  /// - Parameter path: the folder, without the extension of a format; `nil` to name it after the study.
+  package static func write(
+    labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format?, to path: String?
+  ) throws -> URL {
+    var folder = URL(filePath: path ?? "\(results.study.name)-models")
+    if Format(rawValue: folder.pathExtension) != nil { folder.deletePathExtension() }
+    try folder.makeDirectory()
+    for members in ensembles {
+      let export = try ModelExport(members, of: results)
+      let format = format ?? export.defaultFormat
+      _ = try export.write(
+        as: format, to: folder.appending(path: "\(members[0].trial.experiment.name).\(format.rawValue)").path)
+    }
+    return folder
+  }
+
   /// Returns the weights for the PyTorch architecture of one model. Calibration and ensembling are therefore included
   /// only if they can be folded into the last dense layer.
   private func safetensors(like model: FittedNetwork) throws -> Safetensors {

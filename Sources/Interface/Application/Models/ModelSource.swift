@@ -12,6 +12,9 @@ package enum ModelSource {
   /// The preprocessing and models of a file, with its `ThirdPartyNetwork` if it is a third-party ONNX file.
   case file(Pipeline, thirdParty: ThirdPartyNetwork?)
 
+  /// The models of several labels, in a folder that `heatsweep export` wrote.
+  case labels([Pipeline])
+
   /// The trained models of a study.
   case study(StudyDirectory)
 
@@ -43,11 +46,38 @@ package enum ModelSource {
         self = .file(try Pipeline(onnx: onnx, name: path), thirdParty: nil)
       } else if fileExtension == Pipeline.fileExtension {
         self = .file(try Pipeline(contentsOf: url), thirdParty: nil)
+      } else if let pipelines = try Self.labelModels(in: url) {
+        self = .labels(pipelines)
       } else {
         self = .study(try StudyDirectory(resolving: path))
       }
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")
     }
+  }
+
+  /// Returns `nil` unless a folder has only exported models.
+  private static func labelModels(in folder: URL) throws -> [Pipeline]? {
+    let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).filter {
+      !$0.hasPrefix(".")
+    }
+    let files = names.sorted().map { folder.appending(path: $0) }
+    guard !files.isEmpty, files.allSatisfy({ ["onnx", Pipeline.fileExtension].contains($0.pathExtension) }) else {
+      return nil
+    }
+    var pipelines: [Pipeline] = []
+    for file in files {
+      guard
+        case .file(let pipeline, _) = try ModelSource(
+          path: file.relativePath, options: .init(), defaultClasses: { nil }),
+        pipeline.preprocessing.label != nil,
+        pipelines.allSatisfy({ $0.preprocessing.isOfOtherLabel(than: pipeline.preprocessing) })
+      else {
+        throw HeatsweepError(
+          "\(file.relativePath): expected one model for each label of a study in this folder; name one file")
+      }
+      pipelines.append(pipeline)
+    }
+    return pipelines
   }
 }

@@ -11,10 +11,11 @@ package struct PredictionTable {
     /// The true class, which is known for the test images of a study.
     var trueClass: String?
 
+    /// The class or, for the models of several labels, those that they find, such as `Edema|Mass`.
     let predicted: String
 
-    /// The probability of the predicted class.
-    let probability: Double
+    /// The probability of the predicted class; `nil` for several labels.
+    let probability: Double?
 
     let probabilities: [String: Double]
 
@@ -48,8 +49,17 @@ package struct PredictionTable {
       disagreement = decision.disagreement
     }
 
-    mutating func setPatient(_ name: String, _ decision: Decision, classes: [String]) {
-      patient = name
+    /// Joins the rows of one image for several labels.
+    init(joining rows: [Row], labels: [String]) {
+      file = rows[0].file
+      predicted = zip(labels, rows).filter { $1.predicted == $0 }.map(\.0).joined(separator: "|")
+      probability = nil
+      probabilities = Dictionary(zip(labels, rows).map { ($0, $1.probabilities[$0] ?? 0) }) { first, _ in first }
+      disagreement = nil
+      heatmaps = rows.flatMap(\.heatmaps)
+    }
+
+    mutating func setPatient(_ decision: Decision, classes: [String]) {
       patientPredicted = classes[decision.classIndex]
       patientProbability = Double(decision.probabilities[decision.classIndex])
       patientDisagreement = decision.disagreement
@@ -84,13 +94,17 @@ package struct PredictionTable {
     var metrics: [String: Double] = [:]
   }
 
+  /// The classes, or the labels.
   let classes: [String]
+
   var rows: [Row] = []
 
   /// A warning about the images as a whole, to be shown after the table; `nil` for none.
   package internal(set) var warning: String?
 
   package var imageCount: Int { rows.count }
+
+  private var hasLabels: Bool { rows.contains { $0.probability == nil } }
 
   package func json() throws -> Data {
     try JSONEncoder.pretty.encode(rows)
@@ -102,6 +116,13 @@ package struct PredictionTable {
       Column("probability", \.probability),
     ]
     columns += classes.map { name in Column("probability_\(name)") { $0.probabilities[name] ?? 0 } }
+    if hasLabels {
+      columns += [Column("out_of_distribution", \.isOutOfDistribution), Column("patient", \.patient)]
+      columns += classes.map { name in
+        Column("heatmap_\(name)") { row in row.heatmaps.first { $0.explained == name }.map { $0.overlay ?? "" } }
+      }
+      return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
+    }
     // Unlike the other optional columns, `heatmap` is kept even if it is empty, since scripts may read it.
     columns += [
       Column("disagreement", \.disagreement), Column("out_of_distribution", \.isOutOfDistribution),
@@ -120,6 +141,11 @@ package struct PredictionTable {
 
   /// The table of the images and, if patients have several, the table of the patients.
   package var text: String {
+    if hasLabels {
+      let columns: [Column<Row>] = classes.map { name in Column(name) { Self.rounded($0.probabilities[name]) } }
+      let cells = Column.cells([Column("file", \.file), Column("predicted", \.predicted)] + columns, of: rows)
+      return TextTable(cells, textColumns: 2).description
+    }
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let patients = rows.compactMap(\.patient).uniqued().compactMap { byPatient[$0] }
     var tables = [Column.cells(Self.imageColumns, of: rows)]

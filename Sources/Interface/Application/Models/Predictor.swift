@@ -10,19 +10,30 @@ import TrialResults
 
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
 package struct Predictor {
-  private let pipeline: Pipeline
-  private let heatmapWriter: HeatmapWriter?
+  /// The model, or one for each label, with the writer of its heatmaps.
+  private let outputs: [(pipeline: Pipeline, writer: HeatmapWriter?)]
+
+  /// The first model. All prepare their images in the same way.
+  private var pipeline: Pipeline { outputs[0].pipeline }
 
   /// - Parameters:
   ///   - sensitivity: the true positive rate that sets the decision threshold; `nil` for the model's own threshold.
   ///   - heatmaps: `nil` to write no heatmaps.
   /// - Throws: `HeatsweepError` if the model does not support the sensitivity or the heatmaps.
-  package init(_ pipeline: Pipeline, sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
+  package init(_ pipelines: [Pipeline], sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
+    outputs = try pipelines.map { pipeline in
+      let label = pipelines.count > 1 ? pipeline.preprocessing.label : nil
+      let writer = try label.flatMap { try heatmaps?.forLabel($0) } ?? heatmaps
+      try writer?.validate(for: pipeline)
+      return (try Self.adjusting(pipeline, to: sensitivity), writer)
+    }
+  }
+
+  private static func adjusting(_ pipeline: Pipeline, to sensitivity: Double?) throws -> Pipeline {
     let adjusted: Pipeline? = if let sensitivity { pipeline.withSensitivity(sensitivity) } else { pipeline }
     guard let adjusted else {
       throw HeatsweepError("--sensitivity requires a two-class model from a study or a .\(Pipeline.fileExtension) file")
     }
-    try heatmaps?.validate(for: pipeline)
     let warnings = pipeline.models.compactMap { model in
       sensitivity.flatMap {
         (model.patientRule ?? model.rule).warning(
@@ -30,8 +41,7 @@ package struct Predictor {
       }
     }
     if let warning = warnings.first { Logger.console.warning("\(warning)") }
-    self.pipeline = adjusted
-    heatmapWriter = heatmaps
+    return adjusted
   }
 
   /// Returns the members of an ensemble that can classify the study's test images. In a cross-validation, that is only
@@ -41,37 +51,39 @@ package struct Predictor {
   }
 
   /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
-  /// - Parameter members: the trials whose models form the ensemble; at least one. See `modelsForTestImages(among:)`.
+  /// - Parameter ensembles: the trials of the ensemble, or of one per label. See `modelsForTestImages(among:)`.
   package static func classifyTestImages(
-    count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?
+    count: Int, of ensembles: [[TrialRecord]], in results: StudyDirectory, sensitivity: Double?,
+    heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
-    let trial = members[0].trial
-    let usable = modelsForTestImages(among: members)
-    if usable.count < members.count {
+    let trial = ensembles[0][0].trial
+    let usable = ensembles.map { modelsForTestImages(among: $0.filter { $0.trial.fold == trial.fold }) }.filter {
+      !$0.isEmpty
+    }
+    if ensembles.count == 1, usable[0].count < ensembles[0].count {
       Logger.console.info("only \(trial.id) classifies the test images of its fold, on which other models were trained")
     }
-    let pipeline = try results.pipeline(of: usable)
-    let predictor = try Predictor(pipeline, sensitivity: sensitivity, heatmaps: heatmaps)
+    let predictor = try Predictor(usable.map(results.pipeline), sensitivity: sensitivity, heatmaps: heatmaps)
     predictor.logModelNotes()
     let datasets = try CacheSettings.lastUsed(in: results.url).makeDatasetStore()
     let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
     // All images of a patient are taken, so that the patient is classified as in the study.
     let groups = test.hasPatients ? test.imagesByPatient : (0..<test.count).map { [$0] }
     let images = test.subset(groups.filter { $0[0] < count }.joined().sorted())
-    var table = PredictionTable(classes: predictor.pipeline.classes)
-    table.rows = try predictor.classify(images, trueClasses: images.classIndices).rows
+    var table = predictor.emptyTable
+    table.rows = try predictor.classify(images, trueClasses: usable.count == 1 ? images.classIndices : nil).rows
     return table
   }
 
   package func classify(_ input: PredictionInput) throws -> PredictionTable {
-    let usesMasks = heatmapWriter != nil || pipeline.preprocessing.needsMasks
+    let usesMasks = outputs[0].writer != nil || pipeline.preprocessing.needsMasks
     guard input.masks.isEmpty || usesMasks else {
       throw UsageError("--mask applies to heatmaps; add --heatmaps FOLDER")
     }
     logModelNotes()
     var list = try input.list(for: pipeline.preprocessing)
     if !usesMasks { list.removeMasks() }
-    var table = PredictionTable(classes: pipeline.classes)
+    var table = emptyTable
     var shift = DistributionShift()
     try input.forEachChunk(of: list, for: pipeline) { images, progress in
       progress(0)
@@ -83,9 +95,13 @@ package struct Predictor {
     return table
   }
 
+  private var emptyTable: PredictionTable {
+    PredictionTable(classes: outputs.count == 1 ? pipeline.classes : outputs.compactMap(\.pipeline.preprocessing.label))
+  }
+
   private func logModelNotes() {
     Logger.console.log(level: .warning, lines: pipeline.warnings)
-    if let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
+    if outputs.count == 1, let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
       Logger.console.info("\(positive) is predicted above a probability of \(String(format: "%.3g", threshold))")
     }
   }
@@ -97,14 +113,25 @@ package struct Predictor {
     _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void = { _ in }
   ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
     var rows: [PredictionTable.Row] = []
-    let predictions = try pipeline.decisions(for: images) { batch, range, decisions in
+    let all = try Pipeline.decisions(of: outputs.map(\.pipeline), for: images) { batch, range, decisions in
       let names = range.map { images.names.isEmpty ? "test-\($0)" : images.names[$0] }
-      rows += try self.rows(for: batch, named: names, decisions, trueClasses: trueClasses.map { Array($0[range]) })
+      let byOutput = try zip(outputs, decisions).map { output, decisions in
+        try Self.rows(
+          of: output.pipeline, output.writer, for: batch, named: names, decisions,
+          trueClasses: trueClasses.map { Array($0[range]) })
+      }
+      let labels = outputs.compactMap(\.pipeline.preprocessing.label)
+      rows +=
+        outputs.count == 1
+        ? byOutput[0]
+        : names.indices.map { image in PredictionTable.Row(joining: byOutput.map { $0[image] }, labels: labels) }
       progress(Double(range.upperBound) / Double(images.count))
     }
+    let predictions = all[0]
     // The predictions for patients are known only after all images of a patient have been classified.
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
-      rows[image].setPatient(name, predictions.patients[image], classes: pipeline.classes)
+      rows[image].patient = name
+      if outputs.count == 1 { rows[image].setPatient(predictions.patients[image], classes: pipeline.classes) }
     }
     for (image, level) in predictions.oodLevels.enumerated() {
       rows[image].isOutOfDistribution = level == .outOfDistribution
@@ -112,8 +139,9 @@ package struct Predictor {
     return (rows, predictions.oodLevels)
   }
 
-  private func rows(
-    for batch: ImageBatch, named names: [String], _ decisions: [Decision], trueClasses: [Int]?
+  private static func rows(
+    of pipeline: Pipeline, _ heatmapWriter: HeatmapWriter?, for batch: ImageBatch, named names: [String],
+    _ decisions: [Decision], trueClasses: [Int]?
   ) throws -> [PredictionTable.Row] {
     let predictedMasks = try pipeline.regions(in: batch)
     let heatmaps = try heatmapWriter?.writeHeatmaps(

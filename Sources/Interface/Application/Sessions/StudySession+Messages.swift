@@ -26,7 +26,9 @@ extension StudySession {
   /// Logs how the datasets are read, the settings in which the arms differ, and the warnings about settings.
   func logSettings() {
     let study = studyRun.study
-    var lines = study.experiments.compactMap { DataChoices(of: $0)?.text(about: "the dataset of `\($0.name)`") }
+    var lines = study.experimentsByBaseName.compactMap {
+      DataChoices(of: $0[0])?.text(about: "the dataset of `\($0[0].baseName)`")
+    }
     lines += study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
     lines += study.settingWarnings.map { "warning: \($0)" }
     Logger.console.log(level: .info, lines: lines)

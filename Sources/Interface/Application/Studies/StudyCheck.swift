@@ -24,7 +24,11 @@ package enum StudyCheck {
       try DataReport(study: study.name, items: loaded.map(\.item))
         .write(to: reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)"))
     }
-    for (experiment, item) in loaded {
+    for experiments in study.experimentsByBaseName {
+      guard let (experiment, item) = loaded.first(where: { $0.experiment.name == experiments[0].name }) else {
+        continue
+      }
+      try printLabels(of: experiment, datasets: studyRun.datasets)
       writeOutput("Experiment \(item.name): \(item.source.description.explanation)\n")
       if let choices = DataChoices(of: experiment) { writeOutput(choices.lines.joined(separator: "\n") + "\n") }
       writeOutput(item.summary?.text ?? "\(imageCounts(of: item))\n")
@@ -39,15 +43,27 @@ package enum StudyCheck {
     Threads.setCount(1)
     let plan = StudyPlan(measuring: study).lines(cores: AvailableCores.count, cache: cache)
     writeOutput(plan.joined(separator: "\n") + "\n")
-    try printWarnings(
-      about: study, datasets: studyRun.datasets, except: loaded.flatMap { $0.item.summary?.warnings ?? [] })
+    let printed = loaded.uniqued(by: \.experiment.baseName).flatMap { $0.item.summary?.warnings ?? [] }
+    try printWarnings(about: study, datasets: studyRun.datasets, except: printed)
     writeOutput("report: \(reportFile.path)")
+  }
+
+  /// Prints the counts of all labels that share the dataset of an experiment, if it has any.
+  private static func printLabels(of experiment: Experiment, datasets: DatasetStore) throws {
+    guard let dataset = experiment.source.customDataset, let set = dataset.labelSet,
+      let policy = dataset.settings.labelPolicy
+    else { return }
+    let labels = try dataset.load(from: datasets).labelSummaries.filter { (set.labels + set.omitted).contains($0.name) }
+    var lines = LabelSummary.table(of: labels, policy: policy).lines + labels.compactMap(\.omissionSentence)
+    if set.labels.count > 1 { lines.append("The details below are those of the first label; the report has all.") }
+    writeOutput(lines.joined(separator: "\n") + "\n")
   }
 
   private static func printWarnings(about study: Study, datasets: DatasetStore, except printed: [DatasetWarning]) throws
   {
-    let datasetWarnings = try study.datasetRecords(from: datasets).flatMap { $0.weightWarnings + $0.warnings }
-      .filter { !printed.contains($0) }.map(\.text).uniqued()
+    let datasetWarnings = try study.datasetRecords(from: datasets).warnings.filter {
+      !$0.isNotice && !printed.contains($0.warning)
+    }.map(study.text)
     for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.settingWarnings {
       writeOutput("warning: \(warning)\n")
     }

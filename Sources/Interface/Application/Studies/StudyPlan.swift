@@ -70,9 +70,12 @@ struct StudyPlan {
   }
 
   private var table: TextTable {
-    let cells = rows.map { row in
+    let keys = rows.map { [$0.experiment.baseName, $0.arm.name] }
+    let cells = keys.uniqued().map { key in
+      let labels = zip(keys, rows).filter { $0.0 == key }.map(\.1)
+      let row = labels[0]
       let sampled = row.arm.searchSpace.dimensions.map(\.name).uniqued().joined(separator: ", ")
-      return [row.experiment.name, row.arm.name, sampled, "\(row.trials.count)", row.seconds.roughDuration]
+      return key + [sampled, "\(labels.flatMap(\.trials).count)", labels.map(\.seconds).reduce(0, +).roughDuration]
     }
     return TextTable(
       [["experiment", "arm", "sampled per trial", "trials", "time on one core"]] + cells, textColumns: 3)

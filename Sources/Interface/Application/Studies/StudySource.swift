@@ -101,11 +101,13 @@ package struct StudySource {
   private func warnAboutUnusedFiles(of study: Study, file: StudyFile) {
     let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
     var notes: [String?] = []
-    for dataset in study.experiments.compactMap(\.source.customDataset) {
-      let maskNote = dataset.format.segments.isEmpty ? LayoutProposal.note(onMasksUnusedBy: dataset.settings) : nil
+    for dataset in study.experimentsByBaseName.compactMap(\.[0].source.customDataset) {
+      let lacksMasks = dataset.format.segments.isEmpty && dataset.format.backgroundClass == nil
+      let maskNote = lacksMasks ? LayoutProposal.note(onMasksUnusedBy: dataset.settings) : nil
       notes.append(maskNote.map { $0 + alternative })
       // Annotations are not named twice, nor after the study file has declined them.
-      let includesAnnotations = maskNote == nil && dataset.settings.maskSearch != .disabled
+      let includesAnnotations =
+        maskNote == nil && dataset.settings.label == nil && dataset.settings.maskSearch != .disabled
       notes += folders(of: dataset).map {
         UnusedLabelFiles(in: $0, study: study, includesAnnotations: includesAnnotations).note
       }
@@ -127,7 +129,8 @@ package struct StudySource {
   private func validateExternalTestSets(of study: Study, datasets: DatasetStore) throws {
     // Whether a file is usable depends on the preprocessing, which experiments often share.
     var preprocessings: [Preprocessing] = []
-    for preprocessing in study.experiments.map(\.source.preprocessing) where !preprocessings.contains(preprocessing) {
+    for preprocessing in study.experimentsByBaseName.map(\.[0].source.preprocessing.forAllLabels)
+    where !preprocessings.contains(preprocessing) {
       preprocessings.append(preprocessing)
     }
     let warnings = try study.external.flatMap { testSet in

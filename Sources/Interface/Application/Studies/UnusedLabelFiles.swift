@@ -52,7 +52,8 @@ struct UnusedLabelFiles {
     let unused = all.filter(Self.mayHoldLabels).filter { file in
       let isAnnotation = AnnotationFiles.hasAnnotationExtension(file)
       guard includesAnnotations || !isAnnotation else { return false }
-      return !(known + (isAnnotation ? annotations : [])).contains(where: folder.appending(path: file).isWithin)
+      return !(known + annotations.filter { isAnnotation || ColumnDetector.isTable($0) }).contains(
+        where: folder.appending(path: file).isWithin)
     }
     self.folder = folder
     files = unused.map { (rank: [ColumnDetector.isTable($0) ? 0 : 1, $0.count { $0 == "/" }], file: $0) }

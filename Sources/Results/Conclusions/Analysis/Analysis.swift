@@ -59,6 +59,11 @@ package struct Analysis: Sendable {
     conclusions = evidence.map {
       Conclusion($0, furtherCaveats: caveats, earlierChoice: earlierChoices[$0.experiment.name])
     }
+    for labels in study.experimentsByBaseName where labels.count > 1 && counts.pending == 0 {
+      let name = labels[0].baseName
+      guard let first = ordered.firstIndex(where: { $0.settings.baseName == name }) else { continue }
+      conclusions[first].labels = LabelResults(experiments.filter { $0.settings.baseName == name })
+    }
   }
 
   package var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }

@@ -31,7 +31,7 @@ package struct ArmAnalysis: Sendable {
 
   package let counts: TrialCounts
   package let testSets: TestSets
-  private let source: ImageSource
+  let source: ImageSource
 
   // Many tables and figures ask for the same values. Each takes a pass over all models, or over all patients.
   private let modelValues = MetricCache<[Double?]>()

@@ -26,19 +26,20 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
   package let finding: Finding
 
   /// Fails without models.
-  private init?(control: ModelScores, swapped: ModelScores, objectCount: Int) {
+  private init?(control: ModelScores, swapped: ModelScores, objectCount: Int, testCount: Int = 1) {
     guard let test = PooledDifference(control, minus: swapped, isMatched: true) else { return nil }
     controlAccuracy = test.arm
     swapAccuracy = test.reference
     interval = test.interval
     self.objectCount = objectCount
+    let isSignificant = test.p * Double(testCount) < GroupComparison.significanceLevel
     // Imperfect regions leave parts of the other object, which cost some points without any shortcut. With many
     // objects, those are significant, so that the whole interval must exceed them.
     finding =
       if test.arm - test.reference < ShortcutReliance.minDrop {
         .notDetected
       } else {
-        (test.interval?.lower ?? 0) >= ShortcutReliance.minDrop ? .relies : .undecided
+        (test.interval?.lower ?? 0) >= ShortcutReliance.minDrop && isSignificant ? .relies : .undecided
       }
   }
 
@@ -46,7 +47,9 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
   init?(_ arm: ArmAnalysis) {
     guard 2 * arm.values(of: .swapAccuracy).count > arm.included.count else { return nil }
     let swapped = arm.scores(of: .swapAccuracy)
-    self.init(control: arm.scores(of: .swapControlAccuracy), swapped: swapped, objectCount: arm.swappedClasses.count)
+    self.init(
+      control: arm.scores(of: .swapControlAccuracy), swapped: swapped, objectCount: arm.swappedClasses.count,
+      testCount: arm.source.labelCount)
   }
 
   /// Creates the gap of a single model; `nil` if it was not tested.

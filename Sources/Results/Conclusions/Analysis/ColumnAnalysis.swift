@@ -95,7 +95,7 @@ package struct ColumnAnalysis: Sendable {
     }
     let ordered = shown.filter { $0.name == tested[0] } + shown.filter { $0.name != tested[0] }
     let arms = ordered.map { (arm: $0, pooled: PooledPredictions($0.included, in: $0.testSets)) }
-    let testedCount = columns.count { $0.isNamed && $0.variesWithinClass }
+    let testedCount = columns.count { $0.isNamed && $0.variesWithinClass } * experiment.source.labelCount
     return columns.compactMap { column in
       ColumnAnalysis(column, in: experiment, arms: arms, testedArms: tested, testedColumnCount: testedCount)
     }

@@ -148,6 +148,7 @@ package struct ExperimentAnalysis: Sendable {
     // Images of a single class have no AUROC.
     let quantities = [first ?? (source.format.classes.count == 2 ? .auroc : .balancedAccuracy), .testAccuracy]
     let defaults = quantities.flatMap { [Metric($0, scope: [.external, .patients]), Metric($0, scope: .external)] }
+      .filter { source.label == nil || !$0.scope.contains(.patients) }
     let metric = (named.filter { $0.scope.contains(.external) } + defaults).first(where: arms.haveValues)
     return metric.map { TestSet(name: test.name, metric: $0, arms: arms) }
   }
@@ -171,7 +172,7 @@ package struct ExperimentAnalysis: Sendable {
       return .robustAccuracy
     }
     if source.customDataset != nil, source.format.classes.count == 2,
-      let auroc = firstWithValues(.auroc, [.patients, []])
+      let auroc = firstWithValues(.auroc, source.label == nil ? [.patients, []] : [[]])
     {
       return auroc
     }

@@ -70,7 +70,7 @@ package struct ShortcutReliance: Codable, Sendable, Equatable {
       degree = .learnedTooLittle(chance: chance)
     } else if let misled, accuracy - misled.value >= (unreliability == nil ? Self.minDrop : Self.minDropIfUnreliable) {
       let size: Degree = misled.value <= accuracy / 2 ? .strong : .partial
-      degree = original.exceeds(misled) ? size : .undecided
+      degree = original.exceeds(misled, testCount: source.labelCount) ? size : .undecided
     } else {
       degree =
         unreliability.map(Degree.undetermined) ?? (misled == nil ? .undetermined(reason: .fewMasks) : .notDetected)

@@ -103,6 +103,13 @@ extension ConclusionText {
         "Its \(gap.figures), which chance and imperfect regions may explain.")
     case .unprovenAdjustment(let column, let arm):
       return CaveatText("\(arm.inQuotes) is trained against \(column.inQuotes), but is not shown to help.")
+    case .inseparableProperties(let names):
+      return CaveatText(
+        """
+        The result cannot be told from a shortcut: the classes differ in \(Array(names.prefix(3)).list("and")), with \
+        too few exceptions for a test.
+        """,
+        "If that is a true sign, set `not_shortcuts: [\(names.joined(separator: ", "))]`.")
     case .dataset(let warning):
       guard let bias = warning.testSetBias else { return CaveatText(warning.problem, warning.details) }
       guard warning.property == nil else { return CaveatText("The data permit a shortcut: \(bias).") }

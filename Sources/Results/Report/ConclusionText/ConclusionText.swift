@@ -22,9 +22,9 @@ struct ConclusionText: Sendable {
     arm == "baseline" ? "The baseline" : "The arm \(arm.inQuotes)"
   }
 
-  /// Returns a sentence after the name of the experiment.
+  /// Returns a sentence after the name of the experiment, or of its label.
   func introducing(_ sentence: String) -> String {
-    "Experiment \(experiment.name.inQuotes): \(sentence)"
+    source.label.map { "Label \($0.inQuotes): \(sentence)" } ?? "Experiment \(experiment.name.inQuotes): \(sentence)"
   }
 
   /// Returns the words after a metric that name its external test set; empty unless there are several.

@@ -9,7 +9,23 @@ package struct ExecutiveSummary: Sendable {
   /// The texts of the experiments, beginning with the one that answers the study's question.
   let experiments: [ConclusionText]
 
+  /// The tables of the experiments with several labels, in the same order.
+  var labelTables: [LabelTable] {
+    experiments.compactMap(\.conclusion.labels).map { LabelTable($0, among: experiments) }
+  }
+
+  /// The table that answers the study's question; `nil` unless that experiment has several labels.
+  var mainLabels: LabelTable? { experiments.first?.conclusion.labels == nil ? nil : labelTables.first }
+
+  /// The same table for the live page, with the titles in its first row.
+  package var table: (caption: String, rows: [[String]])? {
+    mainLabels.map { ($0.caption, $0.cells(showsIntervals: true)) }
+  }
+
+  private let labelWarnings: [String]
+
   package init(_ conclusions: [Conclusion], of study: Study) {
+    labelWarnings = study.labelWarnings
     experiments = conclusions.compactMap { conclusion in
       study.experiments.first { $0.name == conclusion.experiment }.map {
         ConclusionText(conclusion: conclusion, experiment: $0, hasOtherExperiments: study.experiments.count > 1)
@@ -21,6 +37,7 @@ package struct ExecutiveSummary: Sendable {
   /// result, the results of external tests, and what they leave out. The first sentence is the headline.
   package var sentences: [String] {
     guard let main = experiments.first else { return ["The study has no trials."] }
+    if let mainLabels { return Headline.terminal.fitting(mainLabels.sentences) }
     var start = [main.shortcut, main.mainResult]
     if main.shortcut == nil, let other = experiments.first(where: { $0.shortcut != nil }) {
       start = [other.shortcut.map(other.introducing), main.introducing(main.mainResult)]
@@ -41,7 +58,9 @@ package struct ExecutiveSummary: Sendable {
   package var text: String { sentences.joined(separator: " ") }
 
   /// The sentences about the chosen model of each experiment that has one.
-  package var models: [String] { experiments.flatMap(\.modelSentences) }
+  package var models: [String] {
+    labelTables.compactMap(\.modelSentence) + experiments.filter { $0.source.labelCount == 1 }.flatMap(\.modelSentences)
+  }
 
   /// The most important caveats, which stand right below the main result.
   package var caveats: [String] { allCaveats.prefix(Self.maxCaveatCount).map(\.text) }
@@ -65,13 +84,15 @@ package struct ExecutiveSummary: Sendable {
   /// The caveats of the first experiment, and those of the others that it does not share.
   private var allCaveats: [CaveatText] {
     guard let main = experiments.first else { return [] }
-    let shared = main.conclusion.allCaveats
-    let others = experiments.dropFirst().flatMap { other in
+    let labels = mainLabels?.labels ?? [main]
+    let shared = labels.flatMap(\.conclusion.allCaveats)
+    let others = experiments.filter { !labels.map(\.experiment.name).contains($0.experiment.name) }.flatMap { other in
       other.conclusion.caveatsForStudy.filter { !shared.contains($0) }.map { caveat in
         let text = other.text(of: caveat)
         return CaveatText(other.introducing(text.point), text.explanation)
       }
     }
-    return main.conclusion.caveats.map(main.text) + others
+    let omissions = labelWarnings.map { CaveatText("\($0.capitalizedStart).") }
+    return omissions + (mainLabels?.caveats ?? main.conclusion.caveats.map(main.text)) + others
   }
 }

@@ -4,14 +4,18 @@ import Studies
 extension StudyReport {
   func figureSection(id: String, _ maps: HeatmapFigures) throws -> Section {
     let experiment = maps.experiment
-    // The first figures of the main experiment stand below the verdict.
-    let isMain = experiment.name == main?.experiment.name
+    // The first figures of the main experiment stand below the verdict, unless a table of labels does.
+    let isMain = findings.mainLabels == nil && experiment.name == main?.experiment.name
     var figures: [Figure?] = []
     if !isMain { figures = [experiment.rocCurves, try maps.foundRegions() ?? maps.overlays(), try maps.errors()] }
+    // Dozens of labels would not fit on the page with all their images.
+    let showsAllImages = experiment.settings.name == experiment.settings.baseName
     figures += [
-      try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.variantEffects,
+      showsAllImages ? try maps.gallery() : nil, experiment.distributions, experiment.crossAttribution,
+      experiment.variantEffects,
       isMain && experiment.sweepsWeight && !isInterim ? nil : experiment.paretoFront, experiment.mitigationWeights,
-      experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms, try maps.samples(),
+      experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms,
+      showsAllImages ? try maps.samples() : nil,
     ]
     let tables = [experiment.metricsByArm, experiment.metricsByClass].compactMap(\.self)
     var blocks = figures.compactMap(\.self).map(Block.figure)

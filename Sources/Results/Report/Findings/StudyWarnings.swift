@@ -11,7 +11,7 @@ package struct DataWarning: Sendable, Equatable {
   package var warning: DatasetWarning
 
   /// Whether the text only says how the dataset was read, as `DatasetSummary.grouping` does.
-  var isNotice: Bool
+  package var isNotice: Bool
 
   package init(experiments: [String], warning: DatasetWarning, isNotice: Bool = false) {
     self.experiments = experiments
@@ -60,7 +60,7 @@ extension Study {
 
   /// Returns the text of a warning, with the names of its experiments unless it applies to all experiments of the
   /// study.
-  func text(_ dataWarning: DataWarning) -> String {
+  package func text(_ dataWarning: DataWarning) -> String {
     let text = dataWarning.warning.text
     return dataWarning.experiments.count < experiments.count ? text.attributed(to: dataWarning.experiments) : text
   }

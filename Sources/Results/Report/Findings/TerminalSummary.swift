@@ -17,16 +17,25 @@ extension StudyReport {
       let (purpose, command) = words.text(of: step, directory: directory, studyFile: studyFile)
       return Self.lines(ofStep: index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):", command: command)
     }
+    let end = [Self.lines(findings.caveatLines(names: names)), steps]
+    if findings.mainLabels != nil {
+      let tables = findings.labelTables
+      let lines = tables.map { (tables.count > 1 ? ["Experiment \($0.name)"] : []) + $0.terminalTable.lines }
+      // The findings follow the tables, which may be longer than the screen.
+      return Self.screen(of: lines + [Self.lines(findings.sentences + findings.models)] + end)
+    }
     let sentences = findings.sentences + [main.swapSentence].compactMap(\.self) + words.modelSentences
     let start = [Self.lines(sentences), table(of: main).lines, winnerLines(of: main.experiment)]
-    let end = [Self.lines(findings.caveatLines(names: names)), steps]
     // Further experiments get the room that is left.
     let screens = conclusions.indices.prefix(Self.maxLineCount).reversed().map { count in
       let others = Self.lines(otherVerdicts(count: count) + [replicationSummary].compactMap(\.self))
-      return (start + [others] + end).filter { !$0.isEmpty }.joined(separator: [""])
-        .map { $0.replacing("\u{A0}", with: " ") }
+      return Self.screen(of: start + [others] + end)
     }
     return screens.first { $0.count <= Self.maxLineCount } ?? screens[screens.count - 1]
+  }
+
+  private static func screen(of blocks: [[String]]) -> [String] {
+    blocks.filter { !$0.isEmpty }.joined(separator: [""]).map { $0.replacing("\u{A0}", with: " ") }
   }
 
   /// Returns sentences as lines of a terminal. Each begins a line, and its further lines are indented.

@@ -7,6 +7,18 @@ extension StudyReport {
     main.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
   }
 
+  /// The table of each experiment with several labels.
+  var labelSection: Section {
+    let tables = findings.labelTables
+    let isAlone = study.experimentsByBaseName.count == 1
+    let blocks = tables.flatMap { labels -> [Block] in
+      let sentences = (isAlone ? [] : labels.sentences) + [labels.modelSentence].compactMap(\.self)
+      return (isAlone ? [] : [.heading("Experiment \(labels.name)")])
+        + [.table(labels.table), .paragraph(RichText(sentences.joined(separator: " ")))]
+    }
+    return Section(id: "labels", title: "Labels", style: .finding, blocks: blocks)
+  }
+
   /// The model that a user takes away; `nil` if there is none.
   var modelSection: Section? {
     guard let blocks = findings.experiments.first?.modelBlocks, !blocks.isEmpty else { return nil }
@@ -66,7 +78,8 @@ extension StudyReport {
   }
 
   var otherVerdictsSection: Section {
-    let blocks = zip(analysis.evidence, findings.experiments).dropFirst().flatMap { evidence, words -> [Block] in
+    let blocks = zip(analysis.evidence, findings.experiments).dropFirst(findings.mainLabels == nil ? 1 : 0).flatMap {
+      evidence, words -> [Block] in
       let sentences =
         words.leadingCaveats + [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
         + words.qualifications
@@ -75,9 +88,12 @@ extension StudyReport {
       ]
       blocks += words.modelBlocks
       if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence: evidence).table)) }
-      return blocks + evidence.tables + evidence.columns.blocks()
+      blocks += evidence.tables + evidence.columns.blocks()
+      return words.source.label.map { [.details(summary: $0, blocks)] } ?? blocks
     }
-    return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
+    return Section(
+      id: "other-experiments", title: findings.mainLabels == nil ? "Other experiments" : "Results by label",
+      blocks: blocks)
   }
 
   var shortcutSection: Section {

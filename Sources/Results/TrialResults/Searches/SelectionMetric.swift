@@ -52,9 +52,9 @@ extension EpochResult {
     return (accuracy + (interval.lower > experiment.source.chanceAccuracy ? robustAccuracy : 0)) / 2
   }
 
-  /// Returns the value that a pruner compares. All models that may be guessing are tied, so that none prunes another.
+  /// Returns the value that a pruner compares. All models that may be untrained are tied, so that none prunes another.
   package func pruningValue(in experiment: Experiment) -> Double {
-    score?.mayBeGuessing == true ? 0 : selectionValue(in: experiment)
+    score?.isUntrained == true ? 0 : selectionValue(in: experiment)
   }
 }
 

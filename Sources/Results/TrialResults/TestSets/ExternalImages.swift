@@ -7,7 +7,7 @@ import Studies
 
 /// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
 package struct ExternalImages {
-  package let images: ImageDataset
+  package private(set) var images: ImageDataset
   package let choices: DataChoices
 
   /// The layout in which the images were found.
@@ -19,6 +19,9 @@ package struct ExternalImages {
   /// The files that were left out, which one of the `omissions` counts.
   package let unusableFiles: UnusableFiles
 
+  /// The labels that a multi-label test set has, and their values in each image.
+  private let labels: (names: [String], values: [ImageLabels])
+
   private let fingerprints: [UInt64]
   private var excluded: Set<Int> = []
 
@@ -27,7 +30,8 @@ package struct ExternalImages {
   package init(
     _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
   ) throws {
-    try self.init(dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: warn)
+    try self.init(
+      dataset, preprocessing: experiment.source.preprocessing.forAllLabels, progress: datasets.report, warn: warn)
     guard let own = experiment.source.customDataset else { return }
     guard let prepared = try? own.load(from: datasets) else {
       omissions.append(
@@ -52,6 +56,7 @@ package struct ExternalImages {
     }
     self.images = images
     layout = list.layout
+    labels = (list.labels, new.labels)
     choices = DataChoices(
       layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,
       format: preprocessing.format)
@@ -67,6 +72,19 @@ package struct ExternalImages {
     var seen: Set<UInt64> = [0]
     let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
     exclude(repeated, because: "they repeat other images of this test set")
+  }
+
+  /// Returns the images with the classes of an experiment; `nil` if they say nothing about its label.
+  package func labeled(for experiment: Experiment) -> ExternalImages? {
+    guard let label = experiment.source.label, let policy = experiment.source.customDataset?.settings.labelPolicy else {
+      return self
+    }
+    let classes = labels.values.map { policy.classIndex(of: $0[label]) }
+    guard labels.names.contains(label), classes.contains(where: { $0 != nil }) else { return nil }
+    var labeled = self
+    labeled.images = images.relabeled(classes.map { $0 ?? 0 }, as: experiment.source.format.classes)
+    labeled.excluded.formUnion(classes.indices.filter { classes[$0] == nil })
+    return labeled
   }
 
   /// The indices of the images that are not `excluded`.

@@ -359,7 +359,7 @@ extension Trial {
   fileprivate func isStable(in metric: Metric) -> Bool {
     let source = experiment.source
     // If each fold is a site, the scatter of the folds is that of the sites, which must count.
-    guard arm.isDeterministic, case .random = source.customDataset?.settings.folds else { return false }
+    guard arm.isDeterministic, let folds = source.customDataset?.settings.folds, folds != .sites else { return false }
     // The swap test is about these very models, and a fold's few objects scatter far more than they do.
     if metric.quantity.isSwapTestMetric { return true }
     let hasThreshold = source.format.classes.count == 2

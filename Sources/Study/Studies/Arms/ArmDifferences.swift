@@ -8,7 +8,7 @@ extension Study {
     let compared = experiments.filter { $0.arms.count > 1 }
     let tables = compared.map { ArmDifferences(among: $0.arms).lines }
     return tables.uniqued().map { table in
-      let names = zip(compared, tables).filter { $1 == table }.map(\.0.name)
+      let names = zip(compared, tables).filter { $1 == table }.map(\.0.baseName).uniqued()
       let subject = "The arms of \(names.count == 1 ? "experiment" : "experiments") \(names.list("and"))"
       guard !table.isEmpty else { return "\(subject) have the same settings." }
       return (["\(subject) differ in these settings:"] + table).joined(separator: "\n  ")

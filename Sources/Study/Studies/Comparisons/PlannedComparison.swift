@@ -34,7 +34,7 @@ extension Study {
       let planned =
         comparisons.isEmpty
         ? experiment.defaultComparisons
-        : comparisons.filter { $0.experiment == nil || $0.experiment == experiment.name }
+        : comparisons.filter { $0.experiment == nil || $0.experiment == experiment.baseName }
       // Different items of the plan may expand to the same comparison, which must be tested only once.
       return planned.filter { experiment.evaluates($0.metric) }.flatMap(experiment.expand).uniqued()
     }

@@ -15,9 +15,11 @@ extension StudyDraft {
       return nil
     }
     let reason =
-      regionSource == .attention
-      ? "\(scan.subject.text), in which attention finds no objects"
-      : "\(architecture.name) has no pretrained attention to find objects"
+      !scan.labels.isEmpty
+      ? "no network finds the objects of each label without them"
+      : regionSource == .attention
+        ? "\(scan.subject.text), in which attention finds no objects"
+        : "\(architecture.name) has no pretrained attention to find objects"
     return "only a baseline is trained: there are no masks, and \(reason)"
   }
 
@@ -70,6 +72,8 @@ extension StudyDraft {
       .disabled(arm(.regionEnsemble)),
     ]
     switch regionSource {
+    // A second pass would run the network on all images again for each label.
+    case .objectMasks where scan.labels.count > 1: return [pooled] + ensemble
     case .objectMasks: return [arm(recommended), pooled] + (scan.subject == .photographs ? exchange : [])
     case .otherMasks: return [arm(recommended)]
     case .unavailable: return isPretrained ? ensemble + exchange : [.disabled(arm(recommended))]

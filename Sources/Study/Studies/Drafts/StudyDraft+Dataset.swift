@@ -26,7 +26,7 @@ extension StudyDraft {
     if scan.classes.count == 2 { settings.positive = scan.classes[ClassName.positiveClass(among: scan.classes)] }
     settings.size = size
     settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
-    settings.folds = foldCount.map(Folds.random)
+    settings.folds = scan.folds.map { .column($0.column) } ?? foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
     }
@@ -35,9 +35,10 @@ extension StudyDraft {
 
   /// The number of folds; `nil` for a holdout split. Linear probes are fast enough for a cross-validation.
   package var foldCount: Int? {
+    if let folds = scan.folds { return folds.count }
     guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
-    // With manual masks or attention-based pseudo-masks, each fold takes longer.
-    return hasMasks || usesAttentionMasks ? 5 : 10
+    // With masks, attention-based pseudo-masks or several labels, each fold takes longer.
+    return hasMasks || usesAttentionMasks || !scan.labels.isEmpty ? 5 : 10
   }
 
   /// The size of the prepared images: the input size of pretrained networks, or else the median size, up to a limit.

@@ -10,7 +10,10 @@ extension StudyDraft {
 
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package func fileText(after check: ConfounderCheckResult) -> String {
-    let classes = scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
+    let classes =
+      !scan.labels.isEmpty
+      ? "with \(scan.labels.count.counted("label"))"
+      : scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
       .field("arms", .block(armEntries(after: check))),
@@ -33,6 +36,10 @@ extension StudyDraft {
   private func dataEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let dataset = dataset  // Computed once.
     var fields = sourceEntries(of: dataset)
+    if !scan.labels.isEmpty {
+      fields.append(.field("labels", "all", comment: "or a list; each gets a binary experiment on the same split"))
+      fields += dataset.labelPolicy?.yamlEntries ?? []
+    }
     if let positive = dataset.positive {
       fields.append(.field("positive", .text(positive), comment: "a guess: the class that sensitivity refers to"))
     }
@@ -53,7 +60,8 @@ extension StudyDraft {
     }
     if let foldCount {
       let reason = "cross-validation: each model is tested on a different fold"
-      fields.append(.field("split", ["folds": .number(foldCount)], comment: reason))
+      fields.append(
+        .field("split", ["folds": scan.folds.map { .text($0.column) } ?? .number(foldCount)], comment: reason))
     }
     if scan.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
@@ -92,7 +100,8 @@ extension StudyDraft {
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
     var fields: [YAMLEntry] = isPretrained ? [.field("methods", ["hirescam"])] : []
-    let policy = EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject)
+    // With several labels, `auto` also depends on the arms.
+    let policy = scan.labels.isEmpty ? EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject) : .auto
     fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
     // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
     if regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check {

@@ -129,7 +129,9 @@ package struct StudyDraft: Sendable {
 
   /// Whether to check if the background predicts the class, which is worth the slow robustness tests. In photographs,
   /// the background swap test measures the effect instead.
-  package var needsBackgroundCheck: Bool { regionSource == .objectMasks && scan.subject != .photographs }
+  package var needsBackgroundCheck: Bool {
+    regionSource == .objectMasks && scan.subject != .photographs && scan.labels.isEmpty
+  }
 
   /// Whether to check the metadata columns for a confounder. `--counterexamples` defines the subgroups instead.
   package var needsColumnCheck: Bool { scan.hasColumns && options.counterexamples == nil }
@@ -138,7 +140,7 @@ package struct StudyDraft: Sendable {
 
   var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
-  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs }
+  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs && scan.labels.isEmpty }
 
   private func findRegionSource(for network: Network?) -> RegionSource {
     if hasMasks {

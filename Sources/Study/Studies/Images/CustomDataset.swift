@@ -45,6 +45,9 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The guess of what the images show; `nil` if they have not been read, or if heatsweep 1.0 has stored the dataset.
   package var subject: ImageSubject?
 
+  /// The labels of which `DatasetSettings.label` is one; `nil` unless the field `labels` is set.
+  package var labelSet: LabelSet?
+
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
     self.seed = seed

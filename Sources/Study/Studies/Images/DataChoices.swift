@@ -14,7 +14,11 @@ package struct DataChoices: Codable, Sendable, Equatable {
   package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, format: ImageFormat) {
     let source = patients.isEmpty ? "named by the layout or the files" : patients.map(\.text).joined(separator: ", ")
     lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "not named")"]
-    if format.classes.count == 2 { lines.append("positive: \(format.classes[format.positiveClass])") }
+    if let policy = layout?.labelRule.policy {
+      lines += policy.yamlEntries.yaml.split(separator: "\n").map(String.init)
+    } else if format.classes.count == 2 {
+      lines.append("positive: \(format.classes[format.positiveClass])")
+    }
   }
 
   /// Fails for a built-in dataset, about which nothing is guessed.

@@ -26,7 +26,7 @@ extension Study {
     for weights in fineTuned.uniqued() {
       warnings.add(weights.fusedNormalizationWarning())
     }
-    return warnings.lines + prunerWarnings
+    return labelWarnings + warnings.lines + prunerWarnings
   }
 
   private var prunerWarnings: [String] {

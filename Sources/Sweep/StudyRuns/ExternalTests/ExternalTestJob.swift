@@ -18,7 +18,9 @@ package struct ExternalTestJob: Sendable {
   /// Small test sets are divided into about this many chunks, so that many workers can share them.
   private static let targetChunkCount = 40
 
-  let experiment: Experiment
+  /// One experiment, or those of all its labels, whose models share the images and their frozen layers.
+  let experiments: [Experiment]
+
   package let testSet: ExternalImages
 
   let models: [TrainedModel]
@@ -29,10 +31,10 @@ package struct ExternalTestJob: Sendable {
   /// The indices of the images of each chunk.
   let chunks: [[Int]]
 
-  init(_ experiment: Experiment, testSet: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
+  init(_ experiments: [Experiment], testSet: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
     precondition(!records.isEmpty && models.count == records.count)
     self.models = models
-    self.experiment = experiment
+    self.experiments = experiments
     self.testSet = testSet
     self.records = records
     let images = testSet.images

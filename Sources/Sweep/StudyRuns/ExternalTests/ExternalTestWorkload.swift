@@ -29,7 +29,7 @@ package struct ExternalTestWorkload: Workload {
         let task = ChunkTask(chunk: blake2b(try encode()), models: listDigest)
         loaders[task.chunk] = { (try encode(), nil) }
         let payload = try WorkerTask.classify(chunk: task).payload()
-        trials.append(PlannedTrial(id: "\(job.experiment.name)-chunk-\(index)", payload: payload))
+        trials.append(PlannedTrial(id: "\(job.experiments[0].baseName)-chunk-\(index)", payload: payload))
         trialChunks.append((jobIndex, index))
       }
     }

@@ -1,6 +1,8 @@
+import DatasetSources
 import Datasets
 import Files
 import Models
+import Studies
 import TrialResults
 
 extension StudyDirectory {
@@ -11,13 +13,17 @@ extension StudyDirectory {
   package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void, executor: ExternalTestJob.Executor
   ) throws {
-    let jobs = try study.experiments.compactMap { experiment -> ExternalTestJob? in
-      let included = records.candidates.filter { $0.trial.experiment.name == experiment.name }
+    let jobs = try study.experimentsByBaseName.compactMap { experiments -> ExternalTestJob? in
+      let included = records.candidates.filter { $0.trial.experiment.baseName == experiments[0].baseName }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
-      var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
+      var images = try ExternalImages(dataset.withAbsolutePath, for: experiments[0], datasets: datasets, warn: warn)
       images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
-      return ExternalTestJob(experiment, testSet: images, models: models, records: included)
+      guard experiments.contains(where: { images.labeled(for: $0) != nil }) else {
+        throw HeatsweepError(
+          "\(dataset.path): has none of the labels \(experiments.compactMap(\.source.label).quotedList())")
+      }
+      return ExternalTestJob(experiments, testSet: images, models: models, records: included)
     }
     guard !jobs.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the analysis") }
     // `store` shortens the name as far as the names of the other tests allow.
@@ -40,23 +46,41 @@ extension ExternalTest {
   /// Adds the results of an experiment's models, and the warnings about its test images.
   /// - Parameter chunks: the predictions by chunk and model.
   fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of job: ExternalTestJob) throws {
-    var results = job.testSet.emptyPredictions
-    for (index, trial) in job.records.map(\.trial).enumerated() {
-      let joined = ChunkPredictions(joining: chunks.map { $0[index] }, imageIndices: job.chunks)
-      results.logits[trial.id] = joined.logits
-      results.patientDecisions[trial.id] = joined.patientDecisions
-      results.oodLevels[trial.id] = joined.oodLevels.isEmpty ? nil : joined.oodLevels
-      regionOverlaps[trial.id] = joined.meanRegionOverlap(of: job.testSet.includedImages)
+    var missing: [String] = []
+    for experiment in job.experiments {
+      if let images = job.testSet.labeled(for: experiment) {
+        add(chunks, of: experiment, in: job, on: images)
+      } else if let label = experiment.source.label {
+        missing.append(label)
+      }
     }
-    add(results, of: job.experiment, records: job.records)
+    if !missing.isEmpty { warnings.append(DatasetWarning("These labels are missing: \(missing.quotedList()).")) }
     try addPredictedMaskExamples(of: job)
 
     warnings += job.testSet.omissions
     if let text = job.models.missingViewsWarning(for: job.testSet.images) { warnings.append(DatasetWarning("\(text)")) }
-    if results.isOutOfDistribution { warnings.append(DatasetWarning("\(DistributionShift.testSetWarning)")) }
+    if job.experiments.contains(where: { predictions[$0.name]?.isOutOfDistribution == true }) {
+      warnings.append(DatasetWarning("\(DistributionShift.testSetWarning)"))
+    }
     // All experiments read the same files, so they often have the same problems.
     warnings = warnings.uniqued()
     unusableFiles = (unusableFiles + job.testSet.unusableFiles.lines).uniqued()
+  }
+
+  private mutating func add(
+    _ chunks: [[ChunkPredictions]], of experiment: Experiment, in job: ExternalTestJob, on images: ExternalImages
+  ) {
+    let own = job.records.enumerated().filter { $1.trial.experiment.name == experiment.name }
+    var results = images.emptyPredictions
+    for (index, record) in own {
+      let id = record.trial.id
+      let joined = ChunkPredictions(joining: chunks.map { $0[index] }, imageIndices: job.chunks)
+      results.logits[id] = joined.logits
+      results.patientDecisions[id] = joined.patientDecisions
+      results.oodLevels[id] = joined.oodLevels.isEmpty ? nil : joined.oodLevels
+      regionOverlaps[id] = joined.meanRegionOverlap(of: images.includedImages)
+    }
+    if !own.isEmpty { add(results, of: experiment, records: own.map(\.element)) }
   }
 
   /// Adds example images with their predicted masks, for each arm's first model with a segmentation head.

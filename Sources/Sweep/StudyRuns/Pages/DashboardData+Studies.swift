@@ -130,5 +130,6 @@ extension DashboardConclusion {
     self.init(
       finding: title, sentences: (lead.isEmpty ? [] : [lead]) + summary.models, caveats: summary.caveats,
       report: try String(contentsOf: report, encoding: .utf8))
+    if let table = summary.table { (labelCaption, labels) = table }
   }
 }

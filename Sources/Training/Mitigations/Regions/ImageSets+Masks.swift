@@ -21,17 +21,21 @@ extension ImageSets {
   func usedMasks(fraction: Double, seed: UInt64) -> [Bool] {
     let hasMask = byPosition(\.hasMask)
     let patients = byPosition(\.patientIndices)
+    let classes = byPosition(\.classIndices)
     var isUsed = hasMask.map { _ in false }
     guard fraction > 0 else { return isUsed }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
     for positions in positionsByFold {
-      let masked = random.permutation(of: positions.count).map { positions[$0] }.filter { hasMask[$0] }
+      let shuffled = random.permutation(of: positions.count).map { positions[$0] }
+      let masked = shuffled.filter { hasMask[$0] }
       var used = masked.prefix(max(Int((fraction * Double(masked.count)).rounded()), 1))
       // The other slices of a volume with a mask show where the region is not.
       if training.format.hasVolumes, patients.count == hasMask.count {
         let maskedPatients = Set(used.map { patients[$0] })
         used += positions.filter { !hasMask[$0] && maskedPatients.contains(patients[$0]) }
       }
+      // So do the images without a finding. All of them would outweigh its few objects.
+      used += shuffled.filter { classes[$0] == training.format.backgroundClass }.prefix(used.count)
       for position in used {
         isUsed[position] = true
       }
@@ -68,6 +72,8 @@ extension ImageSets {
     // If most images of the other classes have a mask, a class without any shows no region, as the healthy do.
     let maskedClasses = Set(masked.map { classes[$0] })
     let areMostMasked = 2 * masked.count > untested.count { maskedClasses.contains(classes[$0]) }
-    return positions.filter { !isUsed[$0] && (!areMostMasked || maskedClasses.contains(classes[$0])) }
+    return positions.filter {
+      !isUsed[$0] && classes[$0] != format.backgroundClass && (!areMostMasked || maskedClasses.contains(classes[$0]))
+    }
   }
 }

@@ -143,14 +143,18 @@ package struct OODDetector: Codable, Sendable {
 extension ImageDataset {
   /// Returns the standard deviation of an image's pixels, from -1 to 1, around the mean of their channel.
   fileprivate func contrast(of index: Int) -> Float {
-    let channels = format.channels
-    let values = pixels(of: index, channels: channels)
-    let variances = (0..<channels).map { channel -> Double in
-      let positions = stride(from: channel, to: values.count, by: channels)
-      let mean = positions.reduce(0) { $0 + Double(values[$1]) } / Double(format.pixelsPerImage)
-      let squares = positions.lazy.map { Double(values[$0]) - mean }.reduce(0) { $0 + $1 * $1 }
-      return squares / Double(format.pixelsPerImage)
+    let values = pixels(of: index, channels: format.channels)
+    let step = format.channels / 3
+    // A gray pixel has its value three times. Subtracting the first pixel keeps a plain image at exactly 0.
+    let origin = SIMD3<Double>(SIMD3(values[0], values[step], values[2 * step]))
+    var sums = SIMD3<Double>.zero
+    var squares = SIMD3<Double>.zero
+    for first in stride(from: 0, to: values.count, by: format.channels) {
+      let color = SIMD3(Double(values[first]), Double(values[first + step]), Double(values[first + 2 * step])) - origin
+      sums += color
+      squares += color * color
     }
-    return Float((variances.reduce(0, +) / Double(channels)).squareRoot())
+    let count = Double(format.pixelsPerImage)
+    return Float(max((squares - sums * sums / count).sum() / (3 * count), 0).squareRoot())
   }
 }

@@ -86,7 +86,8 @@ package struct TrialWork {
   private mutating func addFeatures(of trial: Trial, key: [String]) {
     let counts = trial.experiment.images
     let total = counts.training + counts.validation + counts.test
-    stored[key] = total
+    // All labels share the features of the unchanged images.
+    stored[[trial.experiment.baseName] + key.dropFirst()] = total
     if trial.hasStep { stored[key + ["step", trial.halfOfFolds]] = total }
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
@@ -98,11 +99,12 @@ package struct TrialWork {
     let experiment = trial.experiment
     let source = experiment.source
     let counts = experiment.images
-    let testsRobustness = source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
+    let exchangesRegions = source.mayHaveIrrelevantRegions && source.format.backgroundClass == nil
+    let testsRobustness = exchangesRegions && !experiment.evaluation.skipsRobustness
     let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
     let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstPrunableEpoch != nil)
     let validationCount = validatesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
-    let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0
+    let validation = exchangesRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let swaps = 2 * min(trial.swappedObjectCount, counts.test)

@@ -34,6 +34,9 @@ package struct SwapTest {
   /// Whether each pixel shows the object, for the images that take part.
   private var objects: [Int: [Bool]] = [:]
 
+  /// An image without the finding has no object. In its place, it keeps the region that another image has marked.
+  private let lenders: [Int: Int]
+
   private var swaps: [Swap] = []
   private var obstacle: SwapResult.Obstacle?
 
@@ -45,10 +48,14 @@ package struct SwapTest {
   /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
   package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Localizer?) throws {
     self.images = images
+    let lenders = images.maskLenders(seed: seed)
+    self.lenders = lenders
+    // A localizer would find no object in a negative image.
+    let locate = lenders.isEmpty ? locate : nil
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
     // A patient can have several classes, and images are listed by class.
     let independent = images.imagesByPatient.compactMap { all -> Int? in
-      let usable = all.filter { locate != nil || images.hasMask[$0] }
+      let usable = all.filter { locate != nil || images.hasMask[lenders[$0] ?? $0] }
       return usable.count > 1 ? usable[random.uniform(below: usable.count)] : usable.first
     }
     let shuffled = random.permutation(of: independent.count).map { independent[$0] }
@@ -60,6 +67,8 @@ package struct SwapTest {
       return classOrder.compactMap { groups[$0] }.filter { $0.count > 1 }
     }
 
+    // Negatives are often twenty times as many, and would decide the result alone.
+    let objectCount = lenders.isEmpty ? objectCount : min(objectCount, 2 * (byClass(shuffled).map(\.count).min() ?? 0))
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
     let parts = try findObjects(in: candidates, locate)
     let usable = byClass(candidates.filter { objects[$0] != nil && !parts.contains($0) })
@@ -84,8 +93,9 @@ package struct SwapTest {
     var unknown: [Int] = []
     for image in candidates {
       // A box contains much of the background.
-      if images.hasMask[image], locate == nil || MaskBoxes(images.mask(of: image), images.format) == nil {
-        objects[image] = images.mask(of: .inside, image: image)
+      let source = lenders[image] ?? image
+      if images.hasMask[source], locate == nil || MaskBoxes(images.mask(of: image), images.format) == nil {
+        objects[image] = images.mask(of: .inside, image: source)
       } else {
         unknown.append(image)
       }

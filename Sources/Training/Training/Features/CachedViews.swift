@@ -64,6 +64,7 @@ enum CachedViews {
   private static func contentKey(ofImageAt position: Int, in sets: ImageSets) -> String {
     let image = sets.image(at: position)
     let mask = blake2b(Data(image.mask(of: 0)))
-    return "\(image.fold(of: 0)) \(image.fingerprint(of: 0)) \(image.hasMask[0]) \(mask)"
+    return
+      "\(image.fold(of: 0)) \(image.fingerprint(of: 0)) \(image.hasMask[0]) \(mask)\(image.isBackground(0) ? "-" : "")"
   }
 }

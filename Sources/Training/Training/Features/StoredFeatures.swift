@@ -66,10 +66,14 @@ final class StoredFeatures {
   private func set(
     of layer: Int, in network: FittedNetwork, _ images: (sets: ImageSets, title: String), steps: [String]
   ) throws -> FeatureSet? {
-    let entry = known.first { entry in
+    let index = known.firstIndex { entry in
       entry.layer == layer && entry.steps == steps && entry.network.sharesOutput(of: layer, with: network)
     }
-    if let entry { return entry.set }
+    if let index {
+      // The next batch probably has this very network.
+      known[index].network = network
+      return known[index].set
+    }
     let set = try progress.computingFeatures(for: images.title) { handler in
       try cache.outputs(
         ofLayer: layer, in: images.sets, network: network.network, parameters: network.parameters,

@@ -162,7 +162,8 @@ package struct AppliedMitigation {
   /// - Parameter seed: the seed of the experiment's images.
   init(_ settings: MitigationSettings, to images: TrialImages, _ network: Network, seed: UInt64) {
     mitigation = settings.implementation
-    masks = MitigationMasks(settings.mask, of: images, fraction: settings.maskFraction, seed: seed)
+    masks = MitigationMasks(
+      settings.mask, of: images, fraction: settings.maskFraction, negatives: mitigation.negativeMask, seed: seed)
     delayEpochs = settings.delayEpochs
     let term = mitigation.lossTerm(for: network, masks: masks)
     lossTerm = term?.weight == 0 ? nil : term

@@ -84,9 +84,12 @@ extension ImageDataset {
 
 extension MitigationMasks {
   /// Creates the masks of the training images.
-  package init(_ kind: MaskKind, of images: TrialImages, fraction: Double = 1, seed: UInt64) {
+  package init(
+    _ kind: MaskKind, of images: TrialImages, fraction: Double = 1, negatives: NegativeMask = .missing, seed: UInt64
+  ) {
     self.init(
-      kind, ofTrainingImagesIn: images.sets, fraction: fraction, predicted: images.predictedRegions[fraction],
+      kind, ofTrainingImagesIn: images.sets, fraction: fraction, negatives: negatives,
+      predicted: images.predictedRegions[fraction],
       seed: seed,
       cache: images.maskCache)
   }

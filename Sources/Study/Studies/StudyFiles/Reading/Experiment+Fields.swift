@@ -111,13 +111,8 @@ extension Experiment {
     try ArmFields.check(fields)
   }
 
-  /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
-  init(
-    _ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?,
-    usage: inout FieldUsage
-  ) throws {
-    try self.init(withoutArms: field, inheriting: study, seed: seed, context: context)
-    let fields = try Self.ownFields(of: field).inheriting(study)
+  /// Reads and checks the arms.
+  mutating func addArms(_ fields: DocumentFields, context: StudyFile.Context?, usage: inout FieldUsage) throws {
     let armFields = try readArms(fields, directory: context?.directory, usage: &usage)
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, fields) in zip(arms, armFields.map(\.fields)) {
@@ -153,7 +148,7 @@ extension Experiment {
     return armFields
   }
 
-  private static func ownFields(of field: DocumentField) throws -> DocumentFields {
+  static func ownFields(of field: DocumentField) throws -> DocumentFields {
     try field.fields(known: ["name"] + sourceFields.names + fieldNames)
   }
 

@@ -23,10 +23,11 @@ extension PlannedComparison {
   private static func comparisons(_ item: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     let fields = try item.fields(known: ["experiment", "metrics", "reference", "arms"])
     let experiment = try fields["experiment"]?.choice(
-      among: experiments.map(\.name), expected: "an experiment of the study")
-    let candidates = experiments.filter { experiment == nil || $0.name == experiment }
+      among: experiments.map(\.baseName).uniqued(), expected: "an experiment of the study")
+    let candidates = experiments.filter { experiment == nil || $0.baseName == experiment }
     // A name refers to one arm of a hyperparameter grid or, as the base name, to all of them.
-    let armNames = candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
+    let omitted = candidates.flatMap { $0.omittedArms ?? [] }
+    let armNames = omitted + candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")
     let arms = try fields.required("arms").items(expected: "arms").map { field in
       let name = try field.choice(among: armNames, expected: "an arm of the study")
@@ -34,7 +35,7 @@ extension PlannedComparison {
       return name
     }
     let compared = candidates.filter { !$0.arms(named: reference).isEmpty }
-    for arm in arms where compared.allSatisfy({ $0.arms(named: arm).isEmpty }) {
+    for arm in arms where omitted.isEmpty && compared.allSatisfy({ $0.arms(named: arm).isEmpty }) {
       throw item.error(
         "`\(arm)` and `\(reference)` belong to different experiments; only arms of the same experiment can be compared")
     }

@@ -99,12 +99,11 @@ extension Study {
   ) throws {
     var usage = FieldUsage()
     for item in try list.items(expected: "experiments") {
-      let experiment = try Experiment(item, inheriting: fields, seed: seed, context: context, usage: &usage)
-      experiments.append(experiment)
+      experiments += try Experiment.all(in: item, inheriting: fields, seed: seed, context: context, usage: &usage)
       guard fullTrialCount <= Self.maxTrials else {
         throw list.error("too many trials; the limit is \(Self.maxTrials) per study")
       }
-      guard experiments.firstDuplicate(by: { $0.name.lowercased() }) == nil else {
+      if let experiment = experiments.firstDuplicate(by: { $0.name.lowercased() }) {
         throw item.error("duplicate experiment \(DocumentField.quoted(experiment.name))")
       }
       // Trial IDs join the names of experiment and arm: `a-b` with arm `c` would clash with `a` and arm `b-c`.

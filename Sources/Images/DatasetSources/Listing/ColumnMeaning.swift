@@ -1,7 +1,5 @@
-import DatasetSources
-
 /// The kind of values that a column's name suggests.
-enum ColumnMeaning {
+package enum ColumnMeaning {
   /// Sex or age, which often belong to the disease.
   case demographic
 
@@ -26,7 +24,7 @@ enum ColumnMeaning {
     "batch", "operator", "model", "protocol", "station",
   ])
 
-  init(name: String) {
+  package init(name: String) {
     let words = Self.words(in: name)
     if words.contains(where: Self.demographicWords.contains) {
       self = .demographic
@@ -35,6 +33,19 @@ enum ColumnMeaning {
     } else {
       self = words.last.map(Self.codeWords.contains) == true ? .code : .unknown
     }
+  }
+
+  /// Returns whether a column has the name of folds, such as `fold`, `kfold` or `cv_fold`.
+  package static func namesFolds(_ name: String) -> Bool {
+    words(in: name).joined().wholeMatch(of: /(k|cv|strat|stratified|test|val)?folds?(id|idx|index|no|number)?|cv/)
+      != nil
+  }
+
+  /// Returns whether a column has the name of folds or of a split, such as `is_valid`.
+  package static func namesSplits(_ name: String) -> Bool {
+    namesFolds(name)
+      || words(in: name).joined().wholeMatch(of: /(is|in)?(train(ing)?|val(id|idation)?|test|holdout)(set)?|partition/)
+        != nil
   }
 
   /// Returns the words of a name in lower case: `patient` and `age` for `PatientAge` and for `patient_age`.

@@ -1,0 +1,32 @@
+import Documents
+
+/// A CSV table with a row per box, such as NIH's `BBox_List_2017.csv`.
+package struct BoxTable {
+  let images: [AnnotatedImage]
+
+  /// A sentence that says how the coordinates are read.
+  let formatNote: String
+
+  package init(path: String) throws {
+    var table = try CSVTable.read(path)
+    guard let box = table.mergeBoxColumns(),
+      let image = TableColumns.suggestion(for: FieldName.image, among: table.columns)
+    else {
+      throw DatasetError(
+        path, expected: "the columns `image`, `label`, `xmin`, `ymin`, `xmax` and `ymax`",
+        found: table.columns.quotedList())
+    }
+    let label = TableColumns.suggestion(for: FieldName.label, among: table.columns)
+    let meaning = box.hasSize ? "left, top, width and height" : "left, top, right and bottom"
+    formatNote = "Annotations are read as a table: a box is \(meaning)."
+    images = try table.rows.compactMap { row in
+      let text = trimmed(box.indices.map { row.cells[$0] }.joined(separator: " "))
+      guard !text.isEmpty else { return nil }
+      guard let shape = box.box(in: row) else {
+        throw DatasetError("\(path) line \(row.line)", expected: "\(meaning) of a box", found: quoted(text))
+      }
+      let object = AnnotatedObject(category: label.map { trimmed(row.cells[$0]) } ?? "object", outline: shape.outline)
+      return AnnotatedImage(paths: [trimmed(row.cells[image])], size: shape.imageSize, objects: [object])
+    }
+  }
+}

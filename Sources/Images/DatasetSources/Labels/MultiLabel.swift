@@ -1,0 +1,45 @@
+import Documents
+
+/// The conventions of datasets that give an image several labels. Each label is a binary task of its own.
+package enum MultiLabel {
+  /// The characters between the labels in a cell, as in `Effusion|Infiltration`.
+  static let separators: [Character] = ["|", ";", ","]
+
+  /// The number of patients with a label, and of those without it, that its experiment needs.
+  package static let minPatientCount = 10
+
+  static let advice = "To train a binary classifier for each label, set `labels: all`"
+
+  /// Whether a label says more than that the image has no other.
+  package static func isFinding(label: String) -> Bool {
+    !["nofinding", "nofindings", "none", "normal", "healthy", "negative"].contains(TableColumns.normalized(label))
+  }
+
+  static func isFinding(column: String) -> Bool {
+    isFinding(label: column) && ColumnMeaning(name: column) == .unknown && !ColumnMeaning.namesSplits(column)
+  }
+
+  static func labels(in cell: String) -> [String] {
+    cell.split(whereSeparator: separators.contains).map(trimmed)
+  }
+
+  /// Returns the two classes of a label, the positive one last.
+  package static func classes(of label: String) -> [String] {
+    ["no \(label)", label]
+  }
+
+  /// Rejects a table whose labels are multi-hot encoded, with one column per label.
+  static func rejectMultiHotLabels(of table: CSVTable) throws {
+    // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
+    let columns = table.columns.indices.filter { column in
+      table.rows.allSatisfy { trimmed($0.cells[column]).isEmpty || [-1, 0, 1].contains($0.number(at: column)) }
+    }
+    for row in table.rows {
+      let names = columns.filter { row.number(at: $0) == 1 }.map { table.columns[$0] }
+      guard names.count > 1 else { continue }
+      throw DatasetError(
+        "\(table.file) line \(row.line)",
+        "the image has the labels \(quoted(names[0])) and \(quoted(names[1])). \(advice)")
+    }
+  }
+}

@@ -1,0 +1,62 @@
+import DatasetSources
+import Documents
+import Images
+
+/// Checks that what a table says about splits and patients is not lost.
+extension DatasetChecks {
+  /// Warns of columns that divide the images, if these are divided at random instead.
+  func checkUnusedSplits() {
+    guard manifest.randomSplits.count == DatasetSplit.allCases.count, settings.folds?.areGiven != true else { return }
+    // Pascal VOC and NIH list their test images in a text file.
+    let root = settings.source.layout?.root
+    for list in ["ImageSets/Main/test.txt", "test_list.txt", "test.txt"]
+    where root.flatMap({ PathKind(of: "\($0)/\(list)") }) != nil {
+      warn(
+        isSerious: true, "The test set of `\(list)` is not used, and images are split at random.",
+        details: "To compare with published results, list the images in a table with a column `split`.")
+    }
+    for (index, name) in manifest.columnNames.others.enumerated() {
+      let cells = Set(samples.compactMap { $0.cells.dropFirst(index).first })
+      let values = Set(cells.compactMap(TextNormalization.normalizedValue))
+      let areSplits = values.allSatisfy { $0.contains(where: \.isLetter) && DatasetSplit(name: $0) != nil }
+      guard values.count > 1, areSplits || ColumnMeaning.namesSplits(name) else { continue }
+      let fix =
+        if areSplits {
+          "set `columns: {split: \(YAMLText.scalar(name))}`"
+        } else if ColumnMeaning.namesFolds(name), values.count >= SplitFractions.minFolds {
+          "set `split: {folds: \(YAMLText.scalar(name))}`"
+        } else {
+          "add a column `split` with `train`, `val` and `test`"
+        }
+      warn(
+        isSerious: true, "The column \(quoted(name)) is not used, and images are split at random. To use it, \(fix).",
+        details: "If it keeps the images of a patient together, the results are too good without it.")
+    }
+  }
+
+  /// Warns of patients and classes that a spreadsheet has converted, so that different ones may have become equal.
+  func checkSpreadsheetDamage() {
+    guard settings.source.layout?.table != nil else { return }
+    let month = "(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
+    let damages = [
+      ("numbers in scientific notation", #"\d([.,]\d+)?e\+\d+"#), ("numbers rounded to 15 digits", #"[1-9]\d{14}0+"#),
+      ("dates", #"\d\d?[-. ]+\#(month)([-. ]\d+)?|\#(month)[- ]\d\d|\d\d?/\d\d?/\d{4}"#),
+      ("errors of formulas", #"#+|#(ref!|value!|name\?|num!|div/0!)"#),
+    ]
+    let patients = manifest.entries.compactMap(\.patient.name).uniqued()
+    for (subject, all) in [("patients", patients), ("classes", summary.classes)] {
+      // One in ten intact numbers ends with 0 too.
+      let areLongNumbersIntact = all.contains { $0.count > 15 && $0.allSatisfy(\.isNumber) && $0.last != "0" }
+      let names = all.filter { !$0.allSatisfy(\.isNumber) || ($0.count > 15 && !areLongNumbersIntact) }
+      for (damage, pattern) in damages {
+        guard let regex = try? Regex(pattern).ignoresCase(),
+          let example = names.first(where: { $0.wholeMatch(of: regex) != nil })
+        else { continue }
+        warn(
+          isSerious: true,
+          "Names of \(subject) are \(damage), such as \(names: quoted(example)): a spreadsheet may have merged some.",
+          details: "Export the table again from its source, with this column as text.")
+      }
+    }
+  }
+}

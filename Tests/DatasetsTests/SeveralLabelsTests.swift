@@ -1,0 +1,144 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Randomness
+import Testing
+
+extension ImageFolder {
+  /// Runs a test on images of independent noise.
+  static func withNoise(_ paths: [String], _ body: (ImageFolder) throws -> Void) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      var random = RandomGenerator(seed: 1)
+      for path in paths {
+        try folder.write((0..<1024).map { _ in UInt8(40 + random.uniform(below: 170)) }, to: path)
+      }
+      try body(folder)
+    }
+  }
+
+  func write(_ header: String, _ rows: [String], to path: String) throws {
+    try write(([header] + rows).joined(separator: "\n"), to: path)
+  }
+}
+
+@Suite struct SeveralLabelsTests {
+  enum Source: CaseIterable {
+    case rowPerBox, nih, voc
+  }
+
+  private static let numbers = 100..<160
+  private static let names = numbers.map { "JPEGImages/000\($0).png" }
+
+  /// An infiltration covers 64 pixels, and a mass 256.
+  private static func objects(_ number: Int) -> [(label: String, start: Int, side: Int)] {
+    [(3, ("Infiltration", 0, 8)), (2, ("Mass", 16, 16)), (20, ("Hernia", 8, 4))].filter { number % $0.0 == 0 }.map(\.1)
+  }
+
+  private func write(_ source: Source, to folder: ImageFolder) throws {
+    var boxes: [String] = []
+    var lists: [String] = []
+    for (number, name) in zip(Self.numbers, Self.names) {
+      let objects = Self.objects(number)
+      boxes += objects.map { "\(name),\($0.label),\($0.start),\($0.start),\($0.side),\($0.side)" }
+      if objects.isEmpty, source == .rowPerBox { boxes.append("\(name),No Finding,,,,") }
+      lists.append("\(name),\(objects.isEmpty ? "No Finding" : objects.map(\.label).joined(separator: "|")),\(number),")
+      let elements = objects.map { label, start, side in
+        """
+        <object><name>\(label)</name><bndbox><xmin>\(start + 1)</xmin><ymin>\(start + 1)</ymin>
+        <xmax>\(start + side)</xmax><ymax>\(start + side)</ymax></bndbox></object>
+        """
+      }
+      if source == .voc {
+        try folder.write("<annotation>\(elements.joined())</annotation>", to: "Annotations/000\(number).xml")
+      }
+    }
+    if source == .rowPerBox { try folder.write("image,label,x,y,w,h", boxes, to: "boxes.csv") }
+    guard source == .nih else { return }
+    try folder.write("Image Index,Finding Labels,Patient ID,", lists, to: "Data_Entry_2017.csv")
+    try folder.write(
+      "Image Index,Finding Label,Bbox [x,y,w,h],,,", boxes.map { $0.replacing("Infiltration", with: "Infiltrate") },
+      to: "BBox_List_2017.csv")
+  }
+
+  private func dataset(of label: String, _ settings: DatasetSettings) throws -> PreparedDataset {
+    var settings = settings
+    settings.label = label
+    return try settings.prepare(seed: 1)
+  }
+
+  private func expectMasks(of label: String, area: Int, in dataset: PreparedDataset) {
+    let images = dataset.sets.all
+    let areas = Dictionary(
+      uniqueKeysWithValues: (0..<images.count).map {
+        (images.names[$0], [images.classIndices[$0], images.mask(of: .inside, image: $0).count { $0 }])
+      })
+    let expected = Self.numbers.map { Self.objects($0).contains { $0.label == label } ? [1, area] : [0, 0] }
+    #expect(Self.names.map { areas[$0] } == expected)
+    #expect(images.format.segments.count == 1 && images.format.backgroundClass == 0)
+  }
+
+  @Test(arguments: Source.allCases) func `labels are proposed, and have their own masks on one split`(source: Source)
+    throws
+  {
+    try ImageFolder.withNoise(Self.names) { folder in
+      try write(source, to: folder)
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.labels == ["Hernia", "Infiltration", "Mass"])
+      let both = try ["Infiltration", "Mass"].map { try dataset(of: $0, survey.settings) }
+      expectMasks(of: "Infiltration", area: 64, in: both[0])
+      expectMasks(of: "Mass", area: 256, in: both[1])
+      #expect(both[0].names == both[1].names && both[0].fileDigest == both[1].fileDigest)
+      #expect(both[0].labelSummaries[0].omissionSentence?.contains("`Hernia` is left out: 3 ") == true)
+    }
+  }
+
+  @Test func `single label has only its own boxes, which must not center the crop`() throws {
+    try ImageFolder.withNoise(Self.names) { folder in
+      try write(.rowPerBox, to: folder)
+      expectMasks(of: "Infiltration", area: 64, in: try folder.prepare("table: boxes.csv\nsingle_label: Infiltration"))
+      let message = folder.message("table: boxes.csv\nlabels: all\ncrop: {size: [30, 30], center: mask}")
+      #expect(message?.contains("would reveal it") == true)
+    }
+  }
+
+  @Test(arguments: [("", [30, 15]), ("uncertain_labels: positive", [30, 30]), ("blank_labels: ignore", [15, 15])])
+  func `blank and uncertain values of CheXpert mean what the study says`(field: String, counts: [Int]) throws {
+    let paths = Self.numbers.map { "train/patient00\($0)/study1/view1_frontal.png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let rows = zip(Self.numbers, paths).map {
+        "CheXpert-v1.0-small/\($1),Female,68,,\(["1.0", "0.0", "-1.0", ""][$0 % 4]),\($0 % 3 == 0 ? "1.0" : "0.0")"
+      }
+      try folder.write("Path,Sex,Age,No Finding,Edema,Pleural Effusion", rows, to: "train.csv")
+      #expect(try DatasetSurvey(folder: folder.url.path).labels == ["Edema", "Pleural Effusion"])
+      let settings = try settings("table: train.csv\ncolumns: {image: Path}\nlabels: all\n\(field)", in: folder.url)
+      let both = try ["Edema", "Pleural Effusion"].map { try dataset(of: $0, settings).sets }
+      #expect([0, 1].map { index in both[0].all.classIndices.count { $0 == index } } == counts)
+      #expect(Set(both[0].test.names).isSubset(of: both[1].test.names))
+      #expect(both[0].distinctImages.digest == both[1].distinctImages.digest, "frozen features are shared")
+    }
+  }
+
+  @Test(arguments: [("scans/scans", ["DME"]), ("grade_", []), ("", [])])
+  func `table comes before folders that only count`(prefix: String, labels: [String]) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "\(prefix)\($0 / 20 - 4)/0\($0)_f.png" }) { folder in
+      try folder.write(
+        "Name,DME,DR", Self.numbers.map { "0\($0)_f,\($0 % 2),\(["a", "b", "c"][$0 % 3])" }, to: "scans.csv")
+      #expect(try DatasetSurvey(folder: folder.url.path).labels == labels)
+    }
+  }
+
+  @Test func `only category of annotations comes before a number in the names`() throws {
+    let names = Self.numbers.map { "0\($0)_crop_\($0 % 3)" }
+    try ImageFolder.withNoise(names.map { "data/\($0).png" }) { folder in
+      let shape = #"{"label": "pit", "shape_type": "polygon", "points": [[4, 4], [20, 4], [15, 20]]}"#
+      for name in names.prefix(25) {
+        try folder.write(#"{"shapes": [\#(shape)], "imagePath": "\#(name).png"}"#, to: "label/\(name).json")
+      }
+      let images = try folder.survey().sets.all
+      #expect(images.format.classes == ["no pit", "pit"] && images.count == 60)
+      #expect(images.hasMask == images.classIndices.map { $0 == 1 })
+    }
+  }
+}

@@ -1,0 +1,106 @@
+import Conclusions
+import Foundation
+import Images
+import Networks
+import Randomness
+import StudyRuns
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Studies of images with several labels, and of properties that reveal the class.
+  @Suite struct LabelStudyTests {
+    private static let probe = "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1"
+    private static let data = "table: scans/labels.csv, split: {folds: 3}"
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+    }
+
+    private func write(_ pixels: [UInt8], side: Int = 64, to path: String) throws {
+      let file = sandbox.root.appending(path: path)
+      try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try PNGWriter.encode(pixels, width: side, height: side, as: .gray).write(to: file)
+    }
+
+    /// A `spot` is visible. The boxes of `ghost` contain nothing, and `vague` has none.
+    private func writeFindings(count: Int, to folder: String) throws {
+      var random = RandomGenerator(seed: UInt64(count))
+      var lines = ["image,label,box"]
+      for number in 0..<count {
+        let labels = ["spot", "ghost", "vague"].filter { _ in random.uniform() < 0.4 } + (number < 2 ? ["rare"] : [])
+        let pixels = (0..<4096).map { pixel in
+          UInt8(random.uniform(below: 120) + (labels.contains("spot") && pixel < 2048 && pixel % 64 < 32 ? 130 : 0))
+        }
+        try write(pixels, to: "\(folder)/\(number).png")
+        let boxes = ["spot": "0 0 32 32", "ghost": "30 30 60 60"]
+        lines += (labels.isEmpty ? [""] : labels).map { "\(number).png,\($0),\(boxes[$0] ?? "")" }
+      }
+      try sandbox.write(lines.joined(separator: "\n"), to: "\(folder)/labels.csv")
+    }
+
+    @Test func `all labels are trained, tested, exported and predicted at once`() throws {
+      try writeFindings(count: 120, to: "scans")
+      try writeFindings(count: 30, to: "new")
+      let layers = ["conv 3x3x8", "pool", "conv 3x3x16", "pool", "global average", "dense 2"]
+      try Network.sequential("layers", inputShape: [64, 64, 1], layers: layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "linear.safetensors"))
+      // By default, the exchange would also change the brightness, which is all that shows a spot.
+      let mitigations = ["variance", "region_ensemble", "{type: background_exchange, fill: exchange}"]
+      let arms = mitigations.enumerated().map { "{name: arm\($0), mitigation: \($1)}" }
+      try sandbox.runStudy(
+        data: "\(Self.data), labels: all", arms: "{name: baseline}, " + arms.joined(separator: ", "),
+        settings: Self.probe.replacing("start.", with: "linear.") + "\nmodel: {layers: \(layers)}")
+      let report = try StudyDirectory(sandbox.output).report()
+      let table = try #require(report.conclusions[0].labels)
+      #expect(table.rows.map(\.label) == ["ghost", "spot", "vague"] && table.rows.map(\.arms.count) == [4, 4, 1])
+      #expect(table.rows[0].arms.allSatisfy { abs($0.auroc.value - 0.5) < 0.17 }, "having a box predicts nothing")
+      #expect(table.rows[1].arms.allSatisfy { $0.auroc.value > 0.9 }, "\(table.rows[1])")
+      #expect(abs(table.means[0].auroc.value - table.rows.map(\.arms[0].auroc.value).reduce(0, +) / 3) < 1e-9)
+      #expect(report.caveats[0].contains("`rare`") && report.caveats[1].contains("`vague`"))
+
+      try sandbox.succeed("test", "output", "new/labels.csv")
+      try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "models")
+      let tested = try sandbox.rows("output/images.csv").filter { $0["file"] == "7.png" }
+      for model in [["output", "--arm", "baseline"], ["models"]] {
+        try sandbox.succeed(["predict"] + model + ["new/7.png", "--output", "p.csv", "--heatmaps", "maps"])
+        let row = try sandbox.rows("p.csv")[0]
+        for label in table.rows.map(\.label) {
+          let expected = tested.first { $0["trial_id"] == "scans-\(label)-baseline-mean" }
+          let both = [row, expected].compactMap { $0?["probability_\(label)"].flatMap(Double.init) }
+          #expect(both.count == 2 && abs(both[0] - both[1]) < 1e-3 && row["heatmap_\(label)"] != nil, "\(both)")
+        }
+      }
+    }
+
+    @Test func `weights of a label do not depend on the others`() throws {
+      try writeFindings(count: 60, to: "scans")
+      let files = try ["spot", "[ghost, spot]"].map { labels in
+        try? FileManager.default.removeItem(at: sandbox.output)
+        try sandbox.runStudy(
+          data: "table: scans/labels.csv, labels: \(labels)", arms: "{name: a, mitigation: variance}",
+          settings: "epochs: 1\ntrials_per_arm: 1\naugmentation: {flip: horizontal}")
+        return try Data(contentsOf: sandbox.file("models/scans-spot-a-00/weights.safetensors"))
+      }
+      #expect(files[0] == files[1])
+    }
+
+    @Test(arguments: [(8, "The baseline relies on “border"), (1000, "The result cannot be told from a shortcut")])
+    func `frame that reveals the class is the headline, until it is dismissed`(period: Int, headline: String) throws {
+      var random = RandomGenerator(seed: 1)
+      for number in 1...160 {
+        let hasFrame = (number > 80) != number.isMultiple(of: period)
+        let pixels = (0..<4096).map { hasFrame && $0 % 64 < 8 ? 0 : UInt8(100 + random.uniform(below: 100)) }
+        try write(pixels, to: "scans/\(number > 80 ? "ill" : "normal")/\(number).png")
+      }
+      for dismissed in ["date", "borders, border color, compression"] {
+        try sandbox.runStudy(
+          data: "folder: scans, split: {folds: 3}, group: borders, not_shortcuts: [\(dismissed)]",
+          arms: "{name: baseline}", settings: Self.probe)
+        let finding = try StudyDirectory(sandbox.output).report().finding
+        #expect(finding.hasPrefix(dismissed == "date" ? headline : "AUROC is"), "\(finding)")
+      }
+    }
+  }
+}
