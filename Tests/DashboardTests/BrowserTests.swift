@@ -243,6 +243,22 @@ struct BrowserTests {
     #expect(logs.tail(ofTrial: "../trials/b-1", maxBytes: 100) == nil)
   }
 
+  @Test func `running study of labels has their table, and collapsed charts`() throws {
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    defer { server.close() }
+    var study = SyntheticSweep().study
+    study.experiments[0].label = "Edema"
+    server.open(study, token: .test)
+    let browser = try BrowserPage(width: 1280)
+    try browser.open(server.testURL)
+    try browser.waitUntil("document.querySelector('#results details')?.open === false && byID('labels').hidden")
+    for value in ["71", "72"] {
+      server.publish(.labels(DashboardLabels(caption: "AUROC", rows: [["label", "cce"], ["Edema", value]])))
+      try browser.waitUntil("!byID('labels').hidden && /Edema.\(value)[^]*AUROC/.test(byID('labels').innerText)")
+    }
+    #expect(browser.consoleErrors == [])
+  }
+
   /// A search of 120 trials, of which every tenth is running and every tenth has diverged.
   private static func openSearch(in server: DashboardServer) {
     let settings: [DashboardStudy.Setting] = [

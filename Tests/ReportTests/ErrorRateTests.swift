@@ -13,7 +13,8 @@ import Testing
 
   private func falseFindings(of study: NullStudy) -> Set<Finding> {
     let conclusions = study.report.conclusions
-    let findings = Set(conclusions.flatMap { falseFindings(in: $0, of: study) })
+    var findings = Set(conclusions.flatMap { falseFindings(in: $0, of: study) })
+    if conclusions[0].labels?.meanDifferences.isEmpty == false { findings.insert(.armsDiffer) }
     guard let mean = conclusions[0].labels?.means.first?.auroc.interval else { return findings }
     // With several labels, the headline holds their mean against chance.
     let differs = study.design.signal == 0 && !(mean.lower...mean.upper).contains(0.5)
@@ -56,7 +57,8 @@ import Testing
 
   private func findings(of study: NullStudy) -> (standard: Bool, own: Bool) {
     let report = study.report
-    let evidence = report.analysis.evidence[0]
+    // Of several labels, the first one has the effect.
+    let evidence = report.analysis.evidence.sorted { $0.experiment.name < $1.experiment.name }[0]
     guard !study.design.testsReliance else {
       return (
         StandardTest.findsReliance(of: evidence.experiment.mainReference), !report.conclusions[0].shortcuts.isEmpty

@@ -40,7 +40,7 @@ struct NullStudy {
 
   /// - Parameter effect: how much the background or the second arm's features say about the class, in a design that
   ///   can show it; `nil` for none, in any design.
-  init(_ kind: NullDesign.Kind, seed: Int, effect: Double? = nil) {
+  init(_ kind: NullDesign.Kind, seed: Int, effect: Double? = nil, inAllLabels: Bool = false) {
     var random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "\(kind)"))
     var design = NullDesign(kind, &random)
     while effect != nil, !design.canShowEffect {
@@ -66,14 +66,20 @@ struct NullStudy {
       }
       let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
       if trial.replicate == 0 { seen = [:] }
-      let hasEffect = design.testsReliance || (trial.arm.name == "arm1" && trial.experiment.name == "scans0")
+      let hasEffect =
+        design.testsReliance || (trial.arm.name == "arm1" && (inAllLabels || trial.experiment.name == "scans0"))
       seen[network] = seen[network] ?? imagesOfAnotherNetwork(effect: hasEffect ? effect ?? 0 : 0)
       let result = train(trial, on: seen[network] ?? [])
       records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
     }
   }
 
-  var report: StudyReport {
+  var report: StudyReport { report(of: records) }
+
+  /// The report before the last trial has finished.
+  var interimReport: StudyReport { report(of: records.dropLast()) }
+
+  private func report(of records: [TrialRecord]) -> StudyReport {
     let folds = (0..<(design.foldCount ?? 1)).map { fold in list(images.filter { $0.part == fold }) }
     let others = images.filter { $0.part == nil }
     var stored = ExternalTest.Predictions(images: list(others), trueClasses: others.map(\.classIndex))
@@ -84,7 +90,7 @@ struct NullStudy {
       study: study, studyText: "", records: records, images: [], examples: [],
       datasets: study.experiments.map { DatasetRecord(experiment: $0.name, folds: folds) },
       externalTests: others.isEmpty ? [] : [test],
-      versions: SyntheticStudy.versions)
+      versions: SyntheticStudy.versions, expectsMoreResults: true)
   }
 
   // MARK: The dataset

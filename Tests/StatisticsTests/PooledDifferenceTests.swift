@@ -171,6 +171,36 @@ import Testing
     #expect(abs(widths[1] / widths[0] - 1) < 1e-9 && abs(widths[2] / widths[0] - 0.5.squareRoot()) < 0.01)
   }
 
+  @Test func `perfect mean over rare labels is uncertain`() throws {
+    let metric = try #require(LinearizedMetric(meanOf: (0..<300).map { _ in 1 }))
+    var label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 300)
+    label.strata = [297, 3]
+    let interval = ModelScores.mean(of: [label, label], patients: [Array(0..<300), Array(0..<300)])?.interval
+    #expect(try #require(interval).lower < 0.8)
+  }
+
+  @Test func `difference in the mean of labels is that of the means of each patient`() throws {
+    func scores(_ value: (Int) -> Double) throws -> ModelScores {
+      ModelScores(
+        byReplicate: [0: try #require(LinearizedMetric(meanOf: (0..<400).map(value)))], foldCount: nil,
+        patientCount: 400)
+    }
+
+    func outcome(_ patient: Int, _ period: Int) -> Double {
+      patient % period == 0 ? 0 : 1
+    }
+
+    // The second label numbers its patients backwards.
+    let arms = try [(5, 7), (3, 4)].map { first, second in
+      let labels = [try scores { outcome($0, first) }, try scores { outcome(399 - $0, second) }]
+      let mean = try #require(ModelScores.averaging(labels, patients: [Array(0..<400), (0..<400).reversed()]))
+      return [mean, try scores { (outcome($0, first) + outcome($0, second)) / 2 }]
+    }
+    let tests = zip(arms[0], arms[1]).compactMap { PooledDifference($0, minus: $1, isMatched: true) }
+    #expect(abs(tests[0].difference.value - tests[1].difference.value) < 1e-12)
+    #expect(abs(tests[0].variance / tests[1].variance - 1) < 1e-9)
+  }
+
   @Test func `repeated folds add nothing`() throws {
     let arm = [0.82, 0.85, 0.79, 0.88, 0.84]
     let reference = [0.8, 0.8, 0.81, 0.81, 0.85]

@@ -52,7 +52,7 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let nextSteps: [NextStep]
 
-  /// The results of all labels; `nil` except in the first conclusion of a finished experiment with several labels.
+  /// The results of all labels; `nil` except in the first conclusion of an experiment with several labels.
   package internal(set) var labels: LabelResults?
 
   init(_ evidence: Evidence, furtherCaveats: [Caveat], earlierChoice: EarlierChoice?) {

@@ -22,6 +22,15 @@ package struct LabelResults: Codable, Sendable, Equatable {
     package let arms: [Cell]
   }
 
+  /// A significant difference of an arm from the reference, in the mean over the labels that both have.
+  package struct MeanDifference: Codable, Sendable, Equatable {
+    package let arm: String
+    package let reference: String
+    package let metric: Metric
+    package let labelCount: Int
+    package let difference: Estimate
+  }
+
   /// The name of the latest external test set; `nil` for the study's own test images.
   package let testSet: String?
 
@@ -30,8 +39,13 @@ package struct LabelResults: Codable, Sendable, Equatable {
   /// The means over the labels, for the arms that have results for all labels that any arm has.
   package let means: [Cell]
 
-  /// - Parameter experiments: those of the labels, at least one.
-  init(_ experiments: [ExperimentAnalysis]) {
+  /// The means are corrected like two more labels, by Bonferroni's method.
+  package let meanDifferences: [MeanDifference]
+
+  /// - Parameters:
+  ///   - experiments: those of the labels, at least one.
+  ///   - comparesArms: false while trials are pending.
+  init(_ experiments: [ExperimentAnalysis], comparesArms: Bool) {
     let names = experiments.flatMap(\.testSets).map(\.name)
     let testSet = experiments[0].mainReference.testSets.external.map(\.name).last(where: names.contains)
     let metrics = [.auroc, .averagePrecision].map { Metric($0, scope: testSet == nil ? [] : .external) }
@@ -54,14 +68,46 @@ package struct LabelResults: Codable, Sendable, Equatable {
     let tested = armsByLabel.filter { !$0.isEmpty }
     means = (tested.first ?? []).compactMap { first in
       let arms = tested.compactMap { $0[named: first.name] }
-      return arms.count < tested.count ? nil : cell(first.name) { Self.mean(of: $0, over: arms) }
+      guard arms.count == tested.count else { return nil }
+      let patients = Self.patients(of: arms)
+      return cell(first.name) { metric in ModelScores.mean(of: arms.map { $0.scores(of: metric) }, patients: patients) }
+    }
+    let others = comparesArms ? tested.flatMap { $0.dropFirst().map(\.name) }.uniqued() : []
+    let testCount = others.count * (experiments.count + metrics.count)
+    meanDifferences = others.flatMap { name in
+      metrics.compactMap { metric in
+        let comparisons = zip(experiments, armsByLabel).compactMap { experiment, arms -> ArmComparison? in
+          guard let arm = arms[named: name], let reference = arms[named: tested[0][0].name] else { return nil }
+          return ArmComparison(arm, with: reference, by: metric, in: experiment.settings, among: testCount)
+        }
+        return Self.significantMean(of: comparisons)
+      }
     }
   }
 
-  /// Each label numbers its patients in its own way. They are matched by their first image, or by their name.
-  private static func mean(of metric: Metric, over arms: [ArmAnalysis]) -> Estimate? {
+  /// - Parameter comparisons: one per label, of the same arms by the same metric.
+  private static func significantMean(of comparisons: [ArmComparison]) -> MeanDifference? {
+    guard let first = comparisons.first, comparisons.count > 1, comparisons.allSatisfy(\.describesArms),
+      !comparisons.contains(where: {
+        $0.arm.hasLostManyMoreModels(than: $0.reference) || $0.reference.hasLostManyMoreModels(than: $0.arm)
+      })
+    else { return nil }
+    let patients = patients(of: comparisons.map(\.reference))
+    let scores = [comparisons.map(\.arm), comparisons.map(\.reference)].compactMap { arms in
+      ModelScores.averaging(arms.map { $0.scores(of: first.metric) }, patients: patients)
+    }
+    guard let test = PooledDifference(scores[0], minus: scores[1], isMatched: comparisons.allSatisfy(\.isMatched)),
+      test.modelVariance != nil, test.p * Double(first.familySize) < GroupComparison.significanceLevel
+    else { return nil }
+    return MeanDifference(
+      arm: first.arm.name, reference: first.reference.name, metric: first.metric, labelCount: comparisons.count,
+      difference: test.difference)
+  }
+
+  /// Returns the number among all labels of each label's patients, who are matched by name, or by their first image.
+  private static func patients(of arms: [ArmAnalysis]) -> [[Int]] {
     var numbers: [String: Int] = [:]
-    let patients = arms.map { arm in
+    return arms.map { arm in
       var keys: [Int: String] = [:]
       for set in arm.included.uniqued(by: \.trial.fold).compactMap({ arm.tested($0) }) {
         let names = Dictionary(zip(set.images.files, set.images.patientNames).filter { !$1.isEmpty }) { $1 }
@@ -75,6 +121,5 @@ package struct LabelResults: Codable, Sendable, Equatable {
       // Numbers that no test patient has are without influence.
       return (0...(keys.keys.max() ?? 0)).map { keys[$0].flatMap { numbers[$0] } ?? 0 }
     }
-    return ModelScores.mean(of: arms.map { $0.scores(of: metric) }, patients: patients)
   }
 }

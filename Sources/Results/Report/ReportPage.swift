@@ -2,30 +2,47 @@ import Documents
 import Studies
 
 extension StudyReport {
-  /// The images that a page has, which are reduced to limit its size. The gallery shows the best, median and worst
-  /// heatmaps.
-  enum ImageSelection {
-    case all, withoutGallery, none
+  /// The images that a page has, which are reduced to limit its size.
+  struct ImageSelection {
+    /// Whether the page has the best, median and worst heatmaps.
+    var hasGallery = true
+
+    /// The names of the experiments that have images, the most important first.
+    var experiments: [String]
+
+    /// The next smaller selection; `nil` if this one is empty.
+    var reduced: ImageSelection? {
+      let count = hasGallery ? experiments.count : experiments.count / 2
+      return experiments.isEmpty
+        ? nil : ImageSelection(hasGallery: false, experiments: Array(experiments.prefix(count)))
+    }
   }
+
+  var allImages: ImageSelection { ImageSelection(experiments: conclusions.map(\.experiment)) }
 
   /// The page from top to bottom. The folders of this module have the same order.
   func document(showing selection: ImageSelection) throws -> Document {
     // Only the gallery's heatmaps have a rank.
-    let examples = selection == .none ? [] : examples.filter { selection == .all || $0.rank == nil }
-    let maps = analysis.experiments.map {
-      HeatmapFigures($0, images: selection == .none ? [] : images, examples: examples, regions: regions)
+    let examples = examples.filter {
+      selection.experiments.contains($0.experiment) && (selection.hasGallery || $0.rank == nil)
     }
+    let images = images.filter { selection.experiments.contains($0.experiment) }
+    let maps = analysis.experiments.map { HeatmapFigures($0, images: images, examples: examples, regions: regions) }
     let mainMaps = maps.first { $0.experiment.name == main?.experiment.name }
-    let swap = try swapSection(showsImages: selection != .none)
+    let swap = try swapSection(showsImages: !selection.experiments.isEmpty)
     let isSwapFirst = main?.isAboutBackground == true
-    let property = try propertySection(showsImages: selection != .none)
+    let property = try propertySection(showsImages: !selection.experiments.isEmpty)
     let isPropertyFirst = conclusions.first?.leadingCaveats.contains(where: \.isAboutProperty) == true
     // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
     let isModelFirst = main?.experiment.settings.isSearch == true
     let warnings = list("caveats", "Caveats", style: .warning, caveats)
+    let otherVerdictsSection = try otherVerdictsSection(maps)
     let results: [Section?] =
       findings.mainLabels != nil
-      ? [labelSection, nextStepSection, warnings, otherVerdictsSection]
+      ? [
+        labelSection, nextStepSection, warnings, isPropertyFirst ? property : nil, isSwapFirst ? swap : nil,
+        try mainMaps.flatMap(heatmapSection), otherVerdictsSection,
+      ]
       : [
         isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
         groupSection, try mainMaps.flatMap(heatmapSection), verdictSection, isModelFirst ? nil : modelSection,
@@ -35,13 +52,16 @@ extension StudyReport {
       ]
     let limitations = findings.furtherCaveats + remarks + omissionNotes(selection)
     let details: [Section?] = [
-      try regionSection(showsImages: selection != .none), columnSection, predictionSection, shortcutSection,
+      try regionSection(showingImagesOf: selection.experiments), columnSection, predictionSection, shortcutSection,
       evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, datasetNotes),
       list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
     ]
-    let figures = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
+    // The figures of a label stand beside its verdict.
+    let figures = try maps.enumerated().filter { isInterim || $1.experiment.source.labelCount == 1 }.map {
+      try figureSection(id: "experiment-\($0 + 1)", $1)
+    }
     if isInterim { return interimDocument(figures: figures) }
     let methods = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
@@ -52,11 +72,13 @@ extension StudyReport {
   /// The report of a study that is still running. It has figures, but no verdict: testing after each round and stopping
   /// at a significant result would find differences that do not exist.
   private func interimDocument(figures: [Section]) -> Document {
-    let expanded = figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
+    let expanded =
+      findings.mainLabels != nil ? figures : figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
     let methods = [designSection, analysis.exclusionSection]
     return Document(
       title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
-      sections: [modelSection, settingsSection].compactMap(\.self) + expanded + methods)
+      sections: [labelSection, findings.mainLabels == nil ? modelSection : nil, settingsSection].compactMap(\.self)
+        + expanded + methods)
   }
 
   /// The question that the title answers.
@@ -83,8 +105,13 @@ extension StudyReport {
 
   /// Returns notes that say which images were omitted.
   private func omissionNotes(_ selection: ImageSelection) -> [String] {
-    guard selection != .all else { return [] }
-    let omitted = selection == .none ? "All images and heatmaps" : "The best, median and worst heatmaps"
+    guard !selection.hasGallery else { return [] }
+    let omitted =
+      switch conclusions.count - selection.experiments.count {
+      case 0: "The best, median and worst heatmaps"
+      case conclusions.count: "All images and heatmaps"
+      case let count: "Some heatmaps, and all images of \(count.counted("experiment")),"
+      }
     return ["\(omitted) are omitted to limit the page’s size; see figures/."]
   }
 }

@@ -123,7 +123,7 @@ package struct StudyReport: Sendable {
     // The document and the tables are made at the same time, since each takes seconds for thousands of models.
     let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
       Result<Document?, any Error> {
-        guard part == 0 else { return try self.document(showing: .all) }
+        guard part == 0 else { return try self.document(showing: allImages) }
         try writeTables(to: directory)
         return nil
       }
@@ -160,14 +160,16 @@ package struct StudyReport: Sendable {
   }
 
   package func html() throws -> String {
-    try page(try document(showing: .all))
+    try page(try document(showing: allImages))
   }
 
   /// The page, with fewer images if it would exceed `maxPageBytes`.
   /// - Parameter whole: the report with all images.
   private func page(_ whole: Document) throws -> String {
     var html = HTMLWriter.page(whole)
-    for selection in [ImageSelection.withoutGallery, .none] where html.utf8.count >= Self.maxPageBytes {
+    var selection = allImages
+    while html.utf8.count >= Self.maxPageBytes, let smaller = selection.reduced {
+      selection = smaller
       html = HTMLWriter.page(try document(showing: selection))
     }
     return html

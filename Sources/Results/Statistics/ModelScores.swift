@@ -53,10 +53,15 @@ package struct ModelScores: Sendable {
   var varianceFactor: Double { isCrossValidated ? PooledDifference.crossValidationFactor : 1 }
 
   /// The mean of each fold, so that repeating a fold does not make it count twice, or else the replicates.
-  var units: [Int: LinearizedMetric] {
+  private var meansByFold: [Int: LinearizedMetric] {
     let replicates = byReplicate.sorted { $0.key < $1.key }
-    let means = Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
+    return Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
       .compactMapValues { LinearizedMetric.mean($0.map(\.value)) }
+  }
+
+  /// The `meansByFold`, as collapsed strata if they were tested on different patients.
+  var units: [Int: LinearizedMetric] {
+    let means = meansByFold
     guard isCrossValidated else { return means }
     return Dictionary(
       uniqueKeysWithValues: zip(means.keys.sorted(), LinearizedMetric.collapsed(means.valuesInKeyOrder)))
@@ -101,8 +106,25 @@ package struct ModelScores: Sendable {
     let means = zip(tasks, patients).compactMap { LinearizedMetric.mean($0.units.valuesInKeyOrder)?.clustered(by: $1) }
     all.byReplicate = LinearizedMetric.mean(means).map { [0: $0] } ?? [:]
     all.patientCount = tasks.map(\.patientCount).max() ?? 0
-    all.strata = []
+    // The rare classes of all tasks together limit the precision, and each task is another look at a patient.
+    let rareCount = tasks.reduce(0) { $0 + ($1.strata.min() ?? 0) }
+    all.strata = rareCount > 0 ? [rareCount, all.patientCount] : []
+    all.imagesPerPatient *= Double(tasks.count)
     return all.mean()
+  }
+
+  /// Returns the mean over several tasks for each fold or seed that all of them have, for a `PooledDifference`.
+  /// - Parameter patients: for each task, the number among all tasks of each of its patients.
+  package static func averaging(_ tasks: [ModelScores], patients: [[Int]]) -> ModelScores? {
+    guard var all = tasks.max(by: { $0.sampleSize.effectiveCount < $1.sampleSize.effectiveCount }) else { return nil }
+    let units = zip(tasks, patients).flatMap { task, patients in
+      task.meansByFold.map { ($0, [$1.clustered(by: patients)]) }
+    }
+    all.byReplicate = Dictionary(units, uniquingKeysWith: +).filter { $1.count == tasks.count }.compactMapValues(
+      LinearizedMetric.mean)
+    all.areStable = tasks.allSatisfy(\.areStable)
+    all.areDeterministic = tasks.allSatisfy(\.areDeterministic)
+    return all
   }
 
   /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models

@@ -65,12 +65,19 @@ package struct DashboardStudy: Codable, Sendable {
     /// Whether the experiment looks for good settings.
     package var isSearch: Bool
 
-    package init(name: String, arms: [Arm], metrics: [Metric], settings: [Setting] = [], isSearch: Bool = false) {
+    /// The label that the models detect; `nil` unless it is one of several.
+    package var label: String?
+
+    package init(
+      name: String, arms: [Arm], metrics: [Metric], settings: [Setting] = [], isSearch: Bool = false,
+      label: String? = nil
+    ) {
       self.name = name
       self.arms = arms
       self.metrics = metrics
       self.settings = settings
       self.isSearch = isSearch
+      self.label = label
     }
   }
 
@@ -264,10 +271,6 @@ package struct DashboardConclusion: Codable, Sendable {
 
   package var caveats: [String]
 
-  /// The table of a study with several labels, with the titles in its first row; otherwise empty.
-  package var labels: [[String]] = []
-  package var labelCaption = ""
-
   /// The report as an HTML document.
   package var report: String
 
@@ -279,10 +282,24 @@ package struct DashboardConclusion: Codable, Sendable {
   }
 }
 
+/// The results of a study with several labels, as its latest report has them.
+package struct DashboardLabels: Codable, Sendable {
+  package var caption: String
+
+  /// The titles of the columns, a row per label, and the means.
+  package var rows: [[String]]
+
+  package init(caption: String, rows: [[String]]) {
+    self.caption = caption
+    self.rows = rows
+  }
+}
+
 package enum DashboardUpdate: Sendable {
   case status(StudyStatus, StudyState)
   case trials([DashboardTrial])
   case leaderboards([DashboardLeaderboard])
+  case labels(DashboardLabels?)
 
   /// Heatmaps of the model that was finished last.
   case heatmaps([DashboardHeatmap])
@@ -311,6 +328,7 @@ package struct DashboardState: JSONRepresentable, Sendable {
   /// The heatmaps of some models, the newest first.
   package private(set) var heatmaps: [DashboardHeatmap] = []
 
+  package private(set) var labels: DashboardLabels?
   package private(set) var conclusion: DashboardConclusion?
 
   package init(study: DashboardStudy) {
@@ -332,6 +350,7 @@ package struct DashboardState: JSONRepresentable, Sendable {
         }
       }
     case .leaderboards(let leaderboards): self.leaderboards = leaderboards
+    case .labels(let labels): self.labels = labels
     case .heatmaps(let new):
       let old = heatmaps.filter { old in !new.contains { $0.trial == old.trial } }
       var models: Set<String> = []

@@ -16,6 +16,7 @@ const scheduleDrawing = () => {
     if (study !== shownStudy) drawStudy();
     shownStudy = study;
     drawConclusion();
+    drawLabels();
     if (dashboard.status) { drawProgress(); drawWorkers(); }
     drawTrials();
     drawResults();

@@ -33,19 +33,26 @@ const drawConclusion = () => {
   if (isNew) {
     shownReport = conclusion.report;
     byID("caveats").replaceChildren(...conclusion.caveats.map((text) => createElement("li", "", text)));
-    byID("label-rows").replaceChildren(...conclusion.labels.map((cells, index) => {
-      const row = createElement("tr");
-      row.append(...cells.map((text) => createElement(index ? "td" : "th", "", text)));
-      return row;
-    }));
-    setText(byID("label-caption"), conclusion.labelCaption);
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }
   setText(byID("recommendation"), conclusion?.sentences.join(" ") ?? "");
   setHidden(byID("recommendation"), !conclusion?.sentences.length);
   setHidden(byID("caveats"), !conclusion?.caveats.length);
-  setHidden(byID("labels"), !conclusion?.labels.length);
   setHidden(byID("report"), !conclusion);
+};
+
+let shownLabels;
+const drawLabels = () => {
+  const { labels } = dashboard, text = JSON.stringify(labels);
+  setHidden(byID("labels"), !labels);
+  if (!labels || text === shownLabels) return;
+  shownLabels = text;
+  byID("label-rows").replaceChildren(...labels.rows.map((cells, index) => {
+    const row = createElement("tr");
+    row.append(...cells.map((cell) => createElement(index ? "td" : "th", "", cell)));
+    return row;
+  }));
+  setText(byID("label-caption"), labels.caption);
 };
 
 const drawProgress = () => {

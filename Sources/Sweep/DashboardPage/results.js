@@ -6,13 +6,16 @@ const results = new Map();
 const makeResults = () => {
   results.clear();
   byID("results").replaceChildren(...dashboard.study.experiments.map((experiment) => {
-    const section = createElement("section"), legend = createElement("ul", "legend"), grid = createElement("div", "charts");
+    // Several labels have one table, and the charts of each are collapsed.
+    const section = createElement(experiment.label ? "details" : "section");
+    const title = createElement(experiment.label ? "summary" : "h2", "", `Experiment ${experiment.name}`);
+    const legend = createElement("ul", "legend"), grid = createElement("div", "charts");
     const placeholder = createElement("p", "secondary", "No epoch is finished yet.");
     const best = new BestPanel(experiment), searchCharts = makeSearchCharts(experiment), searchGrid = createElement("div", "charts");
     const key = createElement("p", "secondary key", "Ringed: the best configuration. Hollow: pruned or excluded. Below the plot: ▲ running, × diverged, failed or cancelled. "
       + "A click on a point shows its log.");
     key.hidden = true;
-    section.append(createElement("h2", "", `Experiment ${experiment.name}`), best.element, legend, placeholder);
+    section.append(title, best.element, legend, placeholder);
     section.append(...(experiment.is_search ? [searchGrid, key, grid] : [grid]));
     const result = { experiment, placeholder, best, key, searchCharts, charts: [], trialsByArm: new Map(), trialText: "", searchText: "", legendDots: [] };
     for (const arm of experiment.arms) {

@@ -116,3 +116,36 @@ int heatsweep_jpeg_read(const uint8_t *bytes, size_t count, heatsweep_options op
   free(inks);
   return 1;
 }
+
+size_t heatsweep_jpeg_write(const uint8_t *samples, uint32_t width, uint32_t height, uint8_t channels, int quality, uint8_t **file) {
+  struct jpeg_compress_struct encoder = {0};
+  error_manager errors;
+  unsigned long count = 0;
+  *file = NULL;
+  encoder.err = jpeg_std_error(&errors.base);
+  errors.base.error_exit = fail;
+  if (setjmp(errors.environment)) {
+    /* The buffer may have moved, which libjpeg only tells at the end. */
+    if (*file != NULL) encoder.dest->term_destination(&encoder);
+    jpeg_destroy_compress(&encoder);
+    free(*file);
+    *file = NULL;
+    return 0;
+  }
+  jpeg_create_compress(&encoder);
+  jpeg_mem_dest(&encoder, file, &count);
+  encoder.image_width = width;
+  encoder.image_height = height;
+  encoder.input_components = channels;
+  encoder.in_color_space = channels == 1 ? JCS_GRAYSCALE : JCS_RGB;
+  jpeg_set_defaults(&encoder);
+  jpeg_set_quality(&encoder, quality, TRUE);
+  jpeg_start_compress(&encoder, TRUE);
+  while (encoder.next_scanline < height) {
+    JSAMPROW line = (JSAMPROW)samples + (size_t)encoder.next_scanline * width * channels;
+    jpeg_write_scanlines(&encoder, &line, 1);
+  }
+  jpeg_finish_compress(&encoder);
+  jpeg_destroy_compress(&encoder);
+  return count;
+}

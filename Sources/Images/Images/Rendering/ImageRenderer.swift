@@ -1,14 +1,16 @@
 import Foundation
 
-/// Renders images and heatmaps, as PNG data URIs that need no other file.
+/// Renders images and heatmaps, as data URIs that need no other file.
 package enum ImageRenderer {
+  /// Pages show larger images reduced, which hides the artifacts of JPEG. As PNG, a photograph has five times the size.
+  private static let maxLosslessWidth = 168
+
   package static func imageDataURI(_ pixels: [UInt8], _ format: ImageFormat) throws -> String {
-    try dataURI(
-      PNGWriter.encode(pixels, width: format.width, height: format.height, as: format.channels == 1 ? .gray : .rgb))
+    try dataURI(pixels, format, as: format.channels == 1 ? .gray : .rgb)
   }
 
   package static func overlayDataURI(_ heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat) throws -> String {
-    try dataURI(png(of: heatmap, on: pixels, format))
+    try dataURI(samples(of: heatmap, on: pixels, format), format, as: .rgb)
   }
 
   /// Returns an image with a heatmap, which is normalized by its maximum, as a PNG file.
@@ -18,6 +20,13 @@ package enum ImageRenderer {
   package static func png(
     of heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
   ) throws -> Data {
+    let samples = try samples(of: heatmap, on: pixels, format, scale: scale, outline: outline)
+    return try PNGWriter.encode(samples, width: format.width * scale, height: format.height * scale, as: .rgb)
+  }
+
+  private static func samples(
+    of heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
+  ) throws -> [UInt8] {
     guard heatmap.count == format.pixelsPerImage else {
       throw ImageFileError(
         file: "png", reason: "expected a heatmap of \(format.pixelsPerImage) values, found \(heatmap.count)")
@@ -39,7 +48,7 @@ package enum ImageRenderer {
         samples[start + 2] = color.blue
       }
     }
-    return try PNGWriter.encode(samples, width: width, height: height, as: .rgb)
+    return samples
   }
 
   /// Returns the color of each pixel with the heatmap blended in, which leaves the image visible.
@@ -57,8 +66,15 @@ package enum ImageRenderer {
     }
   }
 
-  private static func dataURI(_ png: Data) -> String {
-    "data:image/png;base64," + png.base64EncodedString()
+  private static func dataURI(_ samples: [UInt8], _ format: ImageFormat, as type: PNGWriter.ColorType) throws -> String
+  {
+    if format.width > maxLosslessWidth,
+      let jpeg = JPEG.encode(samples, width: format.width, height: format.height, channels: type.channels)
+    {
+      return "data:image/jpeg;base64," + jpeg.base64EncodedString()
+    }
+    let png = try PNGWriter.encode(samples, width: format.width, height: format.height, as: type)
+    return "data:image/png;base64," + png.base64EncodedString()
   }
 }
 

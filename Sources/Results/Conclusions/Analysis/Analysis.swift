@@ -59,11 +59,27 @@ package struct Analysis: Sendable {
     conclusions = evidence.map {
       Conclusion($0, furtherCaveats: caveats, earlierChoice: earlierChoices[$0.experiment.name])
     }
-    for labels in study.experimentsByBaseName where labels.count > 1 && counts.pending == 0 {
-      let name = labels[0].baseName
-      guard let first = ordered.firstIndex(where: { $0.settings.baseName == name }) else { continue }
-      conclusions[first].labels = LabelResults(experiments.filter { $0.settings.baseName == name })
+    for labels in study.experimentsByBaseName where labels.count > 1 {
+      addResults(ofLabels: labels.map(\.name))
     }
+  }
+
+  /// Puts a typical one of the labels with the gravest finding before the others, since the first decides the next
+  /// step. It gets the table of all.
+  private mutating func addResults(ofLabels names: [String]) {
+    let indices = conclusions.indices.filter { names.contains(conclusions[$0].experiment) }
+    let first = indices[0]
+    let byGravity = [
+      indices.filter { !conclusions[$0].leadingCaveats.isEmpty }, indices.filter { !conclusions[$0].shortcuts.isEmpty },
+    ]
+    let candidates = byGravity.first { !$0.isEmpty } ?? indices
+    let steps = candidates.map { conclusions[$0].nextSteps }
+    let frequencies = steps.map { own in steps.count { $0 == own } }
+    let gravest = zip(candidates, frequencies).first { $1 == frequencies.max() }?.0 ?? first
+    evidence.insert(evidence.remove(at: gravest), at: first)
+    conclusions.insert(conclusions.remove(at: gravest), at: first)
+    conclusions[first].labels = LabelResults(
+      experiments.filter { names.contains($0.name) }, comparesArms: counts.pending == 0)
   }
 
   package var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }

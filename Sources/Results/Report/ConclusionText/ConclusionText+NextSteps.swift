@@ -8,11 +8,13 @@ extension ConclusionText {
   func text(of step: NextStep, directory: String?, studyFile: String?) -> (purpose: String, command: String) {
     let directory = directory?.shellWord ?? "DIRECTORY"
     let studyFile = studyFile?.shellWord ?? "STUDY"
-    let option = hasOtherExperiments ? " --experiment \(experiment.name.shellWord)" : ""
+    // Commands take all labels at once.
+    let option = isOnlyExperimentOfFile ? "" : " --experiment \(experiment.baseName.shellWord)"
     let predict = "heatsweep predict \(directory) IMAGES\(option)"
     let run = "heatsweep run \(studyFile) --output \(directory)"
     let runAgain = "heatsweep run \(studyFile) --output NEW_DIRECTORY"
-    let retrain = "heatsweep run FOLDER --counterexamples IMAGES"
+    // A folder per class cannot hold several labels. Their counterexamples are added to the dataset itself.
+    let retrain = source.label == nil ? "heatsweep run FOLDER --counterexamples IMAGES" : runAgain
     switch step {
     case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
     case .retry: return ("run the failed trials again", "heatsweep run \(directory) --retry-failed")

@@ -12,6 +12,9 @@ struct ConclusionText: Sendable {
   /// Whether commands need `--experiment`.
   let hasOtherExperiments: Bool
 
+  /// Whether all other experiments, if there are any, are other labels of the same one.
+  let isOnlyExperimentOfFile: Bool
+
   /// More external test sets are only counted.
   private static let maxExternalCount = 4
 

@@ -11,7 +11,7 @@ package struct ExecutiveSummary: Sendable {
 
   /// The tables of the experiments with several labels, in the same order.
   var labelTables: [LabelTable] {
-    experiments.compactMap(\.conclusion.labels).map { LabelTable($0, among: experiments) }
+    experiments.compactMap(\.conclusion.labels).compactMap { LabelTable($0, among: experiments) }
   }
 
   /// The table that answers the study's question; `nil` unless that experiment has several labels.
@@ -28,7 +28,9 @@ package struct ExecutiveSummary: Sendable {
     labelWarnings = study.labelWarnings
     experiments = conclusions.compactMap { conclusion in
       study.experiments.first { $0.name == conclusion.experiment }.map {
-        ConclusionText(conclusion: conclusion, experiment: $0, hasOtherExperiments: study.experiments.count > 1)
+        ConclusionText(
+          conclusion: conclusion, experiment: $0, hasOtherExperiments: study.experiments.count > 1,
+          isOnlyExperimentOfFile: Set(study.experiments.map(\.baseName)).count == 1)
       }
     }
   }
@@ -37,7 +39,7 @@ package struct ExecutiveSummary: Sendable {
   /// result, the results of external tests, and what they leave out. The first sentence is the headline.
   package var sentences: [String] {
     guard let main = experiments.first else { return ["The study has no trials."] }
-    if let mainLabels { return Headline.terminal.fitting(mainLabels.sentences) }
+    if let mainLabels, !mainLabels.isInterim { return Headline.terminal.fitting(mainLabels.sentences) }
     var start = [main.shortcut, main.mainResult]
     if main.shortcut == nil, let other = experiments.first(where: { $0.shortcut != nil }) {
       start = [other.shortcut.map(other.introducing), main.introducing(main.mainResult)]

@@ -5,18 +5,21 @@ import TrialResults
 
 extension StudyReport {
   /// Returns the section that shows the regions that models have predicted; empty if no model predicts regions.
-  func regionSection(showsImages: Bool) throws -> Section {
+  func regionSection(showingImagesOf names: [String]) throws -> Section {
     let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
       // Without masks, the regions of the study's own images stand beside the heatmaps.
       let examples = regions.filter { example in
-        showsImages && example.experiment == experiment.name && (experiment.source.hasMasks || example.testSet != nil)
+        names.contains(experiment.name) && example.experiment == experiment.name
+          && (experiment.source.hasMasks || example.testSet != nil)
       }
       let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
         try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
       }
       return [.table(experiment.regionTable)] + figures.map(Block.figure)
     }
-    return Section(id: "regions", title: "Predicted regions", blocks: blocks)
+    return Section(
+      id: "regions", title: "Predicted regions", style: findings.mainLabels == nil ? .plain : .collapsed, blocks: blocks
+    )
   }
 }
 

@@ -3,11 +3,21 @@ import Studies
 
 extension StudyReport {
   func figureSection(id: String, _ maps: HeatmapFigures) throws -> Section {
+    let blocks = try figureBlocks(maps)
+    return Section(
+      id: id, title: "Figures: experiment \(maps.experiment.name)", style: .collapsed,
+      blocks: blocks.isEmpty ? [.placeholder("No data yet.")] : blocks)
+  }
+
+  func figureBlocks(_ maps: HeatmapFigures) throws -> [Block] {
     let experiment = maps.experiment
-    // The first figures of the main experiment stand below the verdict, unless a table of labels does.
-    let isMain = findings.mainLabels == nil && experiment.name == main?.experiment.name
+    // The first figures of the main experiment stand below the verdict. Below a table of labels, only its heatmaps do.
+    let isFirst = experiment.name == main?.experiment.name
+    let isMain = findings.mainLabels == nil && isFirst
     var figures: [Figure?] = []
-    if !isMain { figures = [experiment.rocCurves, try maps.foundRegions() ?? maps.overlays(), try maps.errors()] }
+    if !isMain {
+      figures = [experiment.rocCurves, isFirst ? nil : try maps.foundRegions() ?? maps.overlays(), try maps.errors()]
+    }
     // Dozens of labels would not fit on the page with all their images.
     let showsAllImages = experiment.settings.name == experiment.settings.baseName
     figures += [
@@ -20,9 +30,7 @@ extension StudyReport {
     let tables = [experiment.metricsByArm, experiment.metricsByClass].compactMap(\.self)
     var blocks = figures.compactMap(\.self).map(Block.figure)
     if !tables.isEmpty { blocks.append(.details(summary: "All metrics by arm and class", tables.map(Block.table))) }
-    return Section(
-      id: id, title: "Figures: experiment \(experiment.name)", style: .collapsed,
-      blocks: blocks.isEmpty ? [.placeholder("No data yet.")] : blocks)
+    return blocks
   }
 }
 

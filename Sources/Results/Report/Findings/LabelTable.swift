@@ -14,12 +14,17 @@ struct LabelTable: Sendable {
   /// The conclusions, one per row.
   let labels: [ConclusionText]
 
-  init(_ results: LabelResults, among experiments: [ConclusionText]) {
+  /// Fails if the study has lost a label since the results were stored.
+  init?(_ results: LabelResults, among experiments: [ConclusionText]) {
     self.results = results
     labels = results.rows.compactMap { row in experiments.first { $0.experiment.name == row.experiment } }
+    guard labels.count == results.rows.count else { return nil }
   }
 
   var name: String { labels.first?.experiment.baseName ?? "" }
+
+  /// Whether trials are pending, so that there are figures, but no findings.
+  var isInterim: Bool { if case .unfinished = labels.first?.conclusion.mainResult { true } else { false } }
 
   private var arms: [String] { results.rows.flatMap(\.arms).map(\.arm).uniqued() }
   private var location: String { results.testSet?.inQuotes ?? "the internal test set" }
@@ -43,8 +48,18 @@ struct LabelTable: Sendable {
       }
     }
     let metric = labels.first.map { $0.conclusion.metric.phrase(in: $0.source) } ?? ""
-    let none = arms.count > 1 && differences.isEmpty ? ["No arm is shown to change the \(metric) of a label."] : []
-    return doubts + shortcuts + [meanSentence] + differences + none
+    let none =
+      arms.count > 1 && differences.isEmpty ? ["No arm is shown to change the \(metric) of a single label."] : []
+    return doubts + shortcuts + [meanSentence] + results.meanDifferences.map(sentence) + differences + none
+  }
+
+  private func sentence(about mean: LabelResults.MeanDifference) -> String {
+    let metric = mean.metric.quantity == .auroc ? "AUROC" : "average precision"
+    let text = NumberText.difference(mean.difference.value, mean.difference.interval, .fraction).text
+    return """
+      \(mean.arm.inQuotes) is \(mean.difference.value > 0 ? "better" : "worse") than \(mean.reference.inQuotes) in the \
+      mean \(metric) of \(mean.labelCount) labels: \(text).
+      """
   }
 
   private var meanSentence: String {
@@ -108,7 +123,8 @@ struct LabelTable: Sendable {
       }
     }
     func number(_ value: Double) -> String {
-      String(format: "%.1f", 100 * value)
+      // As in sentences, only a perfect result is 100.
+      String(format: "%.1f", value < 1 ? min(100 * value, 99.9) : 100)
     }
     func interval(_ estimate: Estimate) -> String {
       estimate.interval.map { "\(number($0.lower))–\(number($0.upper))" } ?? ""
@@ -117,7 +133,7 @@ struct LabelTable: Sendable {
       number(estimate.value) + (showsIntervals && estimate.interval != nil ? " (\(interval(estimate)))" : "")
     }
     let findings = labels.map(findings)
-    let hasFindings = findings.contains { !$0.isEmpty }
+    let hasFindings = !isInterim && findings.contains { !$0.isEmpty }
     let titles = ["label", "positives"] + arms.flatMap { ["\($0) AUROC", "AP"] } + ["finding"]
     var rows = zip(results.rows, findings).map { [$0.label, "\($0.positiveCount)"] + texts($0.arms, value) + [$1] }
     rows.append(["mean", ""] + texts(results.means, value) + [""])
@@ -126,10 +142,13 @@ struct LabelTable: Sendable {
   }
 
   var caption: String {
-    """
-    AUROC and average precision (AP) per image on \(location), in percent, with 95\u{A0}% confidence intervals. Those \
-    of the means allow for the patients that labels share. Findings are corrected for \(labels.count) labels.
-    """
+    let end =
+      isInterim
+      ? "These are the models of the latest interim report." : "Findings are corrected for \(labels.count) labels."
+    return """
+      AUROC and average precision (AP) per image on \(location), in percent, with 95\u{A0}% confidence intervals. \
+      Those of the means allow for the patients that labels share. \(end)
+      """
   }
 
   var table: Table {
@@ -140,9 +159,22 @@ struct LabelTable: Sendable {
       rows: cells.dropFirst().map { $0.map { RichText($0) } })
   }
 
-  var terminalTable: TerminalTable {
+  /// The table for a terminal. Arms that do not fit beside the others follow in further tables.
+  var terminalLines: [String] {
     let cells = cells(showsIntervals: false)
-    return TerminalTable(
-      title: "AUROC and average precision (AP) on \(location), in percent:", rows: cells, textColumns: cells[0].count)
+    func table(_ columns: Range<Int>) -> TerminalTable {
+      let title = columns.contains(1) ? "AUROC and average precision (AP) on \(location), in percent:" : ""
+      return TerminalTable(title: title, rows: cells.map { [$0[0]] + $0[columns] }, textColumns: columns.count + 1)
+    }
+
+    var parts = [1..<2]
+    for start in stride(from: 2, to: 2 + 2 * arms.count, by: 2) {
+      let last = parts.removeLast()
+      let joined = last.lowerBound..<start + 2
+      parts += start == 2 || table(joined).fits ? [joined] : [last, start..<start + 2]
+    }
+    // The findings are the last column, which is left out if it has no room.
+    parts.append(parts.removeLast().lowerBound..<cells[0].count)
+    return Array(parts.map { table($0).lines }.joined(separator: [""]))
   }
 }

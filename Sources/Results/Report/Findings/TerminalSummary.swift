@@ -20,7 +20,7 @@ extension StudyReport {
     let end = [Self.lines(findings.caveatLines(names: names)), steps]
     if findings.mainLabels != nil {
       let tables = findings.labelTables
-      let lines = tables.map { (tables.count > 1 ? ["Experiment \($0.name)"] : []) + $0.terminalTable.lines }
+      let lines = tables.map { (tables.count > 1 ? ["Experiment \($0.name)"] : []) + $0.terminalLines }
       // The findings follow the tables, which may be longer than the screen.
       return Self.screen(of: lines + [Self.lines(findings.sentences + findings.models)] + end)
     }

@@ -12,7 +12,7 @@ extension StudyReport {
     let tables = findings.labelTables
     let isAlone = study.experimentsByBaseName.count == 1
     let blocks = tables.flatMap { labels -> [Block] in
-      let sentences = (isAlone ? [] : labels.sentences) + [labels.modelSentence].compactMap(\.self)
+      let sentences = (isAlone || isInterim ? [] : labels.sentences) + [labels.modelSentence].compactMap(\.self)
       return (isAlone ? [] : [.heading("Experiment \(labels.name)")])
         + [.table(labels.table), .paragraph(RichText(sentences.joined(separator: " ")))]
     }
@@ -77,8 +77,9 @@ extension StudyReport {
       panels: [plot.panel], data: StripPlot.data([metric], arms))
   }
 
-  var otherVerdictsSection: Section {
-    let blocks = zip(analysis.evidence, findings.experiments).dropFirst(findings.mainLabels == nil ? 1 : 0).flatMap {
+  func otherVerdictsSection(_ maps: [HeatmapFigures]) throws -> Section {
+    let blocks = try zip(analysis.evidence, findings.experiments).dropFirst(findings.mainLabels == nil ? 1 : 0).flatMap
+    {
       evidence, words -> [Block] in
       let sentences =
         words.leadingCaveats + [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
@@ -89,7 +90,9 @@ extension StudyReport {
       blocks += words.modelBlocks
       if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence: evidence).table)) }
       blocks += evidence.tables + evidence.columns.blocks()
-      return words.source.label.map { [.details(summary: $0, blocks)] } ?? blocks
+      guard let label = words.source.label, words.source.labelCount > 1 else { return blocks }
+      let figures = try maps.filter { $0.experiment.name == words.experiment.name }.flatMap(figureBlocks)
+      return [.details(summary: label, blocks + figures)]
     }
     return Section(
       id: "other-experiments", title: findings.mainLabels == nil ? "Other experiments" : "Results by label",

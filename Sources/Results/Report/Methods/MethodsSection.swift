@@ -42,10 +42,16 @@ extension StudyReport {
   }
 
   private var experimentSentences: [String] {
-    let experiments = study.experiments.map { "experiment \($0.name) (\($0.descriptions.joined(separator: "; ")))" }
+    let experiments = study.experimentsByBaseName.map { experiments in
+      let labels = experiments.compactMap(\.source.label)
+      let start = labels.count > 1 ? "with the labels \(labels.list("and")) (for \(labels[0]): " : "("
+      return "experiment \(experiments[0].baseName) \(start)\(experiments[0].descriptions.joined(separator: "; ")))"
+    }
     let origins = study.experiments.compactMap(\.source.description.origin).uniqued()
     let seeds = [true, false].compactMap { areEqual -> String? in
-      let names = study.experiments.filter { $0.arms.count > 1 && $0.hasCommonInitialWeights == areEqual }.map(\.name)
+      let names = study.experiments.filter { $0.arms.count > 1 && $0.hasCommonInitialWeights == areEqual }.map(
+        \.baseName
+      ).uniqued()
       guard !names.isEmpty else { return nil }
       return """
         Within \(names.count == 1 ? "experiment" : "each of the experiments") \(names.list("and")), all arms used the \

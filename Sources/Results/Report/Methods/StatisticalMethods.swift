@@ -6,7 +6,18 @@ import Studies
 
 /// The sentences of the methods section about the hypothesis tests.
 extension StudyReport {
-  var testParagraphs: [[String?]] { [pooledTests + [intervalsOfMeans], testsOverModels, decisions, [columnTests]] }
+  var testParagraphs: [[String?]] {
+    [pooledTests + [intervalsOfMeans], testsOverModels, decisions, [columnTests], [meansOfLabels]]
+  }
+
+  private var meansOfLabels: String? {
+    guard !findings.labelTables.isEmpty else { return nil }
+    return """
+      Each label was a binary task with its own models, on the same split. For means over labels, the influences of \
+      each \(unit) on all labels were added. Findings were corrected for the number of labels, and differences in the \
+      mean AUROC and average precision by Bonferroni’s method, as two further labels.
+      """
+  }
 
   /// The description of the tests over patients and models; empty unless patients count as evidence.
   private var pooledTests: [String] {

@@ -43,7 +43,8 @@ extension Study {
     }
     return DashboardStudy.Experiment(
       name: experiment.name, arms: arms, metrics: metrics,
-      settings: experiment.sweptSettings.map(DashboardStudy.Setting.init), isSearch: experiment.isSearch)
+      settings: experiment.sweptSettings.map(DashboardStudy.Setting.init), isSearch: experiment.isSearch,
+      label: experiment.source.labelCount > 1 ? experiment.source.label : nil)
   }
 }
 
@@ -130,6 +131,5 @@ extension DashboardConclusion {
     self.init(
       finding: title, sentences: (lead.isEmpty ? [] : [lead]) + summary.models, caveats: summary.caveats,
       report: try String(contentsOf: report, encoding: .utf8))
-    if let table = summary.table { (labelCaption, labels) = table }
   }
 }

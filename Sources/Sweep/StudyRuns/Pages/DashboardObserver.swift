@@ -40,9 +40,11 @@ package final class DashboardObserver: StudyObserver {
     // The feeds are created on the watcher's thread, which is the only one that uses them.
     watcher = StudyWatcher(directory: directory) { [server = page.server, renderer] in
       var trials = TrialFeed(directory: results)
+      var labels = LabelFeed(directory: results)
       var heatmaps = HeatmapFeed(directory: results, render: renderer)
       return { changes, isLastCall in
         trials.updates(for: changes).forEach(server.publish)
+        labels.updates().forEach(server.publish)
         heatmaps.add(changes)
         if server.hasViewers, isLastCall || heatmaps.throttle.isReady { heatmaps.flush().forEach(server.publish) }
       }

@@ -82,6 +82,9 @@ typedef struct {
 /* Encodes 8-bit samples, height x width x channels (1 for gray or 3 for RGB), row by row. */
 heatsweep_png_file heatsweep_png_write(const uint8_t *samples, uint32_t width, uint32_t height, uint8_t channels);
 
+/* Encodes the same samples with a quality of 1 to 100. Returns the size of `*file`, which the caller frees, or 0 and NULL. */
+size_t heatsweep_jpeg_write(const uint8_t *samples, uint32_t width, uint32_t height, uint8_t channels, int quality, uint8_t **file);
+
 /* Reads the orientation, the device and the date from a block of EXIF metadata. */
 void heatsweep_exif_read(const uint8_t *bytes, size_t count, heatsweep_image *image);
 

@@ -1,0 +1,26 @@
+import Dashboard
+import Foundation
+import Report
+import Studies
+
+/// Passes the table of labels from each new report of a study, interim or final, to its dashboard.
+struct LabelFeed {
+  private let directory: StudyDirectory
+
+  /// The time at which the summary that the dashboard shows was written.
+  private var shownDate: Date?
+
+  init(directory: StudyDirectory) {
+    self.directory = directory
+  }
+
+  mutating func updates() -> [DashboardUpdate] {
+    guard directory.study.experiments.contains(where: { $0.source.labelCount > 1 }) else { return [] }
+    let path = directory.url.appending(path: "summary.json").path
+    let date = try? FileManager.default.attributesOfItem(atPath: path)[.modificationDate] as? Date
+    guard date != shownDate else { return [] }
+    shownDate = date
+    let summary = ExecutiveSummary(StoredSummary(in: directory.url)?.conclusions ?? [], of: directory.study)
+    return [.labels(summary.table.map { DashboardLabels(caption: $0.caption, rows: $0.rows) })]
+  }
+}

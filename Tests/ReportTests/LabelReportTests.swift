@@ -1,0 +1,24 @@
+import Conclusions
+import Report
+import Testing
+
+@Suite struct LabelReportTests {
+  private let study = NullStudy(.labels, seed: 1, effect: 1.5, inAllLabels: true)
+
+  @Test func `gain in all labels is a gain in their mean`() throws {
+    let report = study.report
+    let table = try #require(report.conclusions[0].labels)
+    let gain = try #require(table.meanDifferences.first).difference.value
+    #expect(abs(gain - (table.means[1].auroc.value - table.means[0].auroc.value)) < 1e-9)
+    #expect(report.finding.contains("“arm1” is better than “arm0” in the mean AUROC of 6 labels"))
+    #expect(try !report.html().contains("--experiment"))
+  }
+
+  @Test func `interim report has the table, but no finding`() throws {
+    let report = study.interimReport
+    let rows = try #require(report.findings.table).rows
+    #expect(rows.count == 8 && !rows[0].contains("finding") && report.finding.hasPrefix("No verdict yet"))
+    #expect(report.conclusions[0].labels?.meanDifferences == [])
+    #expect(try report.html().contains("id=\"labels\""))
+  }
+}
