@@ -129,6 +129,62 @@ extension ImageFolder {
     }
   }
 
+  @Test(arguments: [("", "|", ""), ("", "; ", ""), ("", " ", ""), ("['", "', ' ", "']")])
+  func `lists are read in each usual syntax`(start: String, separator: String, end: String) throws {
+    try ImageFolder.withNoise(Self.names) { folder in
+      let names = ["Edema", "Mass", "Nodule", separator == " " ? "Scar" : "Scar, old"]
+      let rows = zip(Self.numbers, Self.names).map { number, file in
+        let own = names.indices.filter { number >> $0 & 1 == 1 }.map {
+          number == 114 ? names[$0].lowercased() : names[$0]
+        }
+        return "\(file),\"\(start)\(own.joined(separator: separator))\(end)\""
+      }
+      try folder.write("image,labels", rows, to: "t.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.labels == names)
+      #expect(try dataset(of: "Mass", survey.settings).sets.all.classIndices.reduce(0, +) == 30)
+    }
+  }
+
+  @Test(arguments: ["#REF!", "2"]) func `damaged cell is named, and costs its label one image`(cell: String) throws {
+    try ImageFolder.withNoise(Self.names) { folder in
+      let label = "Age-related macular degeneration"
+      let rows = zip(Self.numbers, Self.names).map { "\($1);\($0 % 2),0;\($0 == 101 ? cell : "\($0 % 3 / 2),0")" }
+      try folder.write("image;Drusen;\(label)", rows, to: "t.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.labels == ["Drusen", label])
+      let images = try dataset(of: label, survey.settings)
+      #expect(images.sets.all.count == 59 && images.summary.text.contains("`\(cell)` in line 3"))
+    }
+  }
+
+  @Test(arguments: [true, false]) func `nameless masks are shared only if healthy images have them`(areOrgans: Bool)
+    throws
+  {
+    try ImageFolder.withNoise(Self.names) { folder in
+      try write(.nih, to: folder)
+      let masked = zip(Self.numbers, Self.names).filter { areOrgans || !Self.objects($0.0).isEmpty }
+      try folder.write("image,x,y,w,h", masked.map { "\($1),2,2,9,9" }, to: "boxes.csv")
+      var settings = try DatasetSurvey(folder: folder.url.path).settings
+      settings.annotations = folder.url.appending(path: "boxes.csv").path
+      let images = try dataset(of: "Mass", settings).sets.all
+      let expected = masked.filter { areOrgans || Self.objects($0.0).map(\.label) == ["Mass"] }
+      #expect(zip(images.names, images.hasMask).filter(\.1).map(\.0).sorted() == expected.map(\.1))
+      #expect(images.format.backgroundClass == (areOrgans ? nil : 0))
+    }
+  }
+
+  @Test func `folders of COCO are splits, and one without annotations is left out`() throws {
+    let paths = (Self.numbers.lowerBound..<170).map {
+      "\($0 < 140 ? "train" : $0 < 160 ? "val" : "test")2017/000\($0).png"
+    }
+    try ImageFolder.withNoise(paths) { folder in
+      try write(.voc, to: folder)
+      let sets = try dataset(of: "Mass", DatasetSurvey(folder: folder.url.path).settings).sets
+      #expect(sets.training.count == 40 && sets.all.count == 60)
+    }
+  }
+
   @Test func `only category of annotations comes before a number in the names`() throws {
     let names = Self.numbers.map { "0\($0)_crop_\($0 % 3)" }
     try ImageFolder.withNoise(names.map { "data/\($0).png" }) { folder in

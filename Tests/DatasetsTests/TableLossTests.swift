@@ -46,6 +46,22 @@ import Testing
   }
 
   @Test(arguments: [
+    ("meta.csv", "lesion_id", "`lesion_id` of `meta.csv` is not used"),
+    ("p.csv", "partition", "`partition` of `p.csv`"),
+    ("valid.csv", "label,age", "is not that of `valid.csv`"), ("test.csv", "weight", nil),
+  ])
+  func `splits and patients of another table are named`(file: String, columns: String, warning: String?) throws {
+    try withColumn("age") {
+      "\($0)"
+    } check: { folder in
+      try folder.write(
+        "image,\(columns)", (0..<48).map { "\($0),\(columns.replacing(/\w+/, with: "\($0 / 16)"))" }, to: file)
+      let caveats = try caveats(in: folder)
+      #expect(caveats.contains(warning ?? file) == (warning != nil))
+    }
+  }
+
+  @Test(arguments: [
     ("2.023N1E+11", true), ("N-Mar", true), ("1234567890123N000", true), ("1234567890123N", false), ("2eN", false),
   ])
   func `names that a spreadsheet has converted are found`(form: String, isDamaged: Bool) throws {

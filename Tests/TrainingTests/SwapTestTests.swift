@@ -74,6 +74,7 @@ import TrialResults
       return masks.masks(of: [9]).hasMask == nil ? masks.irrelevantPixels(of: 9).count { $0 } : nil
     }
     #expect(areas == [nil, 256, 192])
+    #expect(MitigationMasks(.inside, of: sets, negatives: .emptyInSample, seed: 1).isUsed.count { $0 } == 8)
   }
 
   @Test func `regions that are nearly empty or whole, and single images, allow no test`() throws {

@@ -62,6 +62,8 @@ extension EndToEndTests {
 
       try sandbox.succeed("test", "output", "new/labels.csv")
       try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "models")
+      let partial = try sandbox.start(["export", "output", "--arm", "arm0", "--output", "models"])
+      #expect(try partial.waitForExit() != 0 && partial.errors.contains("would be mixed with the new models"))
       let tested = try sandbox.rows("output/images.csv").filter { $0["file"] == "7.png" }
       for model in [["output", "--arm", "baseline"], ["models"]] {
         try sandbox.succeed(["predict"] + model + ["new/7.png", "--output", "p.csv", "--heatmaps", "maps"])
@@ -72,6 +74,32 @@ extension EndToEndTests {
           #expect(both.count == 2 && abs(both[0] - both[1]) < 1e-3 && row["heatmap_\(label)"] != nil, "\(both)")
         }
       }
+    }
+
+    @Test func `frame is the group of the label that it reveals, and no label is tested on patients of another`() throws
+    {
+      var random = RandomGenerator(seed: 1)
+      for (folder, count) in [("scans", 160), ("new", 30)] {
+        var lines = ["image,patient,first,framed"]
+        for number in 0..<count {
+          let hasFrame = number.isMultiple(of: 2) != number.isMultiple(of: 9)
+          let pixels = (0..<4096).map { hasFrame && $0 % 64 < 8 ? 0 : UInt8(100 + random.uniform(below: 100)) }
+          try write(pixels, to: "\(folder)/\(number).png")
+          let isShared = number < 3
+          lines.append(
+            "\(number).png,\(isShared ? "both" : folder)\(number),\(isShared ? -1 : number / 2 % 2),\(number % 2)")
+        }
+        try sandbox.write(lines.joined(separator: "\n"), to: "\(folder)/labels.csv")
+      }
+      try sandbox.runStudy(
+        data: "\(Self.data), labels: all, group: borders",
+        arms: "{name: baseline}, {name: adjusted, mitigation: group_adjustment}",
+        settings: Self.probe)
+      let results = try StudyDirectory(sandbox.output)
+      #expect(results.study.experiments.map(\.arms.count) == [1, 2])
+      #expect(results.report().conclusions[0].experiment == "scans-framed")
+      let test = try sandbox.start(["test", "output", "new/labels.csv"])
+      #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: training patients"))
     }
 
     @Test func `weights of a label do not depend on the others`() throws {

@@ -6,7 +6,9 @@ extension DatasetSplit {
 
   /// Parses the name of a split or of its folder; `nil` for other names.
   package init?(name: String) {
-    switch name.lowercased() {
+    // COCO's folders end with a year, as in `train2017`.
+    let hasYear = Int(name.suffix(4)).map((2000..<2100).contains) == true
+    switch name.dropLast(hasYear ? 4 : 0).lowercased() {
     case "training", "train": self = .training
     case "validation", "valid", "val": self = .validation
     case "testing", "test": self = .test

@@ -50,8 +50,10 @@ struct DatasetWriter {
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
     let related = try assignSplits(to: &images, pixels: pixels)
+    var described = manifest
+    try assignMasksToLabels(in: &images, notes: &described.notes)
     let builder = DatasetBuilder(
-      settings: settings, classes: classes, manifest: manifest, excludedCount: excludedCount, images: images,
+      settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
       pixels: pixels, related: related)
     guard let policy = settings.labelPolicy else {
       try draft.add(builder.metadata(of: draft, seed: seed))
@@ -69,6 +71,17 @@ struct DatasetWriter {
         .adding(details: labels.prefix(10).compactMap(\.omissionSentence))
     }
     try draft.finish(labels: labels)
+  }
+
+  /// Masks of lesions cannot be shared by all labels, since having one reveals a finding.
+  private func assignMasksToLabels(in images: inout StoredImages, notes: inout [ManifestNote]) throws {
+    let findings = Set(manifest.findings)
+    guard settings.labelPolicy != nil, !settings.maskValues.marksIrrelevantRegion, images.haveMasks(onlyWith: findings)
+    else { return }
+    try settings.rejectCropAtMasksOfLabels()
+    notes.add(
+      .remark, "Masks mark findings, and are not used for images that have several or none",
+      files: images.assignMasks(to: findings))
   }
 
   /// Assigns the images that have no split yet, so that related ones stay together.

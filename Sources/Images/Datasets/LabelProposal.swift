@@ -29,6 +29,10 @@ struct LabelProposal {
     }
     guard var layout = PatternProposer(folder: folder)?.proposal.layout.withoutExplicitMasks else { return nil }
     layout.images = layout.images.map { $0.renaming("label", to: "number") }
+    // A table in a subfolder is joined to the patterns.
+    if layout.table != nil, let joined = LabelProposal(layout, annotations: nil), joined.hasSeveralLabelsPerImage {
+      return joined
+    }
     layout.table = nil
     return annotations(in: folder).lazy.compactMap { LabelProposal(layout, annotations: $0) }
       .first { replacesNumbers || $0.hasSeveralLabelsPerImage || $0.manifest.labels.count == 1 }

@@ -77,6 +77,13 @@ extension Sample {
     insideFraction = other.insideFraction
   }
 
+  package mutating func removeMask() {
+    maskPosition = nil
+    maskContent = .missing
+    maskLoss = nil
+    insideFraction = 0
+  }
+
   /// The name of the file, without the slice.
   package var fileName: String {
     guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }

@@ -22,6 +22,10 @@ package struct AssociationTest: Sendable {
   /// The test ends when this many permutations have reached the statistic (Besag and Clifford, Biometrika 78, 1991).
   private static let maxReachedCount = 5
 
+  /// An association is beyond doubt if its G statistic exceeds this, and ten times that of the first permutations.
+  /// All others would take minutes for a table of findings, each of which is tested against each other one.
+  private static let obvious = (statistic: 100.0, permutationCount: 100)
+
   private let classes: [Int]
   private let classCount: Int
 
@@ -70,10 +74,14 @@ package struct AssociationTest: Sendable {
 
     let observed = information(donors: Array(patients.indices))
     var reachedCount = 0
-    // Equal tables can differ by rounding.
-    for _ in 0..<permutationCount where information(donors: permutation(patients.count)) >= observed - 1e-9 {
-      reachedCount += 1
+    var isObvious = 2 * log(2) * Double(patients.count) * observed > Self.obvious.statistic
+    for number in 1...permutationCount {
+      let permuted = information(donors: permutation(patients.count))
+      // Equal tables can differ by rounding.
+      if permuted >= observed - 1e-9 { reachedCount += 1 }
       if reachedCount == Self.maxReachedCount { return false }
+      isObvious = isObvious && observed > 10 * permuted
+      if isObvious, number == Self.obvious.permutationCount { break }
     }
     return true
   }

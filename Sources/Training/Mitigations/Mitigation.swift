@@ -140,6 +140,9 @@ package enum NegativeMask: Sendable {
   /// One in which everything is background.
   case empty
 
+  /// The same, for only as many negative images as there are masks.
+  case emptyInSample
+
   /// That of a positive image. If only positives were edited, the traces of the edit would reveal the class.
   case borrowed
 }

@@ -96,8 +96,11 @@ package struct MitigationMasks: Sendable {
     let isSampled = sets.usedMasks(fraction: fraction, seed: seed)
     let isMasked = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
     let lenders = negatives == .borrowed ? images.maskLenders(seed: self.seed) : [:]
-    let areEmptyUsed = negatives == .empty && isMasked.contains(true)
-    let isUsed = isMasked.indices.map { isMasked[lenders[$0] ?? $0] || (areEmptyUsed && images.isBackground($0)) }
+    let hasAny = isMasked.contains(true)
+    let isUsed = isMasked.indices.map { image in
+      let isEmpty = negatives == .empty || (negatives == .emptyInSample && isSampled[positions[image]])
+      return isMasked[lenders[image] ?? image] || (hasAny && isEmpty && images.isBackground(image))
+    }
     self.lenders = lenders
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }

@@ -11,7 +11,7 @@ struct RegionPooling: Mitigation {
   let settings: MitigationSettings
 
   var requirement: MitigationRequirement? { .masks }
-  var negativeMask: NegativeMask { .empty }
+  var negativeMask: NegativeMask { .emptyInSample }
 
   func unsupportedLayer(of network: Network) -> String? {
     (try? network.poolingByRegions(regionCount: 1)) == nil ? network.layers.last?.name : nil

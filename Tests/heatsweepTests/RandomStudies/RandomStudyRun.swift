@@ -37,7 +37,13 @@ final class RandomStudyRun {
 
   /// The difference between probabilities that rounding explains. With a learning rate that is meant to diverge, logits
   /// reach millions, of which Float32 has few decimal places.
-  private var tolerance: Double { file.arms.contains { $0["learning_rate"] == "10" } ? 1e-2 : 1e-4 }
+  private var tolerance: Double {
+    file.arms.contains { $0["learning_rate"] == "10" } ? 1e-2 : max(1e-4, calibrationRounding)
+  }
+
+  /// A model whose logits hardly differ between images gets a steep calibration, with intercepts in the thousands. The
+  /// calibrated logits are then only as exact as Float32 has these.
+  private var calibrationRounding = 0.0
 
   /// Draws study files until `check` accepts one.
   init(seed: Int) throws {
@@ -142,6 +148,8 @@ final class RandomStudyRun {
 
   private func requireOnePath(for record: TrialRecord) throws {
     let trial = record.trial
+    let intercepts = try StudyDirectory(sandbox.output).model(of: record).rule.calibration.intercepts
+    calibrationRounding = intercepts.map { Double(Float($0).ulp) }.max() ?? 0
     let all = try sandbox.rows("output/images.csv")
     let own = all.filter { $0["trial_id"] == trial.id && $0["test_set"] == "internal" }
     let shown = try predictions(["output", "--count", "10000", "--trial", trial.id])

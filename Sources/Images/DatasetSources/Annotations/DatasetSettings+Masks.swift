@@ -31,14 +31,17 @@ extension DatasetSettings {
       for position in shapes.indices where regions[Int(shapes[position].value)] != .inside {
         shapes[position].labels = nil
       }
-      guard !needsMasks || shapes.allSatisfy({ $0.labels == nil }) else {
-        throw DatasetError(
-          source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal it")
-      }
+      if shapes.contains(where: { $0.labels != nil }) { try rejectCropAtMasksOfLabels() }
       manifest.entries[index].mask = .shapes(shapes)
       guard let label = rule.singleLabel else { continue }
       manifest.entries[index].mask = MaskSource.shapes(shapes).selecting(entry.label == label ? label : nil)
     }
+  }
+
+  package func rejectCropAtMasksOfLabels() throws {
+    guard needsMasks else { return }
+    throw DatasetError(
+      source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal it")
   }
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {

@@ -18,6 +18,15 @@ extension DatasetManifest {
     return manifest
   }
 
+  /// Leaves out the splits in which no image has a label, such as the test set of a challenge.
+  mutating func removeUnannotatedSplits() {
+    let annotated = Set(entries.filter { !$0.labels.present.isEmpty }.map(\.split))
+    guard !annotated.isEmpty else { return }
+    let names = entries.filter { !annotated.contains($0.split) }.map(\.name)
+    entries.removeAll { !annotated.contains($0.split) }
+    notes.add(.omission, "Left out the images of a split without annotations", files: names)
+  }
+
   /// Returns the label to which the objects of each category belong, and notes those that are spelled differently.
   mutating func labels(ofCategories categories: [String]) -> [String: String] {
     let labels = labels
@@ -36,6 +45,10 @@ extension DatasetManifest {
         found[category] = similar[0]
         notes.append("The objects of \(quoted(category)) are taken for those of the label \(quoted(similar[0])).")
       }
+    }
+    let unmatched = categories.filter { found[$0] == nil }
+    if !labels.isEmpty, !unmatched.isEmpty {
+      notes.append("These categories of objects are no labels: \(unmatched.quotedList()).")
     }
     return found
   }

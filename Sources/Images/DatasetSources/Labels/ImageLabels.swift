@@ -1,3 +1,5 @@
+import Documents
+
 /// What a multi-label dataset says about each of its labels in one image.
 package struct ImageLabels: Sendable, Equatable {
   /// The values in the order in which they override each other, if an image has several rows.
@@ -6,7 +8,9 @@ package struct ImageLabels: Sendable, Equatable {
 
     /// Reads a cell of a label's own column; `nil` if it cannot be one.
     init?(cell: String) {
-      switch TextNormalization.normalizedValue(cell) {
+      // Spreadsheets write numbers in many ways, such as `1,0` and `1.00`.
+      let number = decimalNumber(trimmed(cell)).flatMap(Int.init(exactly:))
+      switch number.map(String.init) ?? TextNormalization.normalizedValue(cell) {
       case "1", "yes", "true": self = .present
       case "0", "no", "false": self = .absent
       case "-1", "uncertain": self = .uncertain

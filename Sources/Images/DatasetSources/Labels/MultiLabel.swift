@@ -16,11 +16,9 @@ package enum MultiLabel {
   }
 
   static func isFinding(column: String) -> Bool {
-    isFinding(label: column) && ColumnMeaning(name: column) == .unknown && !ColumnMeaning.namesSplits(column)
-  }
-
-  static func labels(in cell: String) -> [String] {
-    cell.split(whereSeparator: separators.contains).map(trimmed)
+    // A longer name, such as `Age-related macular degeneration`, has a word like `age` by chance.
+    let isOwnMeaning = ColumnMeaning(name: column) == .unknown || column.split { !$0.isLetter }.count > 3
+    return isFinding(label: column) && isOwnMeaning && !ColumnMeaning.namesSplits(column)
   }
 
   /// Returns the two classes of a label, the positive one last.

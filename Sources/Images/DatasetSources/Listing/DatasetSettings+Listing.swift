@@ -65,6 +65,7 @@ extension DatasetSettings {
       for (index, categories) in try categories(of: manifest.entries, annotatedIn: annotations).enumerated() {
         manifest.entries[index].labels = ImageLabels(listed: categories)
       }
+      manifest.removeUnannotatedSplits()
     } else if listing.lacksLabels {
       // The categories of annotations become the classes only if no path placeholder or column could be the label.
       let candidates = LabelCandidates(listing)

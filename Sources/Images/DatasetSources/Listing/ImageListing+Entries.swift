@@ -34,6 +34,13 @@ extension ImageListing {
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.labelColumns = labelColumns?.names ?? []
+    manifest.notes += labelList.notes + (labelColumns?.notes ?? [])
+    // A row per box has only the label of that box.
+    if let labelColumns, table?.columns[FieldName.box] == nil {
+      manifest.notes.add(
+        .remark, "Images whose rows disagree have each label that any row gives them",
+        files: records.filter { labelColumns.disagree($0.rows) }.map(\.file.name))
+    }
     manifest.suspectedPatientColumn = suspectedPatientColumn
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(MultiLabel.classes)
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
@@ -94,7 +101,7 @@ extension ImageListing {
     guard layout.labelRule.readsLists else { return ImageLabels() }
     if let labelColumns { return labelColumns.labels(in: rows) }
     let cells = rows.compactMap { table?.values(of: $0)[FieldName.label] }
-    return ImageLabels(listed: (cells.isEmpty ? [record[FieldName.label] ?? ""] : cells).flatMap(MultiLabel.labels))
+    return ImageLabels(listed: (cells.isEmpty ? [record[FieldName.label] ?? ""] : cells).flatMap(labelList.labels))
   }
 
   private func split(of record: ImageRecord, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {

@@ -10,6 +10,9 @@ package struct ImageListing {
   /// The columns of a multi-label table; `nil` if the labels are elsewhere.
   let labelColumns: LabelColumns?
 
+  /// The syntax of the field `label`, if an image may have several.
+  private(set) var labelList = LabelList()
+
   /// The finder that has located the table's images. Its index of the folder is reused for the table's masks.
   let finder: TableFileFinder
 
@@ -43,6 +46,9 @@ package struct ImageListing {
     self.found = found
     labelColumns = layout.labelRule.policy == nil ? nil : table.flatMap(LabelColumns.init)
     self.finder = finder
+    if layout.labelRule.policy != nil, let table, let column = table.columns[FieldName.label] {
+      labelList = LabelList(cells: Set(table.csv.rows.map { trimmed($0.cells[column]) }))
+    }
   }
 
   /// Lists the given files. Those of an unknown type are left to the decoder, which reports the problem.
@@ -80,6 +86,8 @@ package struct ImageListing {
     let maskedCount = records.count { !$0.masks.isEmpty }
     let fields = (layout.perImageFields + FieldName.attributes).uniqued()
     let rows = fields.map { ["  {\($0)}", values(of: $0).description] }.filter { !$0[1].isEmpty }
-    return layout.summaryLines + ["\(files), \(maskedCount) with a mask:"] + TextTable(rows, textColumns: 2).lines
+    return layout.summaryLines + [
+      maskedCount == 0 && layout.labelRule.policy != nil ? "\(files):" : "\(files), \(maskedCount) with a mask:"
+    ] + TextTable(rows, textColumns: 2).lines
   }
 }

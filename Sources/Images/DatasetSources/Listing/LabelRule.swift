@@ -60,7 +60,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
   /// Checks that some image has the label that `single_label` selects. `location` is the dataset's path, for errors.
   func requireLabel(in entries: [ManifestEntry], location: String) throws {
     guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
-    let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.rawLabel ?? "") }).sorted()
+    let labels = Set(entries.flatMap { LabelList().labels(in: $0.rawLabel ?? "") }).sorted()
     let known = labels.isEmpty ? "" : "; the table has \(labels.quotedList())"
     throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
   }
@@ -70,13 +70,13 @@ package enum LabelRule: Codable, Sendable, Equatable {
   func className(labels: [String], location: @autoclosure () -> String) throws -> String {
     guard policy == nil else { return "" }
     if let singleLabel {
-      let hasLabel = labels.contains { MultiLabel.labels(in: $0).contains(singleLabel) }
+      let hasLabel = labels.contains { LabelList().labels(in: $0).contains(singleLabel) }
       return MultiLabel.classes(of: singleLabel)[hasLabel ? 1 : 0]
     }
     guard let label = labels.first, !label.isEmpty else { return "" }
     guard ClassName.isValid(label) else {
       // A list of labels is often too long for a class name, and gets a more helpful error.
-      if label.contains("|") {
+      if label.contains("|") || LabelList.items(ofPythonList: label) != nil {
         throw DatasetError(location(), "the cell lists several labels. \(MultiLabel.advice)")
       }
       throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))

@@ -41,7 +41,9 @@ enum TableColumns {
     var indices = [FieldName.image: image]
     indices[FieldName.patient] = suggestion(for: FieldName.patient, among: names)
     // In a table of two columns, such as `id,breed`, the one without another use is the label.
-    let unused = names.indices.first { !indices.values.contains($0) && !DatasetLayout.isReservedField(names[$0]) }
+    let unused = names.indices.first {
+      !indices.values.contains($0) && !DatasetLayout.isReservedField(names[$0]) && !ColumnMeaning.namesSplits(names[$0])
+    }
     indices[FieldName.label] = suggestion(for: FieldName.label, among: names) ?? (names.count == 2 ? unused : nil)
     return indices.mapValues { names[$0] }.filter { $0.value.lowercased() != $0.key }
   }

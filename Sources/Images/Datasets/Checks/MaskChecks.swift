@@ -63,7 +63,8 @@ extension DatasetChecks {
     // `checkMaskLosses` names the masks that are empty only after the preparation.
     let unchanged = samples.filter { $0.maskLoss == nil }
     // If no image has a mask, the report already says what it cannot measure.
-    if samples.contains(where: { $0.maskContent != .missing }) {
+    // The table of labels counts their own masks.
+    if samples.contains(where: { $0.maskContent != .missing }), images.masksByLabel.isEmpty {
       let count = samples.count { $0.maskContent == .missing && $0.classIndex != summary.backgroundClass }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
     }

@@ -4,13 +4,20 @@ import Images
 
 /// Checks that what a table says about splits and patients is not lost.
 extension DatasetChecks {
+  private var isSplitAtRandom: Bool {
+    manifest.randomSplits.count == DatasetSplit.allCases.count && settings.folds?.areGiven != true
+  }
+
   /// Warns of columns that divide the images, if these are divided at random instead.
   func checkUnusedSplits() {
-    guard manifest.randomSplits.count == DatasetSplit.allCases.count, settings.folds?.areGiven != true else { return }
+    guard isSplitAtRandom else { return }
     // Pascal VOC and NIH list their test images in a text file.
     let root = settings.source.layout?.root
+    let folders = [
+      root, manifest.entries.first?.pixels.files.first?.deletingLastPathComponent().deletingLastPathComponent().path,
+    ].compactMap(\.self)
     for list in ["ImageSets/Main/test.txt", "test_list.txt", "test.txt"]
-    where root.flatMap({ PathKind(of: "\($0)/\(list)") }) != nil {
+    where folders.contains(where: { $0.hasPrefix(root ?? "") && PathKind(of: "\($0)/\(list)") != nil }) {
       warn(
         isSerious: true, "The test set of `\(list)` is not used, and images are split at random.",
         details: "To compare with published results, list the images in a table with a column `split`.")
@@ -31,6 +38,25 @@ extension DatasetChecks {
       warn(
         isSerious: true, "The column \(quoted(name)) is not used, and images are split at random. To use it, \(fix).",
         details: "If it keeps the images of a patient together, the results are too good without it.")
+    }
+  }
+
+  /// Warns of the splits and patients in the tables beside that of the dataset, if its images are divided at random.
+  func checkOtherTables() {
+    guard isSplitAtRandom, let path = settings.source.layout?.table?.path else { return }
+    let hasPatients = manifest.entries.contains(where: \.patient.isNamed)
+    for table in SiblingTable.all(beside: path, of: manifest.entries) {
+      let name = quoted(table.name)
+      if table.isOtherSplit {
+        warn(
+          isSerious: true, "The internal test set is drawn at random, and is not that of \(name).",
+          details: "To compare with published results, give that table to `heatsweep test`.")
+      }
+      for column in [table.splitColumn, hasPatients ? nil : table.patientColumn].compactMap(\.self) {
+        warn(
+          isSerious: true, "The column \(quoted(column)) of \(name) is not used, and images are split at random.",
+          details: "If it keeps the images of a patient together, the results are too good. Join the two tables.")
+      }
     }
   }
 

@@ -93,11 +93,15 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     }
 
     var screening = self
-    screening.group = try settings.group.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
-    let dismissed = try settings.dismissedColumns.map { text in
-      // A property is a column only for the labels that it reveals.
-      try (try? name(text, in: "not_shortcuts")) ?? ImageProperty(rawValue: text)?.rawValue
-        ?? name(text, in: "not_shortcuts")
+    // A property is a column only for the labels that it reveals.
+    func isAbsentProperty(_ text: String) -> Bool {
+      ImageProperty(rawValue: text) != nil && (try? name(text, in: "")) == nil
+    }
+
+    let named = settings.labelPolicy != nil && settings.group.map(isAbsentProperty) == true ? nil : settings.group
+    screening.group = try named.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
+    let dismissed = try settings.dismissedColumns.filter { !isAbsentProperty($0) }.map {
+      try name($0, in: "not_shortcuts")
     }
     for index in columns.indices {
       screening.columns[index].isDismissed = dismissed.contains(columns[index].name)
@@ -131,13 +135,15 @@ extension ColumnScreening {
     }
 
     let testable = columns.filter { $0.isNamed && $0.variesWithinClass }
+    let unrelated = columns.filter { !$0.isAssociated && !$0.isDismissed }
     let others = reported.columns.filter { !$0.isNamed }
     let lines = [
       line(
         "Columns with a single value per class, so that nothing can be tested",
         columns.filter { $0.isNamed && !$0.variesWithinClass }.map(\.name)),
       line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
-      line("Not shown to be associated with the class", columns.filter { !$0.isAssociated }.map(\.name)),
+      line(
+        "Not shown to be associated with the class", unrelated.map(\.name)),
       line("Not screened (constant, identifiers or free text)", unscreened),
     ]
     let tables = testable.map { column in

@@ -46,6 +46,33 @@ struct StoredImages {
     unusable += other.unusable
   }
 
+  /// Returns whether masks that name no label are far more frequent with a finding than without, as masks of lesions
+  /// are, and those of an organ are not.
+  func haveMasks(onlyWith findings: Set<String>) -> Bool {
+    func healthyCount(_ samples: [Sample]) -> Double {
+      Double(samples.count { findings.isDisjoint(with: $0.labels.present) })
+    }
+
+    let masked = samples.filter { $0.maskPosition != nil }
+    let expected = healthyCount(samples) * Double(masked.count) / Double(max(samples.count, 1))
+    // Of three that are expected, chance leaves none in 5 % of the datasets.
+    return masksByLabel.isEmpty && expected >= 3 && healthyCount(masked) < expected / 10
+  }
+
+  /// Gives each mask to the only finding of its image. With several, it could lead a model to the wrong lesion.
+  /// - Returns: the names of the images whose masks are not used.
+  mutating func assignMasks(to findings: Set<String>) -> [String] {
+    var unused: [String] = []
+    for (index, sample) in samples.enumerated() where sample.maskPosition != nil {
+      let own = sample.labels.present.filter(findings.contains)
+      samples[index].removeMask()
+      if own.count == 1 { samples[index].byLabel[own[0]] = sample } else { unused.append(sample.name) }
+    }
+    // The values of all masks remain in `masks`.
+    masksByLabel = Dictionary(uniqueKeysWithValues: findings.map { ($0, MaskHistogram()) })
+    return unused
+  }
+
   /// Returns the images for which a label is known, with its classes and masks.
   func selecting(_ label: String, by policy: LabelPolicy) -> StoredImages {
     func selected(_ original: Sample) -> Sample? {

@@ -98,13 +98,15 @@ package struct PropertyTest {
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
-  /// Returns the class of which the property of each image is most typical. Images with equal values get the same one.
+  /// Returns the class of which the property of each image is most typical, judged by other patients.
   package func likeliestClasses(of images: [Sample], by result: PropertyAccuracy) -> [Int] {
     guard let property = result.kind else { return [] }
+    let patients = Dictionary(zip(samples.map(\.patient), samples.indices)) { first, _ in first }
     let measuredImages = concurrentMap(images.count, threads: AvailableCores.count) {
-      MeasuredImage(classIndex: 0, patient: -1, properties: properties(of: images[$0]))
+      MeasuredImage(classIndex: 0, patient: patients[images[$0].patient] ?? -1, properties: properties(of: images[$0]))
     }
-    return votes(for: measuredImages, from: measured(imagesByClass), by: property).map { fractions in
+    let votes = votes(for: measuredImages, from: measured(imagesByClass), by: property)
+    return averagingTies(votes, of: measuredImages, by: property).map { fractions in
       samples[imagesByClass[fractions.indices.max { fractions[$0] < fractions[$1] } ?? 0][0]].classIndex
     }
   }
@@ -141,13 +143,22 @@ package struct PropertyTest {
     for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty
   ) -> ClassifierPredictions? {
     guard !tested.isEmpty else { return nil }
-    var votes = votes(for: tested, from: chosen, by: property)
+    let votes = votes(for: tested, from: chosen, by: property)
     let predicted = votes.enumerated().map { position, fractions in
       // If classes are about equally likely, the choice must not favor any.
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
       return best[position % best.count]
     }
-    // An image is missing from the votes for its own class, which would rank images of equal value in reverse.
+    return ClassifierPredictions(
+      classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: predicted,
+      logits: averagingTies(votes, of: tested, by: property).joined().map { Float(log($0 + 1e-3)) })
+  }
+
+  /// An image is missing from the votes for its own class, which would rank images of equal value in reverse.
+  private func averagingTies(_ original: [[Double]], of tested: [MeasuredImage], by property: ImageProperty)
+    -> [[Double]]
+  {
+    var votes = original
     let ties = Dictionary(grouping: tested.indices) { tested[$0].properties.values[property] }.values
     for members in ties where members.count >= Self.minPatients {
       let mean = (0..<classCount).map { index in members.reduce(0) { $0 + votes[$1][index] } / Double(members.count) }
@@ -155,9 +166,7 @@ package struct PropertyTest {
         votes[member] = mean
       }
     }
-    return ClassifierPredictions(
-      classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: predicted,
-      logits: votes.joined().map { Float(log($0 + 1e-3)) })
+    return votes
   }
 
   /// Returns for each image the fraction of each class that is among its neighbors.

@@ -80,11 +80,15 @@ package struct ModelExport {
     var folder = URL(filePath: path ?? "\(results.study.name)-models")
     if Format(rawValue: folder.pathExtension) != nil { folder.deletePathExtension() }
     try folder.makeDirectory()
-    for members in ensembles {
-      let export = try ModelExport(members, of: results)
-      let format = format ?? export.defaultFormat
-      _ = try export.write(
-        as: format, to: folder.appending(path: "\(members[0].trial.experiment.name).\(format.rawValue)").path)
+    let exports = try ensembles.map { try ModelExport($0, of: results) }
+    let names = exports.map { "\($0.members[0].trial.experiment.name).\((format ?? $0.defaultFormat).rawValue)" }
+    let others = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path)).subtracting(names)
+    if let stale = others.filter({ Format(rawValue: URL(filePath: $0).pathExtension) != nil }).min() {
+      throw HeatsweepError(
+        "\(folder.relativePath)/\(stale): would be mixed with the new models; name an empty folder with --output")
+    }
+    for (export, name) in zip(exports, names) {
+      _ = try export.write(as: format ?? export.defaultFormat, to: folder.appending(path: name).path)
     }
     return folder
   }

@@ -53,8 +53,11 @@ package enum StudyCheck {
     guard let dataset = experiment.source.customDataset, let set = dataset.labelSet,
       let policy = dataset.settings.labelPolicy
     else { return }
-    let labels = try dataset.load(from: datasets).labelSummaries.filter { (set.labels + set.omitted).contains($0.name) }
+    let all = try dataset.load(from: datasets).labelSummaries
+    let labels = all.filter { (set.labels + set.omitted).contains($0.name) }
     var lines = LabelSummary.table(of: labels, policy: policy).lines + labels.compactMap(\.omissionSentence)
+    let others = all.filter { !labels.contains($0) }.map(\.name)
+    if !others.isEmpty { lines.append("Not trained, unless `labels` lists them: \(others.quotedList())") }
     if set.labels.count > 1 { lines.append("The details below are those of the first label; the report has all.") }
     writeOutput(lines.joined(separator: "\n") + "\n")
   }

@@ -112,9 +112,15 @@ package struct ExternalImages {
     let learnedCount = dataset.foldCount == nil ? own.count - dataset.test.count : own.count
     let originals = images.copies(of: own)
     let patients = images.imagesByPatient
-    let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
+    // The models of other labels have learned from the images for which this one is unknown.
+    let others = dataset.labelSummaries.count > 1 ? dataset.sets.omitted : own.subset([])
+    let otherOriginals = others.count > 0 ? images.copies(of: others) : originals.map { _ in nil }
+    let copied = patients.filter { members in
+      members.contains { originals[$0].map { $0 < learnedCount } ?? (otherOriginals[$0] != nil) }
+    }
     exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
-    let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(TextNormalization.normalizedPatient))
+    let learnedNames = Set(
+      (own.patientNames.prefix(learnedCount) + others.patientNames).compactMap(TextNormalization.normalizedPatient))
     // Whether the classes agree says nothing, since a diagnosis can change.
     exclude(
       images.patientNames.indices.filter {

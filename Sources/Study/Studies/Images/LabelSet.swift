@@ -88,13 +88,13 @@ extension Study {
       if let omitted = experiments[0].source.labelSet?.omitted, !omitted.isEmpty {
         lines.append("labels with too few patients are left out: \(omitted.map(quoted).list("and"))")
       }
-      let unmasked = experiments.filter { $0.omittedArms != nil }
-      if let arms = unmasked.first?.omittedArms {
+      for arms in experiments.compactMap(\.omittedArms).uniqued() {
+        let lacking = experiments.filter { $0.omittedArms == arms }
+        let names =
+          lacking.count == experiments.count
+          ? "all of them" : lacking.compactMap(\.source.label).map(quoted).list("and")
         lines.append(
-          """
-          \(arms.map(quoted).list("and")) cannot be trained for labels with fewer than \(Experiment.minMaskCount) \
-          training masks: \(unmasked.compactMap(\.source.label).map(quoted).list("and"))
-          """)
+          "\(arms.map(quoted).list("and")) cannot be trained for labels \(lacking[0].omissionReason): \(names)")
       }
       return lines
     }

@@ -30,7 +30,7 @@ extension Experiment {
       let isLabel = (set.labels + set.omitted).contains(name) || !MultiLabel.isFinding(label: name)
       return isLabel && name != dataset.settings.group && all.summary.screening.hasColumn(named: name)
     }
-    return try set.labels.map { label in
+    let datasets = try set.labels.map { label in
       var settings = dataset.settings
       settings.label = label
       settings.positive = label
@@ -39,41 +39,68 @@ extension Experiment {
       var selected = CustomDataset(settings: settings, seed: seed, images: images)
       selected.labelSet = set
       selected.subject = dataset.subject
+      return (label: label, dataset: selected, lacksMasks: images.lacksMasks)
+    }
+    guard let grouped = datasets.first(where: { !$0.dataset.lacksGroup })?.dataset else {
+      throw labels.error("the property in `group` reveals none of these labels, and so has no values; remove `group`")
+    }
+    return try datasets.map { label, dataset, lacksMasks in
       var experiment = whole
       experiment.name = set.experimentName(of: label, among: all.labelSummaries.map(\.name))
-      experiment.images = selected.counts
-      try experiment.addArms(fields, for: selected, lacksMasks: images.lacksMasks, context: context, usage: &usage)
+      experiment.images = dataset.counts
+      // The arms are read as for the labels that have masks and groups, so that each means the same for all.
+      experiment.source = .custom(dataset.completed(withMasks: lacksMasks, groupsOf: grouped))
+      try experiment.addArms(fields, context: context, usage: &usage)
+      experiment.source = .custom(dataset)
+      try experiment.omitArms(of: fields) { (lacksMasks && $0.usesMasks) || (dataset.lacksGroup && $0.usesGroups) }
       return experiment
     }
   }
 
-  private mutating func addArms(
-    _ fields: DocumentFields, for dataset: CustomDataset, lacksMasks: Bool, context: StudyFile.Context,
-    usage: inout FieldUsage
-  ) throws {
-    // The arms are read as for the labels that have masks, so that each means the same for all.
-    var masked = dataset
-    if lacksMasks, dataset.format.segments.isEmpty {
-      masked.format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    }
-    source = .custom(masked)
-    try addArms(fields, context: context, usage: &usage)
-    source = .custom(dataset)
-    let guided = arms.filter(\.usesMasks)
-    if lacksMasks, !guided.isEmpty {
-      omittedArms = guided.map(\.baseName).uniqued()
-      arms.removeAll(where: \.usesMasks)
-    }
+  /// A phrase for the labels that lack some arms, as this one does.
+  var omissionReason: String {
+    let masks = "with fewer than \(Self.minMaskCount) training masks"
+    guard source.customDataset?.lacksGroup == true else { return masks }
+    return "that the `group` does not reveal" + (source.format.backgroundClass == nil ? "" : ", or \(masks)")
+  }
+
+  private mutating func omitArms(of fields: DocumentFields, where isOmitted: (Arm) -> Bool) throws {
+    let omitted = arms.filter(isOmitted).map(\.baseName).uniqued()
+    omittedArms = omitted.isEmpty ? nil : omitted
+    arms.removeAll(where: isOmitted)
     guard !arms.isEmpty else {
-      throw fields.mapping.error(
-        "`\(name)` has fewer than \(Self.minMaskCount) training masks, which all arms need; add a baseline")
+      throw fields.mapping.error("no arm can be trained for `\(name)`, a label \(omissionReason); add a baseline")
     }
     // The images of the swap test differ by label, so that it would take far longer than all baselines together.
     if evaluation.swapTest == .auto, !arms.contains(where: \.usesMasks) { evaluation.swapTest = .never }
   }
 }
 
+extension CustomDataset {
+  /// Whether the group is a property of the images that only reveals other labels.
+  fileprivate var lacksGroup: Bool { settings.group != nil && format.groups == nil }
+
+  /// Returns the dataset as if it had masks, and the groups of another label unless it has its own.
+  fileprivate func completed(withMasks addsMasks: Bool, groupsOf other: CustomDataset) -> CustomDataset {
+    var dataset = self
+    if addsMasks, format.segments.isEmpty {
+      dataset.format.segments = [Segment(value: 1, name: "object", region: .inside)]
+    }
+    if lacksGroup {
+      dataset.format.groups = other.format.groups
+      dataset.group = other.group
+    }
+    return dataset
+  }
+}
+
 extension Arm {
+  fileprivate var usesGroups: Bool {
+    alternatives.flatMap(\.mitigations).contains {
+      [.groups, .counterexamples].contains($0.implementation.requirement)
+    }
+  }
+
   fileprivate var usesMasks: Bool {
     alternatives.flatMap(\.mitigations).contains { $0.implementation.requirement == .masks || $0.fill != nil }
   }
