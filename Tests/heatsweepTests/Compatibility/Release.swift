@@ -5,6 +5,7 @@ import TestKit
 enum Release: String, CaseIterable {
   case version1 = "1.0"
   case version2 = "2.0"
+  case version21 = "2.1"
 
   /// The folder with the archives of the fixtures, and their checksums.
   var folder: URL { repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/\(rawValue)") }
@@ -13,6 +14,7 @@ enum Release: String, CaseIterable {
     switch self {
     case .version1: 1
     case .version2: 2
+    case .version21: 3
     }
   }
 
