@@ -14,6 +14,11 @@ import Testing
     #expect(try !report.html().contains("--experiment"))
   }
 
+  @Test func `perfect result is shown as 100`() throws {
+    let rows = try #require(NullStudy(.labels, seed: 1, effect: 8).report.findings.table).rows
+    #expect(rows[1][4].hasPrefix("100.0"))
+  }
+
   @Test func `interim report has the table, but no finding`() throws {
     let report = study.interimReport
     let rows = try #require(report.findings.table).rows

@@ -124,7 +124,7 @@ struct LabelTable: Sendable {
     }
     func number(_ value: Double) -> String {
       // As in sentences, only a perfect result is 100.
-      String(format: "%.1f", value < 1 ? min(100 * value, 99.9) : 100)
+      NumberText.fixed(value < 1 ? min(100 * value, 99.9) : 100, 1)
     }
     func interval(_ estimate: Estimate) -> String {
       estimate.interval.map { "\(number($0.lower))–\(number($0.upper))" } ?? ""
