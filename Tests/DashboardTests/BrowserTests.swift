@@ -380,7 +380,7 @@ struct BrowserTests {
     server.publish(
       .conclusion(
         DashboardConclusion(
-          finding: "Models look at the heart.", caveats: ["Every test image is a copy of a training image."],
+          finding: "Models look at the heart.", caveats: ["Every `test` image is a copy of a training image."],
           report: "<!DOCTYPE html><style>\(style)</style><p>all of it</p>")))
     server.close()
     try browser.waitUntil(

@@ -47,6 +47,23 @@ import Testing
     #expect(!summary.properties.isEmpty && summary.properties.allSatisfy { ($0.interval?.lower ?? 1) < 0.6 })
   }
 
+  @Test func `images of a patient do not make their own brightness typical of their class`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      var random = RandomGenerator(seed: 1)
+      var lines = ["image,label,patient"]
+      // Class b is the brighter one, but one of its patients has the 30 darkest images.
+      for (number, level) in ((0..<80).map { 100 + $0 % 2 * 80 } + Array(repeating: 30, count: 30)).enumerated() {
+        let pixels = (0..<4096).map { _ in UInt8(level + number % 7 + random.uniform(below: 40)) }
+        try folder.write(PNGWriter.encode(pixels, width: 64, height: 64, as: .gray), to: "\(number).png")
+        lines.append("\(number).png,\(level == 100 ? "a" : "b"),p\(min(number, 80))")
+      }
+      try folder.write(Data(lines.joined(separator: "\n").utf8), to: "labels.csv")
+      let columns = try folder.prepare("table: labels.csv\nsplit: {folds: 3}").summary.screening.columns
+      #expect(columns.first { $0.name == "brightness" }?.imageCounts == [[40, 30], [0, 40]], "\(columns)")
+    }
+  }
+
   @Test func `sharpness, brightness and size of the images reveal their source`() throws {
     let blurred = try summary { classIndex, pixels, side in
       guard classIndex == 1 else { return }
@@ -211,6 +228,17 @@ import Testing
       let format = try #require(folder.survey().summary.properties.first { $0.kind == .format })
       #expect(abs(format.separation.auroc - 0.75) < 1e-6)
     }
+  }
+
+  @Test func `nearly equal values are not ranked in reverse`() throws {
+    var number = 0
+    let summary = try summary { classIndex, pixels, _ in
+      number += 1
+      let mean = pixels.reduce(0, +) / Double(pixels.count)
+      pixels = pixels.map { $0 - mean + (classIndex == 1 && number > 40 ? 180 : 100) }
+    }
+    let brightness = try #require(summary.properties.first { $0.kind == .brightness })
+    #expect(abs(brightness.separation.auroc - 0.75) < 1e-6)
   }
 
   @Test func `links have the properties of their files`() throws {

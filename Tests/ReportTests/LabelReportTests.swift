@@ -14,6 +14,15 @@ import Testing
     #expect(try !report.html().contains("--experiment"))
   }
 
+  @Test func `gain in the mean leaves out a label that has lost a model, and agrees with the other rows`() throws {
+    let studies = (1...).lazy.map { NullStudy(.labels, seed: $0, effect: 1.5, inAllLabels: true) }
+    let study = try #require(studies.prefix(20).first { $0.design.foldCount == 5 && $0.design.armCount == 2 })
+    let table = try #require(study.reportWithFailure.conclusions[0].labels)
+    let gain = try #require(table.meanDifferences.first)
+    let gains = table.rows.dropLast().map { $0.arms[1].auroc.value - $0.arms[0].auroc.value }
+    #expect(gain.labelCount == 5 && abs(gain.difference.value - gains.reduce(0, +) / 5) < 1e-9)
+  }
+
   @Test func `perfect result is shown as 100`() throws {
     let rows = try #require(NullStudy(.labels, seed: 1, effect: 8).report.findings.table).rows
     #expect(rows[1][4].hasPrefix("100.0"))

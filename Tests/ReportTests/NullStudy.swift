@@ -79,6 +79,14 @@ struct NullStudy {
   /// The report before the last trial has finished.
   var interimReport: StudyReport { report(of: records.dropLast()) }
 
+  /// The report if the last trial, which is one of the last label, has failed.
+  var reportWithFailure: StudyReport {
+    let failed = records.suffix(1).map {
+      TrialRecord(trial: $0.trial, state: .failed, result: nil, failure: nil, worker: "w", attempts: 1)
+    }
+    return report(of: records.dropLast() + failed)
+  }
+
   private func report(of records: [TrialRecord]) -> StudyReport {
     let folds = (0..<(design.foldCount ?? 1)).map { fold in list(images.filter { $0.part == fold }) }
     let others = images.filter { $0.part == nil }

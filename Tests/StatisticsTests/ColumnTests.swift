@@ -15,6 +15,20 @@ import Testing
     #expect(isClose(mutualInformation([[5, 0], [0, 5]]), 1) && mutualInformation([[2, 4], [3, 6]]) < 1e-12)
   }
 
+  @Test func `only an obvious association ends the permutations early`() {
+    let classes = (0..<200).map { $0 % 2 }
+    let test = AssociationTest(classes: classes, patients: Array(0..<200), columnCount: 2)
+    var random = RandomGenerator(seed: 1)
+    for (agreeingCount, expectedCount) in [(190, 100), (140, 399)] {
+      var count = 0
+      let isAssociated = test.isAssociated(classes.enumerated().map { $0 < agreeingCount ? $1 : 1 - $1 }) { size in
+        count += 1
+        return random.permutation(of: size)
+      }
+      #expect(isAssociated && count == expectedCount)
+    }
+  }
+
   @Test func `each value has a contrast, and of two values the rarer one`() {
     let marked = ColumnContrast.all(counts: Self.marks)
     #expect(marked.map(\.value) == [1] && marked.map(\.favoredClasses) == [[0, 1]])

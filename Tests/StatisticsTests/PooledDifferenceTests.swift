@@ -165,17 +165,36 @@ import Testing
     let metric = try #require(LinearizedMetric(meanOf: (0..<400).map { $0 % 5 == 0 ? 0 : 1 }))
     let label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 400)
     let means = [0, 400].map {
-      ModelScores.mean(of: [label, label], patients: [Array(0..<400), Array($0..<$0 + 400)])
+      ModelScores.averaging([label, label], patients: [Array(0..<400), Array($0..<$0 + 400)])?.mean()
     }
     let widths = ([label.mean()] + means).compactMap { $0?.interval }.map { $0.upper - $0.lower }
     #expect(abs(widths[1] / widths[0] - 1) < 1e-9 && abs(widths[2] / widths[0] - 0.5.squareRoot()) < 0.01)
+  }
+
+  @Test func `label that lacks a fold counts as much as the others`() throws {
+    let labels = [[0: 0.9, 1: 0.8, 2: 0.4], [0: 0.4, 1: 0.6]].map { ModelScores(values: $0, foldCount: 3) }
+    #expect(isClose(try #require(ModelScores.averaging(labels, patients: [[], []])?.mean()).value, 0.6))
+  }
+
+  @Test func `patients who are alone in their folds add their variance to a mean of labels`() throws {
+    // The errors of the two labels are in different folds, so that the means of all folds are equal.
+    let labels = [0, 1].map { label in
+      let folds = (0..<10).map { fold in
+        (fold, LinearizedMetric(meanOf: (0..<10).map { $0 == fold ? Double((fold + label) % 2) : nil }))
+      }
+      return ModelScores(
+        byReplicate: Dictionary(uniqueKeysWithValues: folds).compactMapValues(\.self), foldCount: 10, patientCount: 10)
+    }
+    let scores = try #require(ModelScores.averaging(labels, patients: [Array(0..<10), Array(10..<20)]))
+    let mean = try #require(LinearizedMetric.mean(scores.byReplicate.valuesInKeyOrder))
+    #expect(isClose(mean.influences.reduce(0) { $0 + $1 * $1 }, 0.5 * 0.5 / 20))
   }
 
   @Test func `perfect mean over rare labels is uncertain`() throws {
     let metric = try #require(LinearizedMetric(meanOf: (0..<300).map { _ in 1 }))
     var label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 300)
     label.strata = [297, 3]
-    let interval = ModelScores.mean(of: [label, label], patients: [Array(0..<300), Array(0..<300)])?.interval
+    let interval = ModelScores.averaging([label, label], patients: [Array(0..<300), Array(0..<300)])?.mean()?.interval
     #expect(try #require(interval).lower < 0.8)
   }
 

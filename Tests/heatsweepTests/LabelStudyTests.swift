@@ -1,4 +1,5 @@
 import Conclusions
+import Dashboard
 import Foundation
 import Images
 import Networks
@@ -60,7 +61,17 @@ extension EndToEndTests {
       #expect(abs(table.means[0].auroc.value - table.rows.map(\.arms[0].auroc.value).reduce(0, +) / 3) < 1e-9)
       #expect(report.caveats[0].contains("`rare`") && report.caveats[1].contains("`vague`"))
 
+      let link = try PrintedLink(of: sandbox.start(["status", "output", "--web", "0"]))
+      func waitForTable(on testSet: String) throws {
+        try eventually("the live page shows the labels on \(testSet)") {
+          let labels = try? DashboardState(json: Data(link.get("/api/state").body.utf8)).labels
+          return labels?.caption.contains(testSet) == true && labels?.rows.count == 5
+        }
+      }
+
+      try waitForTable(on: "the internal test set")
       try sandbox.succeed("test", "output", "new/labels.csv")
+      try waitForTable(on: "“")
       try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "models")
       let partial = try sandbox.start(["export", "output", "--arm", "arm0", "--output", "models"])
       #expect(try partial.waitForExit() != 0 && partial.errors.contains("would be mixed with the new models"))

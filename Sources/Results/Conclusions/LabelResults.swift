@@ -22,7 +22,8 @@ package struct LabelResults: Codable, Sendable, Equatable {
     package let arms: [Cell]
   }
 
-  /// A significant difference of an arm from the reference, in the mean over the labels that both have.
+  /// A significant difference of an arm from the reference, in the mean over the labels for which both have all their
+  /// models.
   package struct MeanDifference: Codable, Sendable, Equatable {
     package let arm: String
     package let reference: String
@@ -70,7 +71,9 @@ package struct LabelResults: Codable, Sendable, Equatable {
       let arms = tested.compactMap { $0[named: first.name] }
       guard arms.count == tested.count else { return nil }
       let patients = Self.patients(of: arms)
-      return cell(first.name) { metric in ModelScores.mean(of: arms.map { $0.scores(of: metric) }, patients: patients) }
+      return cell(first.name) { metric in
+        ModelScores.averaging(arms.map { $0.scores(of: metric) }, patients: patients)?.mean()
+      }
     }
     let others = comparesArms ? tested.flatMap { $0.dropFirst().map(\.name) }.uniqued() : []
     let testCount = others.count * (experiments.count + metrics.count)
@@ -85,12 +88,19 @@ package struct LabelResults: Codable, Sendable, Equatable {
     }
   }
 
-  /// - Parameter comparisons: one per label, of the same arms by the same metric.
-  private static func significantMean(of comparisons: [ArmComparison]) -> MeanDifference? {
+  /// - Parameter all: one per label, of the same arms by the same metric.
+  private static func significantMean(of all: [ArmComparison]) -> MeanDifference? {
+    // A mean in the place of a lost model would hide how much the models scatter.
+    let replicates = all.map { comparison in
+      [comparison.arm, comparison.reference].map { Set($0.scores(of: comparison.metric).byReplicate.keys) }
+    }
+    let complete = replicates.max { $0.joined().count < $1.joined().count }
+    let comparisons = zip(all, replicates).filter { $1 == complete }.map(\.0)
+    let areLossesUnequal = all.contains {
+      $0.arm.hasLostManyMoreModels(than: $0.reference) || $0.reference.hasLostManyMoreModels(than: $0.arm)
+    }
     guard let first = comparisons.first, comparisons.count > 1, comparisons.allSatisfy(\.describesArms),
-      !comparisons.contains(where: {
-        $0.arm.hasLostManyMoreModels(than: $0.reference) || $0.reference.hasLostManyMoreModels(than: $0.arm)
-      })
+      !areLossesUnequal
     else { return nil }
     let patients = patients(of: comparisons.map(\.reference))
     let scores = [comparisons.map(\.arm), comparisons.map(\.reference)].compactMap { arms in

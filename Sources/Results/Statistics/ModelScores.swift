@@ -98,30 +98,25 @@ package struct ModelScores: Sendable {
     return Estimate(value: value, interval: ConfidenceInterval(lower: lower, upper: upper, confidence: 0.95))
   }
 
-  /// Returns the mean over several tasks, such as labels, with its 95 % interval. A patient's influences on all tasks
-  /// are added before they are squared, so that the interval allows for errors that tasks have in common.
+  /// Returns the scores of the mean over several tasks, such as labels; `nil` without tasks.
+  ///
+  /// A patient's influences on all tasks are added before they are squared, which allows for errors that tasks have in
+  /// common. A task that lacks a fold or a seed takes part in it with its mean, so that all tasks count equally.
   /// - Parameter patients: for each task, the number among all tasks of each of its patients.
-  package static func mean(of tasks: [ModelScores], patients: [[Int]]) -> Estimate? {
-    guard var all = tasks.first, tasks.count > 1 else { return tasks.first?.mean() }
-    let means = zip(tasks, patients).compactMap { LinearizedMetric.mean($0.units.valuesInKeyOrder)?.clustered(by: $1) }
-    all.byReplicate = LinearizedMetric.mean(means).map { [0: $0] } ?? [:]
+  package static func averaging(_ tasks: [ModelScores], patients: [[Int]]) -> ModelScores? {
+    guard var all = tasks.first, tasks.count > 1 else { return tasks.first }
+    let unitsByTask = zip(tasks, patients).map { task, patients in task.units.mapValues { $0.clustered(by: patients) } }
+    all.byReplicate = [:]
+    for key in Set(unitsByTask.flatMap(\.keys)) {
+      let mean = LinearizedMetric.mean(unitsByTask.compactMap { $0[key] ?? .mean($0.valuesInKeyOrder) })
+      // Without weights, the folds are not collapsed a second time.
+      all.byReplicate[key] = mean.map { LinearizedMetric(value: $0.value, influences: $0.influences) }
+    }
     all.patientCount = tasks.map(\.patientCount).max() ?? 0
     // The rare classes of all tasks together limit the precision, and each task is another look at a patient.
     let rareCount = tasks.reduce(0) { $0 + ($1.strata.min() ?? 0) }
     all.strata = rareCount > 0 ? [rareCount, all.patientCount] : []
     all.imagesPerPatient *= Double(tasks.count)
-    return all.mean()
-  }
-
-  /// Returns the mean over several tasks for each fold or seed that all of them have, for a `PooledDifference`.
-  /// - Parameter patients: for each task, the number among all tasks of each of its patients.
-  package static func averaging(_ tasks: [ModelScores], patients: [[Int]]) -> ModelScores? {
-    guard var all = tasks.max(by: { $0.sampleSize.effectiveCount < $1.sampleSize.effectiveCount }) else { return nil }
-    let units = zip(tasks, patients).flatMap { task, patients in
-      task.meansByFold.map { ($0, [$1.clustered(by: patients)]) }
-    }
-    all.byReplicate = Dictionary(units, uniquingKeysWith: +).filter { $1.count == tasks.count }.compactMapValues(
-      LinearizedMetric.mean)
     all.areStable = tasks.allSatisfy(\.areStable)
     all.areDeterministic = tasks.allSatisfy(\.areDeterministic)
     return all

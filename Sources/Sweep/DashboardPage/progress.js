@@ -32,7 +32,11 @@ const drawConclusion = () => {
   setText(byID("study"), conclusion ? study.name : "");
   if (isNew) {
     shownReport = conclusion.report;
-    byID("caveats").replaceChildren(...conclusion.caveats.map((text) => createElement("li", "", text)));
+    byID("caveats").replaceChildren(...conclusion.caveats.map((text) => {
+      const item = createElement("li");
+      item.append(...text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? createElement("code", "", part) : part)));
+      return item;
+    }));
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }
   setText(byID("recommendation"), conclusion?.sentences.join(" ") ?? "");

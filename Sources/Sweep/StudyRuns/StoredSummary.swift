@@ -66,5 +66,5 @@ struct StoredChoices: Decodable {
 private func decodeSummary<Part: Decodable>(in directory: URL) -> Part? {
   let decoder = JSONDecoder()
   decoder.keyDecodingStrategy = .convertFromSnakeCase
-  return try? decoder.decode(Part.self, from: Data(contentsOf: directory.appending(path: "summary.json")))
+  return try? decoder.decode(Part.self, from: Data(contentsOf: OutputEntry.summary.url(in: directory)))
 }

@@ -86,8 +86,9 @@ package struct ImageListing {
     let maskedCount = records.count { !$0.masks.isEmpty }
     let fields = (layout.perImageFields + FieldName.attributes).uniqued()
     let rows = fields.map { ["  {\($0)}", values(of: $0).description] }.filter { !$0[1].isEmpty }
-    return layout.summaryLines + [
+    // The table of labels counts their own masks.
+    let title =
       maskedCount == 0 && layout.labelRule.policy != nil ? "\(files):" : "\(files), \(maskedCount) with a mask:"
-    ] + TextTable(rows, textColumns: 2).lines
+    return layout.summaryLines + [title] + TextTable(rows, textColumns: 2).lines
   }
 }

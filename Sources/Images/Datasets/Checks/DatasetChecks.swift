@@ -35,7 +35,7 @@ final class DatasetChecks {
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites,
       checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
-      checkUnusedSplits, checkOtherTables, checkSpreadsheetDamage,
+      checkUnusedSplits, checkSpreadsheetDamage,
     ]
     for check in checks {
       check()

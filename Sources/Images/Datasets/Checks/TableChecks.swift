@@ -4,14 +4,16 @@ import Images
 
 /// Checks that what a table says about splits and patients is not lost.
 extension DatasetChecks {
-  private var isSplitAtRandom: Bool {
-    manifest.randomSplits.count == DatasetSplit.allCases.count && settings.folds?.areGiven != true
+  /// Warns of all that divides the images, if these are divided at random instead.
+  func checkUnusedSplits() {
+    guard manifest.randomSplits.count == DatasetSplit.allCases.count, settings.folds?.areGiven != true else { return }
+    checkTestLists()
+    checkOwnColumns()
+    checkOtherTables()
   }
 
-  /// Warns of columns that divide the images, if these are divided at random instead.
-  func checkUnusedSplits() {
-    guard isSplitAtRandom else { return }
-    // Pascal VOC and NIH list their test images in a text file.
+  /// Pascal VOC and NIH list their test images in a text file.
+  private func checkTestLists() {
     let root = settings.source.layout?.root
     let folders = [
       root, manifest.entries.first?.pixels.files.first?.deletingLastPathComponent().deletingLastPathComponent().path,
@@ -22,6 +24,9 @@ extension DatasetChecks {
         isSerious: true, "The test set of `\(list)` is not used, and images are split at random.",
         details: "To compare with published results, list the images in a table with a column `split`.")
     }
+  }
+
+  private func checkOwnColumns() {
     for (index, name) in manifest.columnNames.others.enumerated() {
       let cells = Set(samples.compactMap { $0.cells.dropFirst(index).first })
       let values = Set(cells.compactMap(TextNormalization.normalizedValue))
@@ -41,9 +46,9 @@ extension DatasetChecks {
     }
   }
 
-  /// Warns of the splits and patients in the tables beside that of the dataset, if its images are divided at random.
-  func checkOtherTables() {
-    guard isSplitAtRandom, let path = settings.source.layout?.table?.path else { return }
+  /// Warns of the splits and patients in the tables beside that of the dataset.
+  private func checkOtherTables() {
+    guard let path = settings.source.layout?.table?.path else { return }
     let hasPatients = manifest.entries.contains(where: \.patient.isNamed)
     for table in SiblingTable.all(beside: path, of: manifest.entries) {
       let name = quoted(table.name)

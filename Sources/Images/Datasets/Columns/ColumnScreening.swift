@@ -142,8 +142,7 @@ extension ColumnScreening {
         "Columns with a single value per class, so that nothing can be tested",
         columns.filter { $0.isNamed && !$0.variesWithinClass }.map(\.name)),
       line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
-      line(
-        "Not shown to be associated with the class", unrelated.map(\.name)),
+      line("Not shown to be associated with the class", unrelated.map(\.name)),
       line("Not screened (constant, identifiers or free text)", unscreened),
     ]
     let tables = testable.map { column in

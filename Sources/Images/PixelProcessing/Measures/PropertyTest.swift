@@ -51,6 +51,15 @@ package struct PropertyTest {
     let properties: ImageProperties
   }
 
+  /// What the neighbors of an image say about its class.
+  private struct Vote {
+    /// The fraction of each class that is among the neighbors from other patients.
+    let fractions: [Double]
+
+    /// A hash of all neighbors, with those of the image's own patient.
+    let neighborhood: Int
+  }
+
   /// - Parameter randomSplits: the splits that were sampled from the same images. If the training images are among
   ///   them, the others differ from these only by chance, and count as training images.
   package init(
@@ -106,7 +115,7 @@ package struct PropertyTest {
       MeasuredImage(classIndex: 0, patient: patients[images[$0].patient] ?? -1, properties: properties(of: images[$0]))
     }
     let votes = votes(for: measuredImages, from: measured(imagesByClass), by: property)
-    return averagingTies(votes, of: measuredImages, by: property).map { fractions in
+    return averagingTies(votes).map { fractions in
       samples[imagesByClass[fractions.indices.max { fractions[$0] < fractions[$1] } ?? 0][0]].classIndex
     }
   }
@@ -144,22 +153,20 @@ package struct PropertyTest {
   ) -> ClassifierPredictions? {
     guard !tested.isEmpty else { return nil }
     let votes = votes(for: tested, from: chosen, by: property)
-    let predicted = votes.enumerated().map { position, fractions in
+    let predicted = votes.map(\.fractions).enumerated().map { position, fractions in
       // If classes are about equally likely, the choice must not favor any.
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
       return best[position % best.count]
     }
     return ClassifierPredictions(
       classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: predicted,
-      logits: averagingTies(votes, of: tested, by: property).joined().map { Float(log($0 + 1e-3)) })
+      logits: averagingTies(votes).joined().map { Float(log($0 + 1e-3)) })
   }
 
-  /// An image is missing from the votes for its own class, which would rank images of equal value in reverse.
-  private func averagingTies(_ original: [[Double]], of tested: [MeasuredImage], by property: ImageProperty)
-    -> [[Double]]
-  {
-    var votes = original
-    let ties = Dictionary(grouping: tested.indices) { tested[$0].properties.values[property] }.values
+  /// An image is missing from the votes for its own class, which would rank images with the same neighbors in reverse.
+  private func averagingTies(_ original: [Vote]) -> [[Double]] {
+    var votes = original.map(\.fractions)
+    let ties = Dictionary(grouping: original.indices) { original[$0].neighborhood }.values
     for members in ties where members.count >= Self.minPatients {
       let mean = (0..<classCount).map { index in members.reduce(0) { $0 + votes[$1][index] } / Double(members.count) }
       for member in members {
@@ -169,10 +176,7 @@ package struct PropertyTest {
     return votes
   }
 
-  /// Returns for each image the fraction of each class that is among its neighbors.
-  private func votes(for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty)
-    -> [[Double]]
-  {
+  private func votes(for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty) -> [Vote] {
     let classes = chosen.map(\.classIndex)
     let patients = chosen.map(\.patient)
     // Arrays and volumes lack the properties of image files.
@@ -186,12 +190,13 @@ package struct PropertyTest {
       var distances = [Double](repeating: .infinity, count: chosen.count)
       // The distances to the nearest neighbors, in ascending order.
       var nearest = [Double](repeating: .infinity, count: Self.neighborCount)
-      for other in chosen.indices where patients[other] != patient {
+      for other in chosen.indices {
         var distance = 0.0
         for dimension in 0..<dimensions {
           distance += abs(own[dimension] - values[other * dimensions + dimension])
         }
         distances[other] = distance
+        guard patients[other] != patient else { continue }
         classSizes[classes[other]] += 1
         guard distance < nearest[Self.neighborCount - 1] else { continue }
         nearest.removeLast()
@@ -201,10 +206,12 @@ package struct PropertyTest {
       let radius = nearest[Self.minTieCount - 1] == 0 ? 0 : nearest[Self.neighborCount - 1]
       let maxDistance = min(max(radius, 1), .greatestFiniteMagnitude)
       var counts = [Double](repeating: 0, count: classCount)
+      var neighborhood = Hasher()
       for other in chosen.indices where distances[other] <= maxDistance {
-        counts[classes[other]] += 1
+        neighborhood.combine(other)
+        if patients[other] != patient { counts[classes[other]] += 1 }
       }
-      return zip(counts, classSizes).map { $0 / max($1, 1) }
+      return Vote(fractions: zip(counts, classSizes).map { $0 / max($1, 1) }, neighborhood: neighborhood.finalize())
     }
   }
 }

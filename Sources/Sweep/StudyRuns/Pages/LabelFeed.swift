@@ -1,3 +1,4 @@
+import Cluster
 import Dashboard
 import Foundation
 import Report
@@ -16,7 +17,7 @@ struct LabelFeed {
 
   mutating func updates() -> [DashboardUpdate] {
     guard directory.study.experiments.contains(where: { $0.source.labelCount > 1 }) else { return [] }
-    let path = directory.url.appending(path: "summary.json").path
+    let path = OutputEntry.summary.url(in: directory.url).path
     let date = try? FileManager.default.attributesOfItem(atPath: path)[.modificationDate] as? Date
     guard date != shownDate else { return [] }
     shownDate = date
