@@ -146,6 +146,59 @@ extension ImageFolder {
     }
   }
 
+  @Test(arguments: 0..<6) func `any mixture of separators gives the same labels`(seed: UInt64) throws {
+    try ImageFolder.withNoise(Self.names) { folder in
+      var random = RandomGenerator(seed: seed)
+      let separators = random.permutation(of: 5).map { ["|", "; ", ",", "/", " + "][$0] }
+      let names = ["Edema", "Mass", "Pleural Effusion"]
+      let rows = zip(Self.numbers, Self.names).map { number, file in
+        let own = names.indices.filter { number >> $0 & 1 == 1 }.map { names[$0] }
+        return "\(file),\"\(own.joined(separator: separators[random.uniform() < 0.2 ? 1 : 0]))\""
+      }
+      try folder.write("image,label", rows, to: "t.csv")
+      let manifest = try settings("table: t.csv\nlabels: all", in: folder.url).manifest()
+      #expect(manifest.labels == names && manifest.entries.count { $0.labels["Mass"] == .present } == 30)
+    }
+  }
+
+  @Test(arguments: [
+    ["label", "mass;pleural effusion", "mass"], ["label", "Pleural_Effusion Mass", "Mass"],
+    ["label", "Mass/Pleural Effusion", "Mass"], ["Pleural_Effusion", "x", ""],
+    ["Mass,pleural effusion,diagnosis", "1,1,Mass", "1,0,Mass"], ["label,Mass", "Mass|Pleural Effusion,1", "Mass,1"],
+  ])
+  func `test set is read by the labels of the models`(lines: [String]) throws {
+    try ImageFolder.withNoise(Self.names) { folder in
+      try write(.rowPerBox, to: folder)
+      let settings = try settings("table: boxes.csv\nlabels: all", in: folder.url)
+      let model = Preprocessing(settings, format: try dataset(of: "Mass", settings).test.format)
+      try folder.write("image,\(lines[0])", zip(Self.names, lines.dropFirst()).map { "\($0),\($1)" }, to: "new.csv")
+      let shared = model.shared(byLabels: ["Mass", "Pleural Effusion"])
+      let list = try ImageList(ExternalDataset(path: folder.url.appending(path: "new.csv").path), for: shared)
+      let labels = try shared.read(list, allowsMismatch: false) { _ in }.labels
+      #expect(labels.map { $0["Pleural Effusion"] == .present } == [true, false])
+    }
+  }
+
+  @Test func `what a table says in vain is named`() throws {
+    try ImageFolder.withNoise(Self.names + ["right.png"]) { folder in
+      func write(trainingSplit: String) throws {
+        let rows = zip(Self.numbers, Self.names).map { number, file in
+          let cells = [number % 2, number % 3 / 2, number % 9 / 4, number % 25, number / 2, number % 5].map(String.init)
+          return ([file, "right.png", number < 140 ? trainingSplit : "test"] + cells).joined(separator: ",")
+        }
+        try folder.write("image,right,split,Mass,Edema,Scar,scanner_id,StudyInstanceUID,fold", rows, to: "t.csv")
+      }
+
+      try write(trainingSplit: "train")
+      let text = try folder.prepare("table: t.csv\nlabels: all").summary.text
+      for part in ["images of the column `right`", "`Scar` is no label", "UID` the patient", "`fold` is not used"] {
+        #expect(text.contains(part))
+      }
+      try write(trainingSplit: "")
+      #expect(message { _ = try folder.survey() }?.contains("line 2: column `split`") == true)
+    }
+  }
+
   @Test(arguments: ["#REF!", "2"]) func `damaged cell is named, and costs its label one image`(cell: String) throws {
     try ImageFolder.withNoise(Self.names) { folder in
       let label = "Age-related macular degeneration"

@@ -190,6 +190,22 @@ import Testing
     #expect(isClose(mean.influences.reduce(0) { $0 + $1 * $1 }, 0.5 * 0.5 / 20))
   }
 
+  @Test func `only positive of a label makes a mean uncertain`() throws {
+    // The rank of one positive is uniform under the null hypothesis, and its influence is 0.
+    func scores(_ rank: Double) throws -> ModelScores {
+      let labels = [(rank, 1), (0.5, 500), (0.5, 500), (0.5, 500)].map { value, count in
+        var label = ModelScores(
+          byReplicate: [0: LinearizedMetric(value: value, influences: [0.01])], foldCount: nil, patientCount: 1000)
+        label.strata = [1000 - count, count]
+        return label
+      }
+      return try #require(ModelScores.averaging(labels, patients: [[0], [1], [2], [3]]))
+    }
+
+    #expect(try #require(scores(0.95).mean()?.interval).lower < 0.5)
+    #expect(try #require(PooledDifference(scores(0.9), minus: scores(0.2), isMatched: true)).p > 0.05)
+  }
+
   @Test func `perfect mean over rare labels is uncertain`() throws {
     let metric = try #require(LinearizedMetric(meanOf: (0..<300).map { _ in 1 }))
     var label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 300)

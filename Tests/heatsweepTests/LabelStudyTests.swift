@@ -60,6 +60,7 @@ extension EndToEndTests {
       #expect(table.rows[1].arms.allSatisfy { $0.auroc.value > 0.9 }, "\(table.rows[1])")
       #expect(abs(table.means[0].auroc.value - table.rows.map(\.arms[0].auroc.value).reduce(0, +) / 3) < 1e-9)
       #expect(report.caveats[0].contains("`rare`") && report.caveats[1].contains("`vague`"))
+      #expect(try report.html().contains("left out: <code>rare</code>"))
 
       let link = try PrintedLink(of: sandbox.start(["status", "output", "--web", "0"]))
       func waitForTable(on testSet: String) throws {
@@ -85,6 +86,20 @@ extension EndToEndTests {
           #expect(both.count == 2 && abs(both[0] - both[1]) < 1e-3 && row["heatmap_\(label)"] != nil, "\(both)")
         }
       }
+
+      // In a folder per label, an image with two labels has two copies.
+      let rows = try sandbox.rows("new/labels.csv").map { ($0["image"] ?? "", $0["label"] ?? "") }
+      for (file, label) in rows where !label.isEmpty {
+        let folder = sandbox.root.appending(path: "sorted/\(label)")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        try FileManager.default.copyItem(
+          at: sandbox.root.appending(path: "new/\(file)"), to: folder.appending(path: file))
+      }
+      try sandbox.succeed("test", "output", "sorted")
+      let sorted = try #require(StudyDirectory(sandbox.output).report().conclusions[0].labels)
+      #expect(
+        sorted.testSet == "sorted"
+          && sorted.rows.allSatisfy { row in row.positiveCount == rows.count { $1 == row.label } })
     }
 
     @Test func `frame is the group of the label that it reveals, and no label is tested on patients of another`() throws

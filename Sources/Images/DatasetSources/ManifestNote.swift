@@ -16,6 +16,9 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
 
     /// Different spellings of a patient ID are merged into one patient.
     case mergedPatients
+
+    /// The cells of a multi-label table are not taken as they are written.
+    case interpretedLabels
   }
 
   package let message: SensitiveText

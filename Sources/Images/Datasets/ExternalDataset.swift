@@ -116,7 +116,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
     let listed = try settings.labeledImages(
-      patientPatterns: model.patientPatterns, patientRule: patients)
+      patientPatterns: model.patientPatterns, patientRule: patients,
+      knownLabels: training.label.map { [$0] } ?? model.labels)
     var manifest = try settings.addingMaskClasses(to: listed)
     manifest.foundLayout = stated
     if let policy = training.labelPolicy {

@@ -16,11 +16,7 @@ struct LabelProposal {
   /// - Parameter replacesNumbers: whether the classes would otherwise be numbers in paths, to which any label is
   ///   preferred.
   static func best(in folder: String, tables: [String], replacesNumbers: Bool) -> LabelProposal? {
-    let listed = tables.prefix(maxTableCount).compactMap { path -> LabelProposal? in
-      var detector = ColumnDetector(path: path)
-      guard let columns = ColumnDetector.wellKnownColumns(in: path) ?? detector?.columns() else { return nil }
-      return LabelProposal(.table(path, columns: columns), annotations: nil)
-    }
+    let listed = layouts(of: tables).compactMap { LabelProposal($0, annotations: nil) }
     if var largest = listed.max(by: { $0.manifest.entries.count < $1.manifest.entries.count }),
       replacesNumbers || largest.hasSeveralLabelsPerImage
     {
@@ -36,6 +32,21 @@ struct LabelProposal {
     layout.table = nil
     return annotations(in: folder).lazy.compactMap { LabelProposal(layout, annotations: $0) }
       .first { replacesNumbers || $0.hasSeveralLabelsPerImage || $0.manifest.labels.count == 1 }
+  }
+
+  /// Throws the error that keeps a table with a column per label from being read.
+  static func validate(tables: [String]) throws {
+    for var layout in layouts(of: tables) {
+      layout.labelRule = .several(LabelPolicy())
+      if let listing = try? ImageListing(layout), listing.hasLabelColumns { _ = try listing.manifest() }
+    }
+  }
+
+  private static func layouts(of tables: [String]) -> [DatasetLayout] {
+    tables.prefix(maxTableCount).compactMap { path in
+      var detector = ColumnDetector(path: path)
+      return (ColumnDetector.wellKnownColumns(in: path) ?? detector?.columns()).map { .table(path, columns: $0) }
+    }
   }
 
   /// Fails unless some label has enough images.

@@ -26,6 +26,9 @@ package struct LayoutProposal {
     guard areNumbers || classes?.hasStatedClasses != true,
       let labeled = LabelProposal.best(in: folder, tables: Self.tables(in: folder), replacesNumbers: areNumbers)
     else {
+      if classes?.manifest.entries.allSatisfy(\.label.isEmpty) != false {
+        try LabelProposal.validate(tables: Self.tables(in: folder))
+      }
       self = try withClasses.get()
       return
     }

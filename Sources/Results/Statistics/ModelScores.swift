@@ -16,6 +16,9 @@ package struct ModelScores: Sendable {
   package var strata: [Int] = []
   package var imagesPerPatient = 1.0
 
+  /// The number of tasks, such as labels, whose mean the metric is.
+  private var taskCount = 1
+
   /// Whether all models that learn from the same images are identical, so that replicates add nothing.
   package var areDeterministic = false
 
@@ -43,7 +46,7 @@ package struct ModelScores: Sendable {
   }
 
   package var sampleSize: SampleSize {
-    SampleSize(patientCount: patientCount, strata: strata, imagesPerPatient: imagesPerPatient)
+    SampleSize(patientCount: patientCount, strata: strata, imagesPerPatient: imagesPerPatient, taskCount: taskCount)
   }
 
   /// Whether each patient has helped to train the models that test the others.
@@ -113,10 +116,9 @@ package struct ModelScores: Sendable {
       all.byReplicate[key] = mean.map { LinearizedMetric(value: $0.value, influences: $0.influences) }
     }
     all.patientCount = tasks.map(\.patientCount).max() ?? 0
-    // The rare classes of all tasks together limit the precision, and each task is another look at a patient.
-    let rareCount = tasks.reduce(0) { $0 + ($1.strata.min() ?? 0) }
-    all.strata = rareCount > 0 ? [rareCount, all.patientCount] : []
-    all.imagesPerPatient *= Double(tasks.count)
+    // The rarer class of a task limits both. Its patients may be too few to show their variance.
+    all.strata = tasks.compactMap { $0.strata.min() }.flatMap { [$0, $0] }
+    all.taskCount = tasks.count
     all.areStable = tasks.allSatisfy(\.areStable)
     all.areDeterministic = tasks.allSatisfy(\.areDeterministic)
     return all

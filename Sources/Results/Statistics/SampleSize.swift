@@ -8,12 +8,16 @@ package struct SampleSize: Sendable {
   /// The number of all patients, some of whom may be in several strata.
   private let total: Int
   private let imagesPerPatient: Double
+  private let taskCount: Int
 
   /// With fewer patients, even a sign test in which all agree is not significant.
   package static let minPatientCount = 6
 
-  /// - Parameter strata: the number of patients in each; empty if every patient counts the same.
-  package init(patientCount: Int, strata: [Int] = [], imagesPerPatient: Double = 1) {
+  /// - Parameters:
+  ///   - strata: the number of patients in each; empty if every patient counts the same.
+  ///   - taskCount: the number of tasks, such as labels, each of which is another look at a patient.
+  package init(patientCount: Int, strata: [Int] = [], imagesPerPatient: Double = 1, taskCount: Int = 1) {
+    self.taskCount = taskCount
     total = max(patientCount, 1)
     self.imagesPerPatient = max(imagesPerPatient, 1)
     let sorted = strata.filter { $0 > 0 }.sorted()
@@ -22,14 +26,18 @@ package struct SampleSize: Sendable {
   }
 
   /// The number of equally weighted patients that would be as precise (Kish, Survey Sampling, 1965).
-  package var effectiveCount: Int {
+  package var effectiveCount: Int { min(observationCount, total) }
+
+  /// The same, if a patient counts once for each task.
+  private var observationCount: Int {
     let count = Double(counts.count * counts.count) / counts.reduce(0) { $0 + 1 / Double($1) }
-    return min(Int(count.rounded()), total)
+    return min(Int(count.rounded()), total * taskCount)
   }
 
   /// The number of independent observations that the images can be worth if their patients agree.
   var maxIndependentCount: Double {
-    Double(effectiveCount) * (effectiveCount < Self.minPatientCount ? 1 : imagesPerPatient.squareRoot())
+    effectiveCount < Self.minPatientCount
+      ? Double(effectiveCount) : Double(observationCount) * imagesPerPatient.squareRoot()
   }
 
   /// Returns the smallest half-width of the 95 % interval of a difference.

@@ -11,7 +11,7 @@ package struct ImageLabels: Sendable, Equatable {
       // Spreadsheets write numbers in many ways, such as `1,0` and `1.00`.
       let number = decimalNumber(trimmed(cell)).flatMap(Int.init(exactly:))
       switch number.map(String.init) ?? TextNormalization.normalizedValue(cell) {
-      case "1", "yes", "true": self = .present
+      case "1", "yes", "true", "x": self = .present
       case "0", "no", "false": self = .absent
       case "-1", "uncertain": self = .uncertain
       case nil: self = trimmed(cell).isEmpty ? .blank : .uncertain

@@ -5,28 +5,33 @@ struct LabelColumns {
   /// A column with more cells of another kind is no label.
   private static let maxDamagedFraction = 0.02
 
-  /// A sentence about each column with damaged cells, which count as uncertain.
-  private(set) var notes: [ManifestNote] = []
+  /// A sentence about each column with damaged cells.
+  private(set) var notes: [SensitiveText] = []
 
   private var columns: [(name: String, index: Int)] = []
   private var valuesByCell: [String: ImageLabels.Value] = [:]
 
-  /// Fails if the table has a column `label`, or no such columns except those with another meaning, such as sex.
-  init?(of table: MetadataTable) {
-    guard table.columns[FieldName.label] == nil else { return nil }
-    for index in table.unusedColumns {
-      let name = trimmed(table.csv.columns[index])
+  /// Fails if the table has no such columns except those with another meaning, such as sex.
+  /// - Parameter known: the labels of the models that are tested; empty for training images.
+  init?(of table: MetadataTable, known: [String]) {
+    // The second of two columns is taken for the field `label`, whatever its name.
+    for index in table.unusedColumns + [table.columns[FieldName.label]].compactMap(\.self) {
+      let title = trimmed(table.csv.columns[index])
+      let name = MultiLabel.label(spelled: title, among: known) ?? title
       let cells = Set(table.csv.rows.map { $0.cells[index] })
       let others = cells.filter { ImageLabels.Value(cell: $0) == nil }
       let damaged = others.isEmpty ? [] : table.csv.rows.filter { others.contains($0.cells[index]) }
       let filledCount = table.csv.rows.count { !$0.cells[index].isEmpty }
-      guard Double(damaged.count) <= Self.maxDamagedFraction * Double(filledCount), !names.contains(name) else {
-        continue
-      }
+      guard !names.contains(name), 2 * damaged.count <= filledCount else { continue }
       if let row = damaged.first {
-        let example: SensitiveText = "\(names: quoted(row.cells[index])) in line \(row.line)"
-        notes.append(
-          "Cells of \(quoted(name)) that are not 1, 0 or -1 count as uncertain: \(damaged.count), such as \(example).")
+        let example: SensitiveText = "\(damaged.count), such as \(names: quoted(row.cells[index])) in line \(row.line)"
+        guard Double(damaged.count) <= Self.maxDamagedFraction * Double(filledCount) else {
+          if MultiLabel.isFinding(column: name) {
+            notes.append("\(quoted(name)) is no label, since too many cells are not 1, 0 or -1: \(example).")
+          }
+          continue
+        }
+        notes.append("Cells of \(quoted(name)) that are not 1, 0 or -1 count as uncertain: \(example).")
       }
       columns.append((name, index))
       for cell in cells {

@@ -21,6 +21,16 @@ package enum MultiLabel {
     return isFinding(label: column) && isOwnMeaning && !ColumnMeaning.namesSplits(column)
   }
 
+  /// Returns a text that is the same for `Pleural Effusion` and `pleural_effusion`, but not for `ER+` and `ER-`.
+  static func spellingKey(_ label: String) -> String {
+    label.lowercased().replacing("_", with: " ")
+  }
+
+  /// Returns the label that a name stands for; `nil` if there is none.
+  static func label(spelled name: String, among labels: [String]) -> String? {
+    labels.contains(name) ? name : labels.first { $0.count > 1 && spellingKey($0) == spellingKey(name) }
+  }
+
   /// Returns the two classes of a label, the positive one last.
   package static func classes(of label: String) -> [String] {
     ["no \(label)", label]

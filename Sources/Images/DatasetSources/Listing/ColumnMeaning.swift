@@ -24,6 +24,8 @@ package enum ColumnMeaning {
     "batch", "operator", "model", "protocol", "station",
   ])
 
+  private static let partWords: Set = ["slice", "frame", "instance", "tile", "patch", "crop", "view"]
+
   package init(name: String) {
     let words = Self.words(in: name)
     if words.contains(where: Self.demographicWords.contains) {
@@ -33,6 +35,17 @@ package enum ColumnMeaning {
     } else {
       self = words.last.map(Self.codeWords.contains) == true ? .code : .unknown
     }
+  }
+
+  /// Returns whether a column has the name of an identifier, and not of that of a class, a device or a slice.
+  static func namesIdentifier(_ name: String) -> Bool {
+    let words = words(in: name)
+    let isOfKinds = words.dropLast().contains {
+      codeWords.contains($0) || partWords.contains($0) || TableColumns.isAlias($0, for: FieldName.label)
+    }
+    // The UIDs of DICOM are all those of an `Instance`.
+    if words.last == "uid" { return true }
+    return !isOfKinds && words.last?.wholeMatch(of: /[ps]?id|uuid|no|nr|number|accession|case|person/) != nil
   }
 
   /// Returns whether a column has the name of folds, such as `fold`, `kfold` or `cv_fold`.

@@ -19,12 +19,13 @@ extension DatasetSettings {
   /// - Parameters:
   ///   - patientPatterns: capture a missing `{patient}` at the end of a path. Arrays have no paths, and ignore them.
   ///   - patientRule: the user's rule for new image files, which overrides `patientPatterns`.
+  ///   - knownLabels: the labels of the models that are tested on the images.
   package func labeledImages(
-    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated
+    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated, knownLabels: [String] = []
   ) throws -> DatasetManifest {
     switch source {
     case .files(let layout):
-      let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true)
+      let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
       return try labeledFiles(listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule), of: listing)
     case .archive(let path, let names): return labeledArrays(try NumPyLister.entries(archive: path, names: names))
     case .arrays(let names): return labeledArrays(try NumPyLister.entries(files: names))

@@ -34,13 +34,14 @@ extension ImageListing {
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.labelColumns = labelColumns?.names ?? []
-    manifest.notes += labelList.notes + (labelColumns?.notes ?? [])
+    manifest.notes += (labelList.notes + (labelColumns?.notes ?? [])).map { ManifestNote($0, kind: .interpretedLabels) }
     // A row per box has only the label of that box.
     if let labelColumns, table?.columns[FieldName.box] == nil {
       manifest.notes.add(
         .remark, "Images whose rows disagree have each label that any row gives them",
         files: records.filter { labelColumns.disagree($0.rows) }.map(\.file.name))
     }
+    if let table { manifest.notes += notes(onOtherImagesIn: table) }
     manifest.suspectedPatientColumn = suspectedPatientColumn
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(MultiLabel.classes)
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
@@ -124,9 +125,30 @@ extension ImageListing {
 
   /// The name of an unused column that seems to contain patient IDs, if some of its values repeat.
   private var suspectedPatientColumn: String? {
-    guard let table, let index = table.patientCandidate else { return nil }
-    let cells = records.compactMap { $0.rows.first?.cells[index] }
-    return Set(cells).count < cells.count ? table.csv.columns[index] : nil
+    guard let table, table.columns[FieldName.patient] == nil else { return nil }
+    let classCount = layout.labelRule.readsLists ? 2 : Set(records.map { $0[FieldName.label] }).count
+    let identifiers = table.unusedColumns.filter { ColumnMeaning.namesIdentifier(table.csv.columns[$0]) }
+    return ([table.patientCandidate].compactMap(\.self) + identifiers).first { index in
+      let cells = records.compactMap { $0.rows.first?.cells[index] }.filter { !$0.isEmpty }
+      // Fewer values are rather those of readers, visits or classes.
+      let minCount = index == table.patientCandidate ? 1 : max(20, 2 * classCount)
+      return Set(cells).count >= minCount && Set(cells).count < cells.count
+    }.map { table.csv.columns[$0] }
+  }
+
+  /// Returns a note for each unused column that lists further images, such as those of the other eye.
+  private func notes(onOtherImagesIn table: MetadataTable) -> [ManifestNote] {
+    var finder = finder
+    return table.unusedColumns.compactMap { index in
+      let name = table.csv.columns[index]
+      guard !name.contains(/(?i)mask|seg/), let cell = records.first?.rows.first?.cells[index],
+        CSVTable.containsImageName([cell]),
+        let file = try? finder.findImage(trimmed(cell), kind: .image, location: table.csv.file),
+        !records.contains(where: { $0.file.pixels == file.pixels })
+      else { return nil }
+      return ManifestNote(
+        "Left out the images of the column \(quoted(name)). To use them, give each image a row.", kind: .omission)
+    }
   }
 
   /// Returns the boxes or the mask in the table, or else those of the patterns. A bad mask file is `unusable`.

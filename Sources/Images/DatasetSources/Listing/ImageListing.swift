@@ -8,7 +8,7 @@ package struct ImageListing {
   let found: FoundImages
 
   /// The columns of a multi-label table; `nil` if the labels are elsewhere.
-  let labelColumns: LabelColumns?
+  private(set) var labelColumns: LabelColumns?
 
   /// The syntax of the field `label`, if an image may have several.
   private(set) var labelList = LabelList()
@@ -17,13 +17,17 @@ package struct ImageListing {
   let finder: TableFileFinder
 
   var records: [ImageRecord] { found.records }
+  package var hasLabelColumns: Bool { labelColumns != nil }
 
   /// Finds the files that match the patterns, if there are any, and then joins the table, if there is one.
   /// - Parameters:
   ///   - classes: the classes that the study file lists. Their folders are never treated as masks.
   ///   - needsLabels: whether a table that lists the files must have labels.
+  ///   - knownLabels: the labels of the models that are tested on the images.
   /// - Throws: `DatasetError` if the layout does not fit the files.
-  package init(_ layout: DatasetLayout, classes: [String] = [], needsLabels: Bool = false) throws {
+  package init(_ layout: DatasetLayout, classes: [String] = [], needsLabels: Bool = false, knownLabels: [String] = [])
+    throws
+  {
     let folder = layout.rootFolder
     // A pattern for masks replaces the masks and boxes of the table.
     let fileFields = layout.masks == nil ? FieldName.files : [FieldName.image]
@@ -44,10 +48,26 @@ package struct ImageListing {
     if let table { try TableJoin(table: table, layout: layout, folder: folder).apply(to: &found, finder: &finder) }
     self.layout = layout
     self.found = found
-    labelColumns = layout.labelRule.policy == nil ? nil : table.flatMap(LabelColumns.init)
     self.finder = finder
-    if layout.labelRule.policy != nil, let table, let column = table.columns[FieldName.label] {
-      labelList = LabelList(cells: Set(table.csv.rows.map { trimmed($0.cells[column]) }))
+    if layout.labelRule.policy != nil { findLabels(known: knownLabels) }
+  }
+
+  /// Takes the labels from the field `label`, unless a column per label has at least as many of the known ones.
+  private mutating func findLabels(known: [String]) {
+    guard let table, let column = table.columns[FieldName.label] else {
+      labelColumns = table.flatMap { LabelColumns(of: $0, known: known) }
+      labelList = LabelList(cells: Set(records.compactMap { $0[FieldName.label] }), known: known)
+      return
+    }
+    let cells = Set(table.csv.rows.map { trimmed($0.cells[column]) })
+    let list = LabelList(cells: cells, known: known)
+    let listedCount = Set(cells.flatMap(list.labels)).intersection(known).count
+    if !known.isEmpty, let columns = LabelColumns(of: table, known: known),
+      columns.names.count(where: known.contains) >= max(listedCount, 1)
+    {
+      labelColumns = columns
+    } else {
+      labelList = list
     }
   }
 
@@ -56,7 +76,6 @@ package struct ImageListing {
     // With an empty root, paths are relative to the working directory and appear in messages as they were given.
     layout = DatasetLayout(root: "", images: [])
     table = nil
-    labelColumns = nil
     finder = TableFileFinder(layout.rootFolder)
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)

@@ -13,7 +13,8 @@ enum TableColumns {
       "dx", "finding",
     ],
     FieldName.patient: [
-      "patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid",
+      "patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid", "patid", "ptid",
+      "mrn",
     ],
   ]
 

@@ -6,10 +6,19 @@ import Images
 extension DatasetChecks {
   /// Warns of all that divides the images, if these are divided at random instead.
   func checkUnusedSplits() {
-    guard manifest.randomSplits.count == DatasetSplit.allCases.count, settings.folds?.areGiven != true else { return }
+    guard manifest.randomSplits.contains(.training), settings.folds?.areGiven != true else { return }
+    guard manifest.randomSplits.contains(.test) else { return checkValidationFolds() }
     checkTestLists()
     checkOwnColumns()
     checkOtherTables()
+  }
+
+  private func checkValidationFolds() {
+    for name in manifest.columnNames.others where ColumnMeaning.namesFolds(name) {
+      warn(
+        isSerious: true, "The column \(quoted(name)) is not used, and validation images are drawn at random.",
+        details: "The test set is the dataset’s own. To validate on a fold, give its images the split `val`.")
+    }
   }
 
   /// Pascal VOC and NIH list their test images in a text file.

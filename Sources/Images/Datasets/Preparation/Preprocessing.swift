@@ -14,6 +14,9 @@ package struct Preprocessing: Codable, Sendable, Equatable {
   /// Whether the shape of the training images is known, so that a stretched image is known to be unusual.
   private(set) var knowsTrainingImages = true
 
+  /// The labels of all models that share the images; empty for a single model.
+  private(set) var labels: [String] = []
+
   private enum CodingKeys: CodingKey {
     case settings, format, fingerprint
   }
@@ -35,9 +38,10 @@ package struct Preprocessing: Codable, Sendable, Equatable {
   }
 
   /// The same preprocessing for the models of all labels of the dataset, which can then share the images.
-  package var forAllLabels: Preprocessing {
+  package func shared(byLabels labels: [String]) -> Preprocessing {
     var preprocessing = self
     preprocessing.settings.label = nil
+    preprocessing.labels = labels
     return preprocessing
   }
 

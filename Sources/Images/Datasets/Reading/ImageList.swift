@@ -174,7 +174,7 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     unusableFiles += manifest.unusableFiles
     switch purpose {
-    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages)
+    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .interpretedLabels)
     case .prediction:
       omissions += manifest.notes(ofKinds: .omission)
       omissions += manifest.notes(ofKinds: .recognizedMasks)

@@ -129,7 +129,7 @@ package struct StudySource {
   private func validateExternalTestSets(of study: Study, datasets: DatasetStore) throws {
     // Whether a file is usable depends on the preprocessing, which experiments often share.
     var preprocessings: [Preprocessing] = []
-    for preprocessing in study.experimentsByBaseName.map(\.[0].source.preprocessing.forAllLabels)
+    for preprocessing in study.experimentsByBaseName.map(\.[0].source.sharedPreprocessing)
     where !preprocessings.contains(preprocessing) {
       preprocessings.append(preprocessing)
     }

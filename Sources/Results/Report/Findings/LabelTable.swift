@@ -135,7 +135,9 @@ struct LabelTable: Sendable {
     let findings = labels.map(findings)
     let hasFindings = !isInterim && findings.contains { !$0.isEmpty }
     let titles = ["label", "positives"] + arms.flatMap { ["\($0) AUROC", "AP"] } + ["finding"]
-    var rows = zip(results.rows, findings).map { [$0.label, "\($0.positiveCount)"] + texts($0.arms, value) + [$1] }
+    var rows = zip(results.rows, findings).map {
+      [$0.label, $0.arms.isEmpty ? "–" : "\($0.positiveCount)"] + texts($0.arms, value) + [$1]
+    }
     rows.append(["mean", ""] + texts(results.means, value) + [""])
     if !showsIntervals { rows.append(["95\u{A0}% CI", ""] + texts(results.means, interval) + [""]) }
     return ([titles] + rows).map { hasFindings ? $0 : $0.dropLast() }

@@ -22,7 +22,8 @@ extension StudyReport {
       let tables = findings.labelTables
       let lines = tables.map { (tables.count > 1 ? ["Experiment \($0.name)"] : []) + $0.terminalLines }
       // The findings follow the tables, which may be longer than the screen.
-      return Self.screen(of: lines + [Self.lines(findings.sentences + findings.models)] + end)
+      let winners = analysis.experiments.filter { $0.source.labelCount > 1 }.flatMap(winnerLines)
+      return Self.screen(of: [winners] + lines + [Self.lines(findings.sentences + findings.models)] + end)
     }
     let sentences = findings.sentences + [main.swapSentence].compactMap(\.self) + words.modelSentences
     let start = [Self.lines(sentences), table(of: main).lines, winnerLines(of: main.experiment)]
@@ -50,11 +51,12 @@ extension StudyReport {
     return line.count <= TerminalTable.width ? [line] : lines([start]) + ["  \(command)"]
   }
 
-  /// Returns the settings of the winners. Those of an only arm are in the sentence about its model.
+  /// Returns the settings of the winners. Those of an only arm and label are in the sentence about its model.
   private func winnerLines(of experiment: ExperimentAnalysis) -> [String] {
     let winners = experiment.leaderboard.winningSettings
-    guard experiment.arms.count > 1 else { return [] }
-    return Self.lines(winners.map { "winner of \($0.arm): \($0.fields.replacing(": ", with: ":\u{A0}"))" })
+    let label = experiment.source.labelCount > 1 ? " for \(experiment.source.label ?? "")" : ""
+    guard experiment.arms.count > 1 || !label.isEmpty else { return [] }
+    return Self.lines(winners.map { "winner of \($0.arm)\(label): \($0.fields.replacing(": ", with: ":\u{A0}"))" })
   }
 
   /// Returns the table that shows the findings best.

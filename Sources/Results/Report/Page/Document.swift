@@ -128,6 +128,13 @@ extension RichText: ExpressibleByStringInterpolation {
     self.init(text)
   }
 
+  /// Creates a text in which what stands between backticks is code, as in the messages for a terminal.
+  init(markingCodeIn text: String) {
+    let parts = text.split(separator: "`", omittingEmptySubsequences: false).map(String.init)
+    let marked = parts.enumerated().map { $0.isMultiple(of: 2) ? RichText($1) : .code($1) }
+    self = parts.count.isMultiple(of: 2) ? RichText(text) : marked.reduce(RichText(""), +)
+  }
+
   static func strong(_ text: String) -> RichText {
     RichText(plain: text, markup: element("strong") { text })
   }

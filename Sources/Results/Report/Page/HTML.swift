@@ -173,7 +173,8 @@ struct HTMLWriter {
     case .paragraph(let text): return element("p") { text.markup }
     case .note(let text): return element("p", ["class": "note"]) { text }
     case .placeholder(let text): return element("p", ["class": "placeholder"]) { text }
-    case .list(let items): return element("ul") { items.map { item in element("li") { item } } }
+    case .list(let items):
+      return element("ul") { items.map { item in element("li") { RichText(markingCodeIn: item).markup } } }
     case .table(let table): return write(table)
     case .figure(let figure): return write(figure)
     case .details(let summary, let blocks):

@@ -31,7 +31,7 @@ package struct ExternalImages {
     _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
   ) throws {
     try self.init(
-      dataset, preprocessing: experiment.source.preprocessing.forAllLabels, progress: datasets.report, warn: warn)
+      dataset, preprocessing: experiment.source.sharedPreprocessing, progress: datasets.report, warn: warn)
     guard let own = experiment.source.customDataset else { return }
     guard let prepared = try? own.load(from: datasets) else {
       omissions.append(
@@ -70,7 +70,11 @@ package struct ExternalImages {
     }
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
     var seen: Set<UInt64> = [0]
-    let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
+    // With a folder per label, an image has each label that any of its copies has.
+    let order = fingerprints.indices.sorted {
+      !list.labels.isEmpty && images.classIndices[$0] > images.classIndices[$1]
+    }
+    let repeated = order.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
     exclude(repeated, because: "they repeat other images of this test set")
   }
 
@@ -79,7 +83,9 @@ package struct ExternalImages {
     guard let label = experiment.source.label, let policy = experiment.source.customDataset?.settings.labelPolicy else {
       return self
     }
-    let classes = labels.values.map { policy.classIndex(of: $0[label]) }
+    let values = zip(fingerprints, labels.values.map { $0[label] })
+    let valuesOfCopies = Dictionary(values.filter { $0.0 != 0 }, uniquingKeysWith: max)
+    let classes = values.map { policy.classIndex(of: valuesOfCopies[$0] ?? $1) }
     guard labels.names.contains(label), classes.contains(where: { $0 != nil }) else { return nil }
     var labeled = self
     labeled.images = images.relabeled(classes.map { $0 ?? 0 }, as: experiment.source.format.classes)

@@ -30,10 +30,14 @@ package struct LabelSet: Codable, Sendable, Equatable {
     return names
   }
 
-  init(_ field: DocumentField, name: String, among all: [LabelSummary]) throws {
+  init(_ field: DocumentField, name: String, among all: [LabelSummary], columns: ColumnScreening) throws {
     let known = all.map(\.name)
     let requested = try (Self.names(in: field) ?? all.filter(\.isFinding).map(\.name)).map { name in
       guard let label = all.first(where: { $0.name == name }) else {
+        if columns.hasColumn(named: name) {
+          throw field.error(
+            "the column \(quoted(name)) is no label; it needs cells of 1, 0 or -1, in a table without a `label`")
+        }
         let suggestion = SpellingSuggestion.text(for: name, among: known)
         let hint = suggestion.isEmpty ? "; the dataset has \(known.quotedList())" : suggestion
         throw field.error("no image has the label \(quoted(name))\(hint)")
@@ -65,6 +69,9 @@ extension ImageSource {
   package var label: String? { customDataset?.settings.label }
 
   package var labelSet: LabelSet? { customDataset?.labelSet }
+
+  /// The preprocessing of the test images that the models of all labels share.
+  package var sharedPreprocessing: Preprocessing { preprocessing.shared(byLabels: labelSet?.labels ?? []) }
 
   /// The number of labels that are tested in the same way, and for which each finding is corrected.
   package var labelCount: Int { labelSet?.labels.count ?? 1 }

@@ -24,7 +24,7 @@ extension Experiment {
       return [whole]
     }
     let all = try context.datasets.dataset(dataset.settings, seed: seed, progress: context.datasets.report)
-    let set = try LabelSet(labels, name: whole.name, among: all.labelSummaries)
+    let set = try LabelSet(labels, name: whole.name, among: all.labelSummaries, columns: all.summary.screening)
     // Findings occur together, and are no shortcuts of each other unless one is made the group.
     let dismissed = all.labelSummaries.map(\.name).filter { name in
       let isLabel = (set.labels + set.omitted).contains(name) || !MultiLabel.isFinding(label: name)
