@@ -128,6 +128,25 @@ extension EndToEndTests {
       #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: training patients"))
     }
 
+    @Test func `volumes with an uncertain label and slices outside their masks are divided into folds`() throws {
+      var random = RandomGenerator(seed: 1)
+      var lines = ["image,mask,Edema,Mass"]
+      for number in 0..<36 {
+        let pixels = (0..<3072).map { _ in UInt8(random.uniform(below: 200)) }
+        let mask = (0..<3072).map { UInt8($0 < 300 ? 1 : 0) }
+        for (name, values) in [("\(number).nii", pixels), ("\(number)_mask.nii", mask)] {
+          try GeneratedScans.volume(values, width: 32, height: 32, sliceCount: 3).write(
+            to: sandbox.root.appending(path: name))
+        }
+        lines.append("\(number).nii,\(number)_mask.nii,\(number % 3 - 1),\(number % 2)")
+      }
+      try sandbox.write(lines.joined(separator: "\n"), to: "labels.csv")
+      try sandbox.runStudy(
+        data: "table: labels.csv, labels: all, slices: masked, split: {folds: 3}", arms: "{name: baseline}",
+        settings: "epochs: 1\nbatch_size: 4\ntrials_per_arm: 1")
+      #expect(try StudyDirectory(sandbox.output).report().conclusions[0].labels?.rows.map(\.arms.count) == [1, 1])
+    }
+
     @Test func `weights of a label do not depend on the others`() throws {
       try writeFindings(count: 60, to: "scans")
       let files = try ["spot", "[ghost, spot]"].map { labels in

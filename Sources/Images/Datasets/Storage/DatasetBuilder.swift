@@ -39,7 +39,8 @@ struct DatasetBuilder {
     builder.manifest = manifest.selecting(label, by: policy)
     builder.images = images.selecting(label, by: policy)
     builder.related = related.subset(images.samples.indices.filter { isKnown(images.samples[$0]) })
-    builder.unlabeled = (images.samples + images.unselectedSlices).filter { !isKnown($0) }
+    let unlabeled = images.samples.filter { !isKnown($0) }
+    builder.unlabeled = unlabeled + unselectedSlices(besides: unlabeled)
     return builder
   }
 
