@@ -108,7 +108,7 @@ import ZeroMQ
   /// another worker can finish the study.
   private func expectRejected(
     _ network: FixtureNetwork, _ key: URL, _ reason: String, _ fix: String = "'heatsweep keys make NAME'",
-    sourceLocation: SourceLocation = #_sourceLocation
+    from addresses: [String] = ["127.0.0.1"], sourceLocation: SourceLocation = #_sourceLocation
   ) throws {
     let validKey = try network.makeKey("good")
     let coordinator = try network.start()
@@ -116,7 +116,9 @@ import ZeroMQ
     #expect(try worker.exitCode() == 1, sourceLocation: sourceLocation)
     #expect(worker.errors.contains(key.path), sourceLocation: sourceLocation)
     #expect(worker.errors.contains(fix), sourceLocation: sourceLocation)
-    try eventually("the coordinator logs the reason") { coordinator.errors.contains("rejected 127.0.0.1: \(reason)") }
+    try eventually("the coordinator logs the reason") {
+      addresses.contains { coordinator.errors.contains("rejected \($0): \(reason)") }
+    }
     // Reported once per reason, although the client retries.
     let rejections = coordinator.errors.split(separator: "\n").filter { $0.contains("rejected") }
     #expect(Set(rejections).count == rejections.count, "\(rejections)", sourceLocation: sourceLocation)
@@ -134,7 +136,9 @@ import ZeroMQ
     let network = try FixtureNetwork(["plain"])
     let other = KeyDirectory(network.sweep.root.appending(path: "other"))
     let key = try other.makeWorkerKey(name: "lab1")
-    try expectRejected(network, key, "it has no key, or the key of another coordinator")
+    // libzmq may close such a connection before the coordinator has asked for its address.
+    try expectRejected(
+      network, key, "it has no key, or the key of another coordinator", from: ["127.0.0.1", "unknown address"])
   }
 
   @Test func `replaced key is rejected`() throws {
