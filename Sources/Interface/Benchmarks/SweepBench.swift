@@ -178,7 +178,7 @@ package struct SweepRun {
       var options = CoordinatorOptions(
         localWorkers: workers, workerCommand: [CurrentExecutable.path, "worker"],
         build: try CurrentExecutable.buildID())
-      try studyRun.configure(&options)
+      studyRun.configure(&options)
       let coordinator = try Coordinator(
         sweep: studyRun.sweep, directory: directory.url, options: options, observers: [observer])
       guard try coordinator.run() != nil else { throw HeatsweepError("\(path): interrupted") }

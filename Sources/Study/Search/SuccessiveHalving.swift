@@ -14,11 +14,30 @@ package enum SuccessiveHalving {
     Array(sequence(first: firstRung) { $0 * reductionFactor }.prefix { 2 * $0 <= epochs })
   }
 
-  /// Returns whether a trial continues after a rung: it is in the best third, or no other trial is better.
-  /// - Parameters:
-  ///   - value: the trial's value of the objective, which is maximized.
-  ///   - others: the values that other trials had after as many epochs.
-  package static func promotes(_ value: Double, among others: [Double]) -> Bool {
-    others.count { $0 > value } < max((others.count + 1) / reductionFactor, 1)
+  /// The values of the objective, which is maximized, that trials had after the same number of epochs.
+  package struct Rung: Sendable {
+    /// The values, the best first.
+    private var values: [Double] = []
+
+    package init() {}
+
+    package mutating func insert(_ value: Double) {
+      values.insert(value, at: count(above: value))
+    }
+
+    /// Returns whether a trial with a new value continues: it is in the best third, or no other trial is better.
+    package func promotes(_ value: Double) -> Bool {
+      count(above: value) < max((values.count + 1) / reductionFactor, 1)
+    }
+
+    /// Returns the number of better values, by binary search.
+    private func count(above value: Double) -> Int {
+      var range = values.indices
+      while !range.isEmpty {
+        let middle = range.lowerBound + range.count / 2
+        range = values[middle] > value ? middle + 1..<range.upperBound : range.lowerBound..<middle
+      }
+      return range.lowerBound
+    }
   }
 }

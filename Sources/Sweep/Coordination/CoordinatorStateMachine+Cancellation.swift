@@ -36,9 +36,15 @@ extension CoordinatorStateMachine {
     }
   }
 
+  /// The time limit of the study if it is over; otherwise `nil`.
+  var exceededStudyLimit: Duration? {
+    guard let limit = configuration.timeLimits.study, let firstLeaseTime else { return nil }
+    return now - firstLeaseTime >= limit ? limit : nil
+  }
+
   /// Cancels all unfinished trials if the time of the study is over.
   mutating func checkStudyTime() {
-    guard let limit = configuration.timeLimits.study, let firstLeaseTime, now - firstLeaseTime >= limit else { return }
+    guard let limit = exceededStudyLimit else { return }
     for number in trials.indices {
       cancel(number, because: .studyTimeLimit(limit))
     }

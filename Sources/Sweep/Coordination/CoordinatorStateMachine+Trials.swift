@@ -107,7 +107,7 @@ extension CoordinatorStateMachine {
   /// Trials that must run on another host come first. All others are assigned in their `order`.
   private func nextAssignment() -> (trialNumber: Int, worker: WorkerEntry)? {
     guard workers.isAnyWaiting else { return nil }
-    for number in trials.indices where trials[number].isWaitingForOtherDomain && isUnblocked(number) {
+    for number in trials.indices where trials[number].isWaitingForOtherDomain {
       if let worker = workers.firstWaiting(where: trials[number].isNew) { return (number, worker) }
     }
     // If a worker with and one without a GPU could get the same trial, the first one does.
@@ -124,13 +124,8 @@ extension CoordinatorStateMachine {
     let takesAll = workers.areGone(using: device.other, for: timing.coordinatorTimeout)
     return order[finishedPrefixLength...].firstIndex {
       trials[$0].state == .pending && (takesAll || (trials[$0].requiredDevice ?? device) == device)
-        && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew)) && isUnblocked($0)
+        && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew))
     }
-  }
-
-  private func isUnblocked(_ number: Int) -> Bool {
-    // The last ones are the most likely to be unfinished.
-    configuration.prerequisites[number]?.reversed().allSatisfy { trials[$0].state.isFinal } ?? true
   }
 
   /// Lets the trials that are compared with this one be trained on the same kind of device.

@@ -139,7 +139,7 @@ extension CoordinatorStateMachine {
 
   /// Once all unfinished trials are running, keeps an idle worker to retry each, and tells the others to exit.
   mutating func dismissIdleWorkers() {
-    guard configuration.dismissesIdleWorkers, drainReason == nil, workers.isAnyWaiting,
+    guard configuration.dismissesIdleWorkers, drainReason == nil, workers.isAnyWaiting, upcomingCount == 0,
       order[finishedPrefixLength...].allSatisfy({ trials[$0].state.isFinal || trials[$0].state == .running })
     else { return }
     var surplus = workers.filter(\.isWaiting)

@@ -52,6 +52,9 @@ package struct CoordinatorStateMachine: Sendable {
     case drainWhenIdle(reason: String)
 
     case cancel(trial: Int)
+
+    /// Appends trials, which are assigned after all others.
+    case add(TrialAddition)
   }
 
   package struct Configuration: Sendable {
@@ -70,11 +73,11 @@ package struct CoordinatorStateMachine: Sendable {
     /// Whether workers that are no longer needed exit before the study ends, since they occupy an allocation.
     package var dismissesIdleWorkers = false
 
-    /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
-    package var order: [Int]?
+    /// A permutation of the first trial numbers, in which these trials are assigned. Any others follow by number.
+    package var order: [Int] = []
 
-    /// The trials that must be finished before a trial is assigned, by its number.
-    package var prerequisites: [Int: Range<Int>] = [:]
+    /// See `TrialAddition.upcomingCount`.
+    package var upcomingCount = 0
 
     /// The names of the workers to which the previous coordinator has leased trials, by trial number.
     package var formerOwners: [Int: String] = [:]
@@ -105,7 +108,10 @@ package struct CoordinatorStateMachine: Sendable {
   var sharedFiles: [String: SharedFile]
 
   /// The numbers of the trials, in the order in which they are assigned.
-  let order: [Int]
+  private(set) var order: [Int]
+
+  /// See `TrialAddition.upcomingCount`.
+  private(set) var upcomingCount: Int
 
   /// The number of finished trials at the start of `order`, which need not be searched.
   var finishedPrefixLength = 0
@@ -150,7 +156,8 @@ package struct CoordinatorStateMachine: Sendable {
     reattachmentTimeout: Duration
   ) {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
-    order = configuration.order ?? Array(trials.indices)
+    order = configuration.order + trials.indices.dropFirst(configuration.order.count)
+    upcomingCount = configuration.upcomingCount
     precondition(order.sorted() == Array(trials.indices), "the order contains each trial once")
     self.trials = trials.map { ScheduledTrial(stored: $0) }
     self.sharedFiles = Dictionary(uniqueKeysWithValues: sharedFiles.map { ($0.file.name, $0) })
@@ -159,10 +166,10 @@ package struct CoordinatorStateMachine: Sendable {
     self.reattachmentTimeout = reattachmentTimeout
   }
 
-  /// Whether every trial is finished.
+  /// Whether every trial is finished, and no further ones are expected.
   package var isComplete: Bool {
     // Trials are accessed by index, since iterating would copy each of them.
-    order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
+    upcomingCount == 0 && order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
   }
 
   /// - Parameter now: a monotonic time; only differences matter.
@@ -198,6 +205,7 @@ package struct CoordinatorStateMachine: Sendable {
     case .drain(let reason): drain(reason)
     case .drainWhenIdle(let reason): deferredDrainReason = reason
     case .cancel(let number): cancel(number, because: .request)
+    case .add(let addition): add(addition)
     }
     while finishedPrefixLength < order.count, trials[order[finishedPrefixLength]].state.isFinal {
       finishedPrefixLength += 1
@@ -239,6 +247,23 @@ package struct CoordinatorStateMachine: Sendable {
         }
       }
     }
+  }
+
+  private mutating func add(_ addition: TrialAddition) {
+    var addition = addition
+    // The next run continues the trials that the time limit has cancelled, and their results may call for other trials.
+    if exceededStudyLimit != nil { addition.trials = [] }
+    for plan in addition.trials {
+      precondition(plan.number == trials.count, "trials are numbered 0, 1, 2, ...")
+      var trial = ScheduledTrial(stored: StoredTrial(plan))
+      let matches = configuration.deviceMatching.matches(plan.number)
+      trial.requiredDevice = matches.compactMap { trials.find($0)?.requiredDevice }.first
+      trials.append(trial)
+      order.append(plan.number)
+    }
+    upcomingCount = addition.upcomingCount
+    actions.changes.append(.added(addition))
+    emit(.added(addition))
   }
 
   /// Stops waiting for a worker of the previous coordinator to reconnect.
@@ -337,6 +362,11 @@ package enum DurableChange: Sendable, Equatable {
   case leased(TrialAttempt, worker: String)
 
   case requeued(trial: Int)
+
+  case added(TrialAddition)
+
+  /// A search has decided something about the trial; see `StoredTrial.searchState`.
+  case decided(searchState: Data, trial: Int)
 
   /// The epochs follow those that are stored.
   case epochsFinished([ReportedEpoch], trial: Int)

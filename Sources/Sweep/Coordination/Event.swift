@@ -37,6 +37,9 @@ package enum Event: Sendable, Equatable {
 
   // MARK: Trials
 
+  /// The study has gained trials, or expects another number of them.
+  case added(TrialAddition)
+
   /// A trial was assigned to a worker. With a `backupReason` if another worker holds it, too.
   case assigned(Attempt, Worker, backupReason: String?)
 

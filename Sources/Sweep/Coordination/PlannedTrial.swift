@@ -22,3 +22,17 @@ package struct PlannedTrial: Sendable, Equatable {
     self.identity = identity ?? id
   }
 }
+
+/// The trials that a running sweep gains, since their settings depend on the results of others.
+package struct TrialAddition: Sendable, Equatable {
+  /// The new trials, whose numbers follow those of all others.
+  package var trials: [PlannedTrial]
+
+  /// An upper bound of the number of trials that will be added later. The sweep is not complete until it is 0.
+  package var upcomingCount: Int
+
+  package init(trials: [PlannedTrial] = [], upcomingCount: Int = 0) {
+    self.trials = trials
+    self.upcomingCount = upcomingCount
+  }
+}

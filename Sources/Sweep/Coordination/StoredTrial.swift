@@ -61,6 +61,9 @@ package struct StoredTrial: Sendable, Equatable {
   /// The epochs that its attempts have reported, from the first one on; empty while the trial is `done`.
   package var epochs: [ReportedEpoch] = []
 
+  /// What a search has decided about the trial, which the cluster does not interpret; `nil` before the first decision.
+  package var searchState: Data?
+
   /// The checkpoints, the latest first.
   package var checkpoints: [TrialFile] = []
 

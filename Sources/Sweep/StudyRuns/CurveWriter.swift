@@ -23,11 +23,12 @@ struct CurveWriter {
     guard !changed.isEmpty, isLastCall || throttle.isReady else { return }
     let start = ContinuousClock.now
     for (number, stored) in changed {
-      records[number] = TrialRecord(run.trials[number], stored, in: run.study)
+      records[number] = try? TrialRecord(run.trial(stored), stored, in: run.study)
     }
     changed = [:]
     // The next epoch tries again, and the coordinator reports a disk that fails.
-    try? ResultsTable.writeCurves(of: records.values, to: run.directory)
+    try? ResultsTable.writeCurves(
+      of: run.study.withoutFormerWinners(records.values.sortedByNumber()), to: run.directory)
     throttle.recordWork(lasting: .now - start)
   }
 }

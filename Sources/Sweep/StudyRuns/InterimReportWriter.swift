@@ -6,7 +6,7 @@ package struct InterimReportWriter {
   /// The approximate time that a report takes per finished trial.
   private static let timePerTrial = Duration.milliseconds(2)
 
-  private let directory: URL
+  private let run: StudyRun
   private let notify: (String) -> Void
 
   /// The replicate and the latest state of each trial, by trial number.
@@ -19,7 +19,7 @@ package struct InterimReportWriter {
   /// Returns the observer that writes the interim reports and the learning curves of a run.
   package static func observer(of run: StudyRun) -> ThreadedStudyObserver {
     ThreadedStudyObserver(directory: run.directory) { status, notify in
-      var writer = Self(directory: run.directory, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
+      var writer = Self(run: run, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
       // On resume, the writer starts throttled, since the final report may be due at once.
       writer.throttle.recordWork(lasting: timePerTrial * status.trials.finished)
       // Reports write the curves, too. On another thread, they could replace them by older ones.
@@ -39,8 +39,12 @@ package struct InterimReportWriter {
   }
 
   private mutating func update(_ changes: [StoredTrial]) {
-    for trial in changes where trials.indices.contains(trial.number) {
-      trials[trial.number].state = trial.state
+    for stored in changes {
+      if stored.number < trials.count {
+        trials[stored.number].state = stored.state
+      } else if let added = try? run.trial(stored) {
+        trials.append((added.replicate, stored.state))
+      }
     }
     // After the last trial, the coordinator writes the final report.
     let isFinished = trials.allSatisfy(\.state.isFinal)
@@ -52,7 +56,7 @@ package struct InterimReportWriter {
 
   private mutating func writeReport() {
     do {
-      let file = try StudyDirectory(directory).writeReport().file
+      let file = try StudyDirectory(run.directory).writeReport().file
       if !hasShownPath { notify("interim report, updated after each replicate: \(file.path)") }
       hasShownPath = true
     } catch {

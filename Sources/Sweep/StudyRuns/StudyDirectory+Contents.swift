@@ -34,7 +34,6 @@ extension StudyDirectory {
       The study file, and the state and result of each trial. While the study runs, programs other than heatsweep \
       may open it only on the coordinator's machine.
       """),
-    FieldDefinition(.search, "The state of the Bayesian search and of pruning (early stopping)."),
     FieldDefinition(.data, "Images, pretrained weights and cached backbone features for workers on other machines."),
     FieldDefinition(.tests, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition(.lock, "Locked while a coordinator uses the directory."),

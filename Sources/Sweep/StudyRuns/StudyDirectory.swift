@@ -11,7 +11,13 @@ import TrialResults
 package struct StudyDirectory: Sendable {
   package let url: URL
   package let study: Study
+
+  /// The records of the trials that the study reports, ordered by number.
   package let records: [TrialRecord]
+
+  /// The record of each trial number, including the final trials of former winners.
+  package let allRecords: [TrialRecord]
+
   package let stored: StoredStudy
   let analysisPlan: AnalysisPlan
 
@@ -27,11 +33,10 @@ package struct StudyDirectory: Sendable {
     // The trials are not derived from the study, since the sampler may have changed after they were planned.
     let planned = try stored.decodedTrials()
     let trials = study == unrelocated ? planned : parallelMap(planned.count) { relocation.relocated(planned[$0]) }
-    // Results contain their sampled hyperparameters, so a damaged search state only affects unfinished trials.
-    let search = try? SearchState(in: url)
-    records = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
-      TrialRecord(trials[number], storedTrials[number], in: study, search: search)
+    allRecords = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
+      TrialRecord(trials[number], storedTrials[number], in: study)
     }
+    records = study.withoutFormerWinners(allRecords)
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
@@ -74,14 +79,14 @@ package struct StudyDirectory: Sendable {
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the executable that created it")
   }
 
-  /// Whether a trial is one of `records`. It may not be if the study was edited since the directory was read.
-  func contains(_ trial: StoredTrial) -> Bool {
-    records.indices.contains(trial.number) && records[trial.number].trial.id == trial.id
-  }
-
-  /// Returns the new record of a trial that has changed since the directory was read. Requires `contains(changed)`.
-  package func record(of changed: StoredTrial) -> TrialRecord {
-    TrialRecord(records[changed.number].trial, changed, in: study)
+  /// Returns the new record of a trial that has changed or was added since the directory was read; `nil` if an edit of
+  /// the study has given its number to another trial.
+  package func record(of changed: StoredTrial) -> TrialRecord? {
+    let isAdded = changed.number >= allRecords.count
+    guard let trial = isAdded ? try? Trial(changed, in: url) : allRecords[changed.number].trial,
+      trial.id == changed.id, study.arm(of: trial) != nil
+    else { return nil }
+    return TrialRecord(trial, changed, in: study)
   }
 
   /// Returns the metadata that `StudyRun.writeDatasetMetadata` has stored; empty if all datasets are synthetic.
@@ -106,7 +111,7 @@ package struct StudyDirectory: Sendable {
 
   /// Returns the trial whose ID or number is `name`, as in the columns `trial_id` and `trial` of `results.csv`.
   package func trial(_ name: String) throws -> TrialRecord {
-    guard let record = records.first(where: { $0.trial.id == name || "\($0.trial.number)" == name }) else {
+    guard let record = allRecords.first(where: { $0.trial.id == name || "\($0.trial.number)" == name }) else {
       let hint = SpellingSuggestion.text(for: name, among: records.map(\.trial.id))
       throw HeatsweepError("\(url.path): has no trial '\(name)'; see results.csv for the trials' IDs\(hint)")
     }

@@ -16,25 +16,21 @@ extension StudyRun {
   }
 
   /// Sets the options that depend on the study.
-  package func configure(_ options: inout CoordinatorOptions) throws {
+  /// - Parameter maxSharedBytes: the limit of the cached features that hosts share; `nil` if they share none.
+  package func configure(_ options: inout CoordinatorOptions, maxSharedBytes: Int? = nil) {
     options.subset = study.subset?.description
-    options.workload = try StudyWorkload(self)
-    options.deviceMatching = deviceMatching
+    let workload = StudyWorkload(self)
+    options.workload = workload
+    options.deviceMatching = deviceMatching(pairing: workload.pairedTrials)
+    options.fileSharing = maxSharedBytes.map { FileSharing(isUsed: workload.usesFeatures, maxBytes: $0) }
     options.timeLimits = timeLimits
     options.order = trials.trainingOrder
-    options.prerequisites = trials.prerequisites
     if case .studyFile(_, let excludedTrials) = origin { options.otherShards = excludedTrials }
-  }
-
-  /// Returns the configuration with which hosts share the cached features of frozen backbones.
-  package func featureSharing(maxBytes: Int) -> FileSharing {
-    let sharingTrials = Set(trials.featureKeys.keys)
-    return FileSharing(isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes)
   }
 
   /// Returns a warning if trials remain, and stored results come from another build than the current one.
   package func buildMismatchWarning(current build: String) -> String? {
-    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.withResults < trials.count else {
+    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.withResults < counts.planned else {
       return nil
     }
     let current = MachineInfo.shortened(build: build)
@@ -47,16 +43,11 @@ extension StudyRun {
       """
   }
 
-  /// The trials' affinity to CPUs or GPUs. With `device: auto`, all arms train a replicate on the same kind of device,
-  /// so that differences in rounding do not bias their paired comparison.
-  private var deviceMatching: DeviceMatching {
+  /// Returns the trials' affinity to CPUs or GPUs. With `device: auto`, all arms train a replicate on the same kind of
+  /// device, so that differences in rounding do not bias their paired comparison.
+  private func deviceMatching(pairing pairedTrials: @escaping @Sendable (Int) -> [Int]) -> DeviceMatching {
     guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
-    let paired = Dictionary(grouping: trials, by: \.experiment.name).mapValues { trials in
-      Dictionary(grouping: trials, by: \.replicate).mapValues { $0.map(\.number) }
-    }
-    // A trial's number is its index in `trials`.
-    let pairedTrials = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
-    var matching = DeviceMatching(matches: { pairedTrials[$0] })
+    var matching = DeviceMatching(matches: pairedTrials)
     for (number, provenance) in TrialProvenance.all(in: directory) {
       guard let machine = provenance.machine else { continue }
       matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu

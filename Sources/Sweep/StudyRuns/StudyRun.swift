@@ -23,6 +23,8 @@ package struct StudyRun: Sendable {
   package let origin: Origin
   package let directory: URL
   package private(set) var study: Study
+
+  /// The trials that exist from the start. The coordinator adds the final trials of searches.
   package private(set) var trials: [Trial]
 
   /// The serialized study and trials, as the coordinator stores them and sends them to workers.
@@ -72,7 +74,7 @@ package struct StudyRun: Sendable {
     // The stored trials take seconds to read, so they are read only if they differ from the freshly sampled ones.
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
     guard !isUnchanged, let stored = try? StoredStudy(directory: directory) else { return fresh }
-    let storedTrials = try stored.decodedTrials()
+    let storedTrials = try stored.plannedTrials()
     return try plan(continued, trials: continued.trials(reusingHyperparametersOf: storedTrials, of: previous))
   }
 
@@ -105,7 +107,7 @@ package struct StudyRun: Sendable {
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
-    trials = try stored.decodedTrials()
+    trials = try stored.plannedTrials()
   }
 
   /// Stores the metadata of custom datasets, which reports need, in the existing output directory.

@@ -42,9 +42,7 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
-    guard let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) as Trial? : planned else {
-      return try TrialResult.skipped.outcome()
-    }
+    let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     try trial.pinInstructionSet()
     if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
@@ -65,7 +63,6 @@ package struct StudyTrialRunner: TrialRunner {
     result.machine = machine
     result.loadingSeconds = imageLoadingTime / .seconds(1)
     if trial.hasDeferredValues { result.sampledValues = trial.sampledValues }
-    result.winnerRound = trial.winnerRound
     return try result.outcome()
   }
 

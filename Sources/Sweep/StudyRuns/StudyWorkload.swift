@@ -13,20 +13,38 @@ final class StudyWorkload: Workload {
   /// Computing the leaderboard of a search is throttled if it takes longer than this, since it blocks the coordinator.
   private static let throttleThreshold = Duration.milliseconds(250)
 
+  /// What the scheduler needs to know about the trials. It is apart from the search, whose sampler may take long.
+  private struct Placement {
+    /// The experiment and the replicate of each trial, by number.
+    var pairKeys: [String] = []
+
+    var numbersByPairKey: [String: [Int]] = [:]
+    var trialsWithFeatures: Set<Int> = []
+
+    mutating func append(_ trials: [Trial]) {
+      for trial in trials {
+        let key = "\(trial.experiment.name) \(trial.replicate)"
+        pairKeys.append(key)
+        numbersByPairKey[key, default: []].append(trial.number)
+      }
+      trialsWithFeatures.formUnion(trials.featureKeys.keys)
+    }
+  }
+
   private let run: StudyRun
-  private let search: SearchService?
-  private let records: TrialRecordCache
+  private let hasSearch: Bool
+  private let search: Mutex<SearchService>
+  private let placement = Mutex(Placement())
   private let rankingThrottle = Mutex(Throttle())
 
   /// The images and the pretrained weights, by the names under which workers request them.
   private let images: [String: ImageSets.Source]
   private let weights: [String: WeightsFile]
 
-  init(_ run: StudyRun) throws {
+  init(_ run: StudyRun) {
     self.run = run
-    let records = TrialRecordCache(of: run)
-    search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
-    self.records = records
+    hasSearch = run.study.experiments.contains { $0.isSearch || $0.arms.contains(where: \.samplesTunedHyperparameters) }
+    search = Mutex(SearchService(run.study))
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
     let files = run.study.experiments.flatMap(\.alternatives).compactMap(\.weights)
@@ -45,17 +63,74 @@ final class StudyWorkload: Workload {
     }
   }
 
-  func answer(to query: String, ofTrial id: String) throws -> Data? {
-    try search?.answer(to: query, for: id)
+  func begin() throws -> TrialAddition {
+    let stored = try StudyReader(directory: run.directory).changedTrials()
+    let records = try parallelMap(stored.count) { [self] number in
+      record(of: try run.trial(stored[number]), stored[number])
+    }
+    var resumed = SearchService(run.study)
+    for (record, stored) in zip(records, stored) {
+      resumed.append(record, state: SearchState(of: stored), hasEnded: stored.state.isFinal)
+    }
+    search.withLock { $0 = resumed }
+    placement.withLock {
+      $0 = Placement()
+      $0.append(records.map(\.trial))
+    }
+    return try addFinalTrials(of: run.trials.map(\.armID).uniqued())
+  }
+
+  func didEnd(_ ended: StoredTrial) throws -> TrialAddition? {
+    let previous = search.withLock { $0.records[ended.number] }
+    // A retried trial that ends without a result keeps its earlier one, which the coordinator has not loaded.
+    let keepsResult = ended.result == nil && previous.result != nil && !ended.needsEvaluation
+    let record = keepsResult ? previous : record(of: previous.trial, ended)
+    guard search.withLock({ $0.end(record) }), record.trial.experiment.finalTrials != nil else { return nil }
+    return try addFinalTrials(of: [record.trial.armID])
+  }
+
+  /// Returns the record of a trial as a search needs it.
+  private func record(of trial: Trial, _ stored: StoredTrial) -> TrialRecord {
+    var stored = stored
+    // Results take long to decode, and to keep in memory.
+    if !hasSearch { stored.result = nil }
+    // A sampler or pruner reads no test metrics, and so need not wait until a model has been evaluated again.
+    if !stored.state.isFinal { stored.needsEvaluation = false }
+    return TrialRecord(trial, stored, in: run.study)
+  }
+
+  private func addFinalTrials(of arms: [ArmID]) throws -> TrialAddition {
+    let added = arms.flatMap { arm in search.withLock { $0.addFinalTrials(of: arm) } }
+    placement.withLock { $0.append(added) }
+    return TrialAddition(
+      trials: try added.map(PlannedTrial.init), upcomingCount: search.withLock { $0.upcomingTrialCount })
+  }
+
+  func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {
+    guard let answer = try search.withLock({ try $0.answer(to: query, ofTrial: number) }) else { return nil }
+    let states = try answer.changedStates.mapValues(JSONEncoder.stable.encode)
+    return QueryAnswer(answer.json, changes: states.map { .decided(searchState: $0.value, trial: $0.key) })
+  }
+
+  /// Returns the trials of all arms that have the experiment and the replicate of a trial.
+  func pairedTrials(of number: Int) -> [Int] {
+    placement.withLock { $0.numbersByPairKey[$0.pairKeys[number], default: []] }
+  }
+
+  /// Returns whether a trial trains on the cached features of a frozen backbone.
+  func usesFeatures(_ number: Int) -> Bool {
+    placement.withLock { $0.trialsWithFeatures.contains(number) }
   }
 
   /// Compares a result of a hyperparameter search with the best so far; `nil` for other trials, and while throttled.
   func describeResult(ofTrial number: Int) -> String? {
-    let experiment = run.study.experiments.first { $0.name == run.trials[number].experiment.name && $0.isSearch }
+    let name = trial(number).experiment.name
+    let experiment = run.study.experiments.first { $0.name == name && $0.isSearch }
     guard let experiment, rankingThrottle.withLock(\.isReady) else { return nil }
-    guard let all = try? records.current(), all.indices.contains(number) else { return nil }
+    let all = search.withLock { $0.records }
     let start = ContinuousClock.now
-    let text = run.study.leaderboard(of: all, in: experiment).progressText(after: all[number])
+    let leaderboard = run.study.leaderboard(of: run.study.withoutFormerWinners(all), in: experiment)
+    let text = leaderboard.progressText(after: all[number])
     let duration = ContinuousClock.now - start
     if duration > Self.throttleThreshold { rankingThrottle.withLock { $0.recordWork(lasting: duration) } }
     return text
@@ -86,7 +161,7 @@ final class StudyWorkload: Workload {
       return "it cannot be decoded"
     }
     guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
-    if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
+    if let reason = search.withLock({ $0.rejectionReason(of: result, ofTrial: trial.number) }) { return reason }
     if let reason = result.rejectionReason(for: trial, files: report.outputFiles.map(\.publishedName)) { return reason }
     guard let directory else { return nil }
     return report.outputFiles.lazy.compactMap { outputFile in
@@ -98,7 +173,7 @@ final class StudyWorkload: Workload {
 
   /// Returns a trial with the hyperparameters that its sampler has assigned.
   private func trial(_ number: Int) -> Trial {
-    search?.assigned(run.trials[number]) ?? run.trials[number]
+    search.withLock { $0.records[number].trial }
   }
 }
 

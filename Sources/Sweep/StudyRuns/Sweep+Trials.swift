@@ -7,10 +7,7 @@ import Studies
 /// The conversion between the trials of a study and their serialized form, which is opaque to the coordinator.
 extension Sweep {
   init(_ study: Study, text: String, trials: [Trial]) throws {
-    let planned = try parallelMap(trials.count) { index in
-      let trial = trials[index]
-      return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
-    }
+    let planned = try parallelMap(trials.count) { try PlannedTrial(trials[$0]) }
     try self.init(
       name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
       analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)), trials: planned)
@@ -28,20 +25,44 @@ extension Sweep {
   }
 }
 
+extension PlannedTrial {
+  init(_ trial: Trial) throws {
+    self.init(number: trial.number, id: trial.id, payload: try trial.payload(), identity: trial.identity)
+  }
+}
+
 extension StoredStudy {
   /// - Throws: `HeatsweepError` if a trial has a value that no study file can have.
   func decodedTrials() throws -> [Trial] {
     try parallelMap(trials.count) { try decodedTrial(trials[$0]) }
   }
 
+  /// Returns the trials of `sweep`, which lacks the final trials of searches.
+  func plannedTrials() throws -> [Trial] {
+    Array(try decodedTrials().prefix(sweep.trials.count))
+  }
+
   func decodedTrial(_ stored: StoredTrial) throws -> Trial {
-    let trial = try Trial(payload: stored.plan.payload)
-    // A trial that an edit has left out keeps its former number.
-    let isInPlace = trial.id == stored.id && (trial.number == stored.number || stored.number >= trials.count)
-    if let reason = isInPlace ? trial.storedValueError : "has the ID or number of another trial" {
+    try Trial(stored, in: directory, isLeftOut: stored.number >= trials.count)
+  }
+}
+
+extension Trial {
+  /// Decodes and checks a trial of an output directory.
+  /// - Parameter isLeftOut: whether an edit has left the trial out, so that it keeps its former number.
+  init(_ stored: StoredTrial, in directory: URL, isLeftOut: Bool = false) throws {
+    try self.init(payload: stored.plan.payload)
+    let isInPlace = id == stored.id && (number == stored.number || isLeftOut)
+    if let reason = isInPlace ? storedValueError : "has the ID or number of another trial" {
       throw HeatsweepError.invalidStoredValue("trial \(stored.id): \(reason)", in: directory)
     }
-    return trial
+  }
+}
+
+extension StudyRun {
+  /// Returns a trial of the running study. It is decoded only if the coordinator has added it.
+  func trial(_ stored: StoredTrial) throws -> Trial {
+    try stored.number < trials.count ? trials[stored.number] : Trial(stored, in: directory)
   }
 }
 

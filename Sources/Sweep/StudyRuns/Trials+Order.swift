@@ -25,14 +25,6 @@ extension [Trial] {
     return sortKeys.sorted(by: <).map(\.number)
   }
 
-  /// The numbers of the trials of its search, by the number of each trial that repeats a winner.
-  package var prerequisites: [Int: Range<Int>] {
-    let searches = Dictionary(grouping: filter { !$0.isFinal }, by: \.armID).mapValues {
-      $0[0].number..<$0[0].number + $0.count
-    }
-    return filter(\.repeatsWinner).reduce(into: [:]) { $0[$1.number] = searches[$1.armID] }
-  }
-
   /// The cache key of each trial that trains on cached features of a frozen backbone, by trial number.
   var featureKeys: [Int: String] {
     // `featurePlan` builds the network, so it is cached per arm, unless categorical hyperparameters may vary it.

@@ -53,7 +53,7 @@ extension StudyStatus {
     case .hostChanged(let host):
       return hosts?.first { $0.name == host.name }?.line(at: time)
     case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate,
-      .hostRemoved, .logged, .epochFinished:
+      .hostRemoved, .logged, .epochFinished, .added:
       return nil
     }
   }

@@ -161,9 +161,4 @@ package struct Checkpoint {
   package func trainingVersion() throws -> Int {
     try metadataInHeader().trainingVersion
   }
-
-  /// Returns whether the trial was trained with other settings, which had won its search before that was continued.
-  func isOfFormerWinner(_ trial: Trial) -> Bool {
-    trial.repeatsWinner && (try? metadataInHeader().identity) ?? trial.identity != trial.identity
-  }
 }

@@ -58,9 +58,6 @@ package struct Checkpoints {
   package func load(
     _ trial: Trial, pretrained weights: PretrainedWeights? = nil, warn: (String) -> Void = { _ in }
   ) throws -> TrainingState? {
-    for checkpoint in all where checkpoint.isOfFormerWinner(trial) {
-      try FileManager.default.removeItem(at: checkpoint.url)
-    }
     for checkpoint in all {
       do {
         return try checkpoint.load(trial, pretrained: weights)

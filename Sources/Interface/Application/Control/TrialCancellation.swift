@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Datasets
 import Files
 import Foundation
 import StudyRuns
@@ -20,13 +21,23 @@ package enum TrialCancellation {
     let wasForwarded = try KubernetesStudy(directory: directory).forwardIfRunning("cancel", arguments)
     if wasForwarded { return }
     let study = try StudyDirectory.readShowingProgress(at: directory)
-    let selected = try selectedTrials(of: study)
+    try cancel(selectedTrials(of: study), of: study, through: control)
+    // If that has ended a search, its winner now has final trials.
+    guard case .arm(let arm) = self, study.study.experiments.contains(where: { $0.finalTrials != nil }) else { return }
+    let finals = try StudyDirectory(directory).unfinishedTrials(of: arm)
+    if !finals.isEmpty { try cancel(finals, of: study, through: control) }
+  }
+
+  private func cancel(_ selected: [StoredTrial], of study: StudyDirectory, through control: StudyControl) throws {
+    let directory = study.url
     let ids = selected.map(\.id)
     let wasDelivered = try control.send(.cancel(trialIDs: ids))
     if !wasDelivered {
       // No coordinator is running, so the store is changed directly.
       try withExtendedLifetime(StudyStore.lock(directory)) {
-        try StudyStore(directory: directory, sweep: study.stored.sweep).cancel(selected.map(\.number))
+        let store = try StudyStore(directory: directory, sweep: study.stored.sweep)
+        try store.cancel(selected.map(\.number))
+        try StudyRun(storedIn: directory, datasets: DatasetStore()).addFinalTrials(to: store)
       }
     }
     for trial in try StoredStudy(directory: directory).trials where ids.contains(trial.id) {
@@ -55,11 +66,15 @@ package enum TrialCancellation {
       }
     case .arm(let arm):
       try study.requireKnown("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
-      let unfinished = study.stored.trials.filter {
-        !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm
-      }
+      let unfinished = study.unfinishedTrials(of: arm)
       guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have already finished") }
       return unfinished
     }
+  }
+}
+
+extension StudyDirectory {
+  fileprivate func unfinishedTrials(of arm: String) -> [StoredTrial] {
+    stored.trials.filter { !$0.state.isFinal && allRecords[$0.number].trial.arm.name == arm }
   }
 }

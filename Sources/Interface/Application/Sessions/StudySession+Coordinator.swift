@@ -27,10 +27,8 @@ extension StudySession {
     options.keyDirectory = slurmJobs?.keys ?? launch.options.keyDirectory
     options.usedTimeFile = slurmJobs?.usedTimeFile
     options.dismissesIdleWorkers = slurmJobs != nil
-    try studyRun.configure(&options)
-    if !settings.contains(.noSharedFeatures) {
-      options.fileSharing = studyRun.featureSharing(maxBytes: launch.options.cache.maxFeatureBytes)
-    }
+    let sharesFeatures = !settings.contains(.noSharedFeatures)
+    studyRun.configure(&options, maxSharedBytes: sharesFeatures ? launch.options.cache.maxFeatureBytes : nil)
     let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []
     return try Coordinator.make(
       for: studyRun.sweep, in: directory, options: options, observers: observers + tensorBoard,

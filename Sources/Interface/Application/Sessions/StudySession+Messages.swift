@@ -48,7 +48,9 @@ extension StudySession {
     warnIfDiskSpaceIsLow()
   }
 
-  private var subsetSize: String { "\(studyRun.trials.count) of \(studyRun.study.fullTrialCount) trials" }
+  private var subsetSize: String {
+    "\(studyRun.study.experiments.map(\.trialCount).reduce(0, +)) of \(studyRun.study.fullTrialCount) trials"
+  }
 
   /// Returns `nil` if an arm has no trained model to estimate from, or if the results cannot be read.
   private func fullStudyEstimate(localWorkers: Int) -> String? {

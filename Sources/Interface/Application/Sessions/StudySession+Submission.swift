@@ -29,7 +29,7 @@ extension StudySession {
     let isFirstRun = !StudyDirectory.containsStudy(directory)
     // This process starts no workers; the options only describe the study.
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
-    try studyRun.configure(&options)
+    studyRun.configure(&options)
     try Coordinator.store(studyRun.sweep, in: directory, options: options)
     let datasets = try studyRun.writeDatasetMetadata()
     warnIfDiskSpaceIsLow()

@@ -113,7 +113,6 @@ package struct StudySession {
     try StoredLaunch.extendTrust(to: studyRun.sweep, in: directory)
     do {
       let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
-      try studyRun.reopenFinalTrials()
       guard let changes else { return }
       Logger.console.info("\(changes)")
       logSettings()

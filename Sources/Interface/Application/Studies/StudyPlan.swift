@@ -28,7 +28,9 @@ struct StudyPlan {
     self.study = study
     rows = study.experiments.flatMap { experiment in
       experiment.arms.map { arm in
-        let trials = trialsByArm[ArmID(experiment: experiment.name, arm: arm.name)] ?? []
+        let planned = trialsByArm[ArmID(experiment: experiment.name, arm: arm.name)] ?? []
+        // The winner of a search is not known yet, so its final trials are estimated by those of the search.
+        let trials = (0..<experiment.trialCount(of: arm)).map { planned[$0 % planned.count] }
         let seconds = trials.reduce(0) { $0 + estimate.seconds(of: $1) }
         return Row(experiment: experiment, arm: arm, trials: trials, seconds: seconds)
       }

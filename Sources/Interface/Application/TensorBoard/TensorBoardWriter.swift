@@ -69,7 +69,7 @@ package struct TensorBoardWriter {
     // A retried trial is written when it has its new result, since TensorBoard cannot reopen a finished run.
     for stored in changes where !stored.isOutdated {
       do {
-        try write(directory.record(of: stored))
+        if let record = directory.record(of: stored) { try write(record) }
       } catch {
         if trialsWithWarnings.insert(stored.number).inserted { warn("\(error)") }
       }
@@ -80,8 +80,7 @@ package struct TensorBoardWriter {
     guard !record.epochs.isEmpty else { return }
     let trial = record.trial
     let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
-    // Hyperparameters chosen by a search are only stored in the result.
-    if !trial.hasUnsampledValues { try writer.addHyperparameters(of: trial, adding: varyingSettings, at: time) }
+    try writer.addHyperparameters(of: trial, adding: varyingSettings, at: time)
     try writer.add(record.epochs, from: time, to: time)
   }
 

@@ -46,7 +46,7 @@ package struct Analysis: Sendable {
       return ExperimentAnalysis(
         leaderboard, arms: arms, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)
     }
-    counts = TrialCounts(sorted, planned: study.experiments.reduce(0) { $0 + $1.trialCount })
+    counts = TrialCounts(sorted, planned: experiments.flatMap(\.arms).reduce(0) { $0 + $1.counts.planned })
     // A later external test must not change what the study's own images have decided.
     let removedCount = plan?.removedComparisons(from: study).count ?? 0
     totalComparisonCount = removedCount

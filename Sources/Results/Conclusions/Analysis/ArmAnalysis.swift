@@ -53,7 +53,7 @@ package struct ArmAnalysis: Sendable {
     let numbers = winner.map { Set($0.trials.filter { $0.state != .pruned }.map(\.trial.number)) }
     representatives = numbers.map { numbers in records.filter { numbers.contains($0.trial.number) } } ?? records
     included = representatives.filter(\.isIncluded)
-    counts = TrialCounts(records, planned: experiment.trialCount(of: arm))
+    counts = TrialCounts(records, planned: experiment.plannedTrialCount(of: arm))
   }
 
   package var name: String { settings.name }

@@ -45,3 +45,23 @@ package struct Ranking: Sendable {
       .first { !$0.members.isEmpty }
   }
 }
+
+extension Study {
+  /// Returns the trial whose settings the final trials of a search repeat; `nil` without `final_trials`, and if the
+  /// search has no included model.
+  /// - Parameter records: the trials of one arm, ordered by number.
+  package func winnerToRepeat(among records: [TrialRecord]) -> Trial? {
+    guard let first = records.first, let (experiment, _) = arm(of: first.trial), experiment.finalTrials != nil else {
+      return nil
+    }
+    return Ranking(records, in: experiment).configurations.first?.members.first?.trial
+  }
+
+  /// Returns records without the final trials of former winners, which a continued search has overtaken.
+  /// - Parameter records: ordered by trial number.
+  package func withoutFormerWinners(_ records: [TrialRecord]) -> [TrialRecord] {
+    guard records.contains(where: \.trial.repeatsWinner) else { return records }
+    let winners = Dictionary(grouping: records, by: \.trial.armID).compactMapValues(winnerToRepeat)
+    return records.filter { !$0.trial.repeatsWinner || $0.trial.winnerRound == winners[$0.trial.armID]?.round }
+  }
+}

@@ -1,132 +1,164 @@
 import Foundation
 import Search
 import Studies
-import Synchronization
 
-/// Runs the adaptive samplers and the pruners of a study on its coordinator. A decision is stored before it is
-/// returned, and never changes.
+/// Makes the decisions of a study's searches: the values of adaptive samplers, the trials to prune, and the winners.
 ///
-/// It decides for a whole `Trial.round`, so that a cross-validation trains or prunes a configuration on all folds.
-package final class SearchService: Sendable {
-  private let study: Study
-  private let trials: [String: Trial]
-  private let directory: URL
-  private let records: @Sendable () throws -> [TrialRecord]
-  private let state: Mutex<SearchState>
+/// It does no I/O. Its coordinator stores each decision before any worker learns of it, and a stored decision never
+/// changes. It decides for a whole `Trial.round`, so that a cross-validation trains or prunes a configuration on all
+/// folds.
+package struct SearchService: Sendable {
+  /// The indexes of one arm's search, with which a decision need not read all its trials.
+  private struct Index {
+    /// The trial numbers of each `Trial.round`.
+    var rounds: [Int: [Int]] = [:]
 
-  /// Creates the service of a study; `nil` if no trial depends on others.
-  /// - Parameters:
-  ///   - trials: the study's trials as they are stored.
-  ///   - directory: the study's output directory, from which earlier decisions are read.
-  ///   - records: returns the current records of all trials.
-  /// - Throws: `HeatsweepError` if the file of these decisions is damaged.
-  package init?(
-    _ study: Study, trials: [Trial], directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]
-  ) throws {
-    guard trials.contains(where: { $0.hasDeferredValues || $0.arm.pruner != .none }) else { return nil }
-    self.study = study
-    self.trials = Dictionary(uniqueKeysWithValues: trials.map { ($0.id, $0) })
-    self.directory = directory
-    self.records = records
-    state = Mutex(try SearchState(in: directory))
+    /// The rounds that have values or an outcome, which are all that the sampler needs.
+    var knownRounds: Set<Int> = []
+
+    var unfinishedTrials: Set<Int> = []
+
+    /// The reported values, by fold and by epoch.
+    var rungs: [Int?: [Int: SuccessiveHalving.Rung]] = [:]
   }
 
-  /// Returns the answer in JSON to a `SearchQuery` of the worker that runs a trial; `nil` if the query is not valid.
-  /// - Throws: `FileError` if the decision cannot be stored.
-  package func answer(to text: String, for trialID: String) throws -> Data? {
-    guard let trial = trials[trialID] else { return nil }
-    switch SearchQuery(text, trialID: trialID) {
-    case .trial where trial.repeatsWinner:
-      try decide(for: trial) { state, arm in chooseWinner(among: arm, &state) }
-      let assigned = assigned(trial)
-      return try JSONEncoder().encode(assigned.hasUnsampledValues ? nil : assigned)
-    case .trial where trial.arm.isAdaptive:
-      let values = try decide(for: trial) { state, arm in sample(trial, among: arm.filter { !$0.trial.isFinal }, &state)
-      }
-      return try study.applying(values, to: trial).map(JSONEncoder().encode)
-    case .shouldPrune(let epoch, let value, let isLast) where trial.arm.pruner != .none:
-      let assigned = assigned(trial)
-      let ending = try decide(for: trial) { state, arm in
-        report(value, of: assigned, epoch: epoch, isLast: isLast, among: arm, &state)
-      }
-      guard case .pruned(let lastEpoch) = ending else { return try JSONEncoder().encode(false) }
-      return try JSONEncoder().encode(epoch >= lastEpoch || isLast)
-    default:
-      return nil
+  private let study: Study
+  private var indexes: [ArmID: Index] = [:]
+  private var finalTrialIDs: Set<String> = []
+
+  /// The record of each trial, by number, with the values that the sampler has chosen.
+  package private(set) var records: [TrialRecord] = []
+
+  private var states: [SearchState] = []
+
+  /// Creates a service without trials; see `append`.
+  package init(_ study: Study) {
+    self.study = study
+  }
+
+  /// Adds the trial with the next number.
+  /// - Parameter hasEnded: `false` if the trial is still to run, even if it has an earlier result.
+  package mutating func append(_ record: TrialRecord, state: SearchState = SearchState(), hasEnded: Bool = false) {
+    let trial = record.trial
+    precondition(trial.number == records.count, "trials are numbered 0, 1, 2, ...")
+    records.append(record)
+    states.append(state)
+    guard !trial.isFinal else {
+      finalTrialIDs.insert(trial.id)
+      return
+    }
+    indexes[trial.armID, default: Index()].rounds[trial.round, default: []].append(trial.number)
+    if !hasEnded { indexes[trial.armID]?.unfinishedTrials.insert(trial.number) }
+    for (epoch, value) in state.reports {
+      addToRung(value, of: trial, epoch: epoch)
+    }
+    learn(from: record)
+  }
+
+  /// Replaces the record of a trial that has ended, and returns whether its search has no unfinished trials left.
+  package mutating func end(_ record: TrialRecord) -> Bool {
+    let trial = record.trial
+    records[trial.number] = record
+    guard !trial.isFinal else { return false }
+    learn(from: record)
+    indexes[trial.armID]?.unfinishedTrials.remove(trial.number)
+    return indexes[trial.armID]?.unfinishedTrials.isEmpty == true
+  }
+
+  /// A result has the values of all epochs, although its trial has reported only those at its own rungs, if any.
+  private mutating func learn(from record: TrialRecord) {
+    let trial = record.trial
+    if !trial.hasUnsampledValues || record.hasKnownOutcome { indexes[trial.armID]?.knownRounds.insert(trial.round) }
+    guard let result = record.result else { return }
+    for (number, epoch) in zip(1..., result.epochs) {
+      keep(epoch.pruningValue(in: trial.experiment), of: trial, epoch: number)
+    }
+    if states[trial.number].ending == nil, result.divergence == nil {
+      states[trial.number].ending = result.isPruned ? .pruned(epoch: result.epochs.count) : .completed
     }
   }
 
-  /// Returns a trial with the values that the sampler has chosen for it, or unchanged if it has chosen none.
-  package func assigned(_ trial: Trial) -> Trial {
-    let entry = state.withLock { $0[trial.id] }
-    return entry.values.flatMap { study.applying($0, to: trial, winnerRound: entry.winnerRound) } ?? trial
+  /// Answers a `SearchQuery` of the worker that runs a trial; `nil` if the query is not valid.
+  /// - Returns: the answer in JSON, and the states that must be stored before it is sent, by trial number.
+  package mutating func answer(
+    to text: String, ofTrial number: Int
+  ) throws -> (json: Data, changedStates: [Int: SearchState])? {
+    let trial = records[number].trial
+    let round = indexes[trial.armID]?.rounds[trial.round] ?? []
+    let previous = round.map { states[$0] }
+    let answer: any Encodable
+    switch SearchQuery(text, trialID: trial.id) {
+    case .trial where trial.hasDeferredValues:
+      sample(for: trial, in: round)
+      answer = records[number].trial
+    case .shouldPrune(let epoch, let value, let isLast) where trial.arm.pruner != .none:
+      answer = shouldPrune(trial, in: round, with: value, epoch: epoch, isLast: isLast)
+    default:
+      return nil
+    }
+    let changed = zip(round, previous).filter { states[$0] != $1 }.map { number, _ in (number, states[number]) }
+    return (try JSONEncoder().encode(answer), Dictionary(uniqueKeysWithValues: changed))
   }
 
   /// Returns why a result contradicts the decision of the pruner; `nil` if it does not.
-  package func rejectionReason(of result: TrialResult, for trialID: String) -> String? {
-    guard case .pruned(let epoch) = state.withLock({ $0[trialID].ending }) else {
+  package func rejectionReason(of result: TrialResult, ofTrial number: Int) -> String? {
+    guard case .pruned(let epoch) = states[number].ending, records[number].trial.arm.pruner != .none else {
       return result.isPruned ? "the trial was not pruned" : nil
     }
     return result.test == nil && result.epochs.count <= epoch ? nil : "the trial was pruned after epoch \(epoch)"
   }
 
-  /// Stores the changes that a decision makes to the state. If that fails, the decision has not been made.
-  /// - Parameter body: gets the records of the trial's arm.
-  private func decide<Decision: Sendable>(
-    for trial: Trial, _ body: (inout SearchState, [TrialRecord]) -> Decision
-  ) throws -> Decision {
-    try state.withLock { state in
-      let arm = try records().filter {
-        $0.trial.experiment.name == trial.experiment.name && $0.trial.arm.name == trial.arm.name
-      }
-      var changed = state
-      let decision = body(&changed, arm)
-      if changed != state { try changed.write(to: directory) }
-      state = changed
-      return decision
-    }
-  }
-
   // MARK: Final trials
 
-  /// Decides for all final trials of an arm at once, so that a late result of the search cannot divide them.
-  private func chooseWinner(among records: [TrialRecord], _ state: inout SearchState) {
-    for (id, winner) in study.winnersToRepeat(among: records) where state[id] == SearchState.Entry() {
-      state[id].values = winner?.sampledValues
-      state[id].winnerRound = winner?.round
-      state[id].ending = winner == nil ? .pruned(epoch: 0) : .completed
+  /// The maximum number of final trials that the unfinished searches will add.
+  package var upcomingTrialCount: Int {
+    indexes.values.compactMap(\.unfinishedTrials.first).compactMap { study.arm(of: records[$0].trial) }
+      .reduce(0) { $0 + $1.experiment.finalTrialCount(of: $1.arm) }
+  }
+
+  /// Adds and returns the final trials that the winner of an arm's search lacks; none until the search has ended.
+  package mutating func addFinalTrials(of arm: ArmID) -> [Trial] {
+    guard let index = indexes[arm], index.unfinishedTrials.isEmpty,
+      let winner = study.winnerToRepeat(among: index.rounds.values.joined().sorted().map { records[$0] })
+    else { return [] }
+    var added = study.finalTrials(repeating: winner).filter { !finalTrialIDs.contains($0.id) }
+    for position in added.indices {
+      added[position].number = records.count
+      append(TrialRecord(trial: added[position], state: .pending, result: nil, failure: nil, worker: nil, attempts: 0))
     }
+    return added
   }
 
   // MARK: Sampling
 
-  private func sample(_ trial: Trial, among records: [TrialRecord], _ state: inout SearchState) -> SettingValues {
-    let round = records.filter { $0.trial.round == trial.round }
-    let earlier = round.compactMap { state.entry(of: $0).values }
-    let valid = earlier.first { trial.arm.searchSpace.subspaceIndex(of: $0) != nil }
-    let values = valid ?? suggestion(for: trial, among: records, state)
-    for record in round {
-      state[record.trial.id].values = values
+  private mutating func sample(for trial: Trial, in round: [Int]) {
+    let sampled = round.map { records[$0].trial }.first { !$0.hasUnsampledValues }
+    let values = sampled?.sampledValues ?? suggestion(for: trial)
+    for number in round {
+      states[number].values = values
+      records[number].trial = study.applying(values, to: records[number].trial) ?? records[number].trial
     }
-    return values
+    indexes[trial.armID]?.knownRounds.insert(trial.round)
   }
 
   /// A pruned trial counts with the value of its last epoch.
-  private func suggestion(for trial: Trial, among records: [TrialRecord], _ state: SearchState) -> SettingValues {
-    let experiment = study.experiments.first { $0.name == trial.experiment.name } ?? trial.experiment
+  private func suggestion(for trial: Trial) -> SettingValues {
+    let index = indexes[trial.armID, default: Index()]
+    let rounds = index.knownRounds.sorted().map { index.rounds[$0, default: []].map { records[$0] } }
+    let experiment = study.arm(of: trial)?.experiment ?? trial.experiment
     var objectives: [Int: Double] = [:]
-    for configuration in Configuration.all(of: records, in: experiment) {
+    for configuration in Configuration.all(of: Array(rounds.joined()), in: experiment) {
       objectives.merge(configuration.trials.map { ($0.trial.round, configuration.value) }) { $1 }
     }
     var observed: [Observation] = []
     var pending: [SettingValues] = []
-    for (number, round) in Dictionary(grouping: records, by: \.trial.round).sorted(by: { $0.key < $1.key }) {
-      let assigned = round.compactMap { state.entry(of: $0).values }.first
-      let other = assigned.flatMap { study.applying($0, to: round[0].trial) } ?? round[0].trial
-      guard !other.hasUnsampledValues, let values = other.values(inSpaceOf: trial) else { continue }
+    for round in rounds {
+      guard let other = round.map(\.trial).first(where: { !$0.hasUnsampledValues }),
+        let values = other.values(inSpaceOf: trial)
+      else { continue }
       if round.contains(where: \.hasKnownOutcome), !round.contains(where: { $0.state == .pending }) {
         // Without any validated model, a round has no value, so that the search avoids its settings.
-        let objective = round.contains(where: \.isValidated) ? objectives[number] : nil
+        let objective = round.contains(where: \.isValidated) ? objectives[other.round] : nil
         observed.append(Observation(values: values, objective: objective))
       } else {
         pending.append(values)
@@ -138,44 +170,37 @@ package final class SearchService: Sendable {
 
   // MARK: Pruning
 
-  /// Records the value of an epoch, and returns how the trial's round ends; `nil` if that is still open.
+  /// Records the value of an epoch, and returns whether the trial is pruned after it.
   ///
   /// The first fold that reaches a rung decides for its round, since waiting for the others could block all workers. It
   /// is compared only with trials on the same fold.
-  private func report(
-    _ value: Double, of trial: Trial, epoch: Int, isLast: Bool, among records: [TrialRecord], _ state: inout SearchState
-  ) -> SearchState.Ending? {
-    let round = records.filter { $0.trial.round == trial.round }
-    let entries = round.map(state.entry)
-    var ending = entries.compactMap(\.ending).first
+  private mutating func shouldPrune(
+    _ trial: Trial, in round: [Int], with value: Double, epoch: Int, isLast: Bool
+  ) -> Bool {
+    var ending = round.compactMap { states[$0].ending }.first
     if ending == nil, isLast {
       ending = .completed
-    } else if ending == nil, trial.arm.rungs.contains(epoch), entries.allSatisfy({ $0.reports[epoch] == nil }) {
-      let others = records.filter { $0.trial.fold == trial.fold }.compactMap { state.entry(of: $0).reports[epoch] }
-      if !SuccessiveHalving.promotes(value, among: others) { ending = .pruned(epoch: epoch) }
+    } else if ending == nil, trial.arm.rungs.contains(epoch), round.allSatisfy({ states[$0].reports[epoch] == nil }) {
+      if indexes[trial.armID]?.rungs[trial.fold]?[epoch]?.promotes(value) == false { ending = .pruned(epoch: epoch) }
     }
-    let isComparable = trial.arm.firstPrunableEpoch.map { $0 <= epoch && epoch <= trial.arm.epochs } ?? false
-    if isComparable, state[trial.id].reports[epoch] == nil { state[trial.id].reports[epoch] = value }
-    for record in round where ending != nil {
-      state[record.trial.id].ending = ending
+    keep(value, of: trial, epoch: epoch)
+    for number in round {
+      states[number].ending = ending
     }
-    return ending
+    guard case .pruned(let lastEpoch) = ending else { return false }
+    return epoch >= lastEpoch || isLast
   }
-}
 
-extension Study {
-  /// Returns the trial whose settings each final trial of a finished search repeats, by the final trial's ID. It is
-  /// `nil` for those that are `TrialResult.skipped`.
-  /// - Parameter records: all trials of one arm, ordered by number.
-  package func winnersToRepeat(among records: [TrialRecord]) -> [String: Trial?] {
-    guard let experiment = experiments.first(where: { $0.name == records.first?.trial.experiment.name }) else {
-      return [:]
-    }
-    let winner = Ranking(records, in: experiment).configurations.first?.members.first?.trial
-    let finals = records.map(\.trial).filter(\.repeatsWinner)
-    return Dictionary(
-      uniqueKeysWithValues: finals.map { trial in
-        (trial.id, winner?.arm.isDeterministic == true && trial.round > finals[0].round ? nil : winner)
-      })
+  /// Keeps the first value that a trial has for an epoch, if other trials can be compared with it.
+  private mutating func keep(_ value: Double, of trial: Trial, epoch: Int) {
+    guard let first = trial.arm.firstPrunableEpoch, first <= epoch, epoch <= trial.arm.epochs,
+      states[trial.number].reports[epoch] == nil
+    else { return }
+    states[trial.number].reports[epoch] = value
+    addToRung(value, of: trial, epoch: epoch)
+  }
+
+  private mutating func addToRung(_ value: Double, of trial: Trial, epoch: Int) {
+    indexes[trial.armID]?.rungs[trial.fold, default: [:]][epoch, default: SuccessiveHalving.Rung()].insert(value)
   }
 }

@@ -54,7 +54,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   package var hasKnownOutcome: Bool { isValidated || state == .diverged || state == .failed }
 
   /// Whether the trial has ended with results on validation images.
-  package var isValidated: Bool { state == .done || (state == .pruned && !trial.isFinal) }
+  package var isValidated: Bool { state == .done || state == .pruned }
 
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
   package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
@@ -77,7 +77,6 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     switch state {
     case .pending: return nil
     case .diverged: return result?.divergence ?? "diverged"
-    case .pruned where trial.isFinal: return "skipped, since the search has no winner, or one without randomness"
     case .pruned: return "pruned after epoch \(result?.epochs.count ?? 0)"
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"

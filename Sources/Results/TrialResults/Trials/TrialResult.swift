@@ -22,9 +22,6 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The values that the sampler has chosen; `nil` unless `Trial.hasDeferredValues`.
   package var sampledValues: SettingValues?
 
-  /// See `Trial.winnerRound`.
-  package var winnerRound: Int?
-
   /// The tested epoch with the validation results of the completed model; `nil` if `epochs` has these.
   package var completedEpoch: EpochResult?
 
@@ -110,13 +107,6 @@ package struct TrialResult: Codable, Sendable, Equatable {
     self.trainingSeconds = trainingSeconds
     self.evaluationSeconds = evaluationSeconds
     self.featureSeconds = featureSeconds
-  }
-
-  /// The result of a final trial that is not needed, since its search has no winner, or one without randomness.
-  package static var skipped: TrialResult {
-    var result = TrialResult(test: nil, testByClass: [:])
-    result.isPruned = true
-    return result
   }
 
   /// The state of a trial with this result.

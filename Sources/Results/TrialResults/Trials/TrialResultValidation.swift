@@ -9,11 +9,8 @@ extension TrialResult {
   /// The reason to reject this result from another machine: the first value that a trial cannot produce.
   /// - Parameter trial: the trial with the values that its sampler has chosen.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
-    if trial.finalSettings == .awaitingWinner {
-      return self == .skipped && files.isEmpty ? nil : "the trial has no winner to repeat"
-    }
     let expectedValues = trial.hasDeferredValues ? trial.sampledValues : nil
-    guard !trial.hasUnsampledValues, sampledValues == expectedValues, winnerRound == trial.winnerRound else {
+    guard !trial.hasUnsampledValues, sampledValues == expectedValues else {
       return "sampledValues: expected \(trial.hasDeferredValues ? "those that the sampler has chosen" : "none")"
     }
     guard [divergence != nil, isPruned, test != nil].count(where: \.self) == 1 else {

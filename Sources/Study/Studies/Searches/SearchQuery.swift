@@ -1,7 +1,7 @@
 /// A request from a running trial to the coordinator's `SearchService`. Repeating it gives the same answer, so that a
 /// trial can be resumed.
 package enum SearchQuery: Equatable, Sendable {
-  /// Asks for the `Trial` with the values that the coordinator chooses for it. The answer is `null` to skip it.
+  /// Asks for the `Trial` with the values that the coordinator chooses for it.
   case trial
 
   /// Reports the `SelectionMetric` after an epoch, counted from 1, and asks whether the trial is pruned.

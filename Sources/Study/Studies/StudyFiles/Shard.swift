@@ -35,7 +35,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   /// Returns an error message if the trials cannot be trained independently of each other; otherwise `nil`.
   package static func reasonNotShardable(of trials: [Trial]) -> String? {
-    if trials.contains(where: \.repeatsWinner) {
+    if trials.contains(where: { $0.experiment.finalTrials != nil && !$0.isFinal }) {
       return "the final trials depend on all trials of their search; remove `final_trials`"
     }
     if let arm = trials.first(where: \.arm.isAdaptive)?.arm {

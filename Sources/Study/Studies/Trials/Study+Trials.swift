@@ -1,8 +1,9 @@
+import Foundation
 import Randomness
 import Search
 
 extension Study {
-  /// Returns all trials, ordered by number.
+  /// Returns the trials that exist from the start, ordered by number. See `finalTrials(repeating:)` for the others.
   ///
   /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that additional experiments,
   /// arms or trials do not change the existing ones.
@@ -27,11 +28,9 @@ extension Study {
           trial.experiment.usesBFloat16 = useBFloat16[index]
           trials.append(trial)
         }
-        for index in 0..<experiment.finalTrialCount(of: arm) {
-          var trial = finalTrial(index, number: trials.count, of: arm, in: experiment)
-          trial.replicate += fullExperiment.trialsPerArm
-          trial.experiment.usesBFloat16 = useBFloat16[0]
-          trials.append(trial)
+        for index in 0..<experiment.finalTrialCount(of: arm) where !arm.samplesTunedHyperparameters {
+          let prefix = "\(experiment.name)-\(arm.name)-"
+          trials.append(finalTrial(index, number: trials.count, idPrefix: prefix, of: arm, in: experiment))
         }
       }
     }
@@ -59,25 +58,43 @@ extension Study {
   }
 
   /// Returns one of the trials with other sampled values; `nil` if they are not in the search space of its arm.
-  /// - Parameter winnerRound: the round from which the values come, if the trial `repeatsWinner`.
-  package func applying(_ values: SettingValues, to trial: Trial, winnerRound: Int? = nil) -> Trial? {
-    guard let experiment = experiments.first(where: { $0.name == trial.experiment.name }),
-      let arm = experiment.arms.first(where: { $0.name == trial.arm.name }), trial.repeatsWinner == (winnerRound != nil)
-    else { return nil }
-    let stageIndex = arm.stageIndex(ofRound: winnerRound ?? trial.round)
-    let stage = arm.stages[stageIndex ?? 0]
+  package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
+    guard let (_, arm) = arm(of: trial) else { return nil }
+    let stage = arm.stages[arm.stageIndex(ofRound: trial.round) ?? 0]
     guard let index = stage.searchSpace.subspaceIndex(of: values) else { return nil }
     var trial = trial
     trial.arm = stage.alternative(at: index).applyingNumbers(of: values)
     trial.sampledValues = values
     if trial.isFinal { trial.arm.pruner = .none }
-    if let winnerRound {
-      trial.finalSettings = .winner(round: winnerRound)
-      trial.searchStage = stageIndex
-      trial.experiment.usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(stage)
-    }
     if trial.searchStage != nil { trial.fixedValues = arm.fixedValues(of: trial.arm) }
     return trial
+  }
+
+  /// Returns the experiment and the arm of a trial, with all their configurations; `nil` if the study lacks them.
+  package func arm(of trial: Trial) -> (experiment: Experiment, arm: Arm)? {
+    guard let experiment = experiments.first(where: { $0.name == trial.experiment.name }) else { return nil }
+    return experiment.arms.first { $0.name == trial.arm.name }.map { (experiment, $0) }
+  }
+
+  /// Returns the trials that train the winner of a search again with new seeds, numbered from 0.
+  ///
+  /// Their IDs name the winner's round, as in `birds-baseline-07.final00`, since a search that is continued may get
+  /// another winner.
+  /// - Parameter winner: one of `trials()`, with its sampled values.
+  package func finalTrials(repeating winner: Trial) -> [Trial] {
+    guard let (experiment, arm) = arm(of: winner), arm.samplesTunedHyperparameters else { return [] }
+    let stage = arm.stages[arm.stageIndex(ofRound: winner.round) ?? 0]
+    let prefix = "\(experiment.name)-\(arm.name)-\(String(format: "%02ld", winner.round))."
+    return (0..<experiment.finalTrialCount(of: winner.arm)).map { index in
+      var trial = finalTrial(index, number: index, idPrefix: prefix, of: stage, in: experiment)
+      trial.winnerRound = winner.round
+      trial.arm = winner.arm
+      trial.arm.pruner = .none
+      trial.sampledValues = winner.sampledValues
+      trial.fixedValues = winner.fixedValues
+      trial.searchStage = winner.searchStage
+      return trial
+    }
   }
 
   /// Returns the seed of the Sobol sequence and of the Bayesian sampler, which is the same for all arms.
@@ -85,14 +102,16 @@ extension Study {
     RandomGenerator.derive(seed, "experiment", experiment.name, "search")
   }
 
-  /// Its ID, its seed and its placeholders, and so its identity, stay the same if the search is extended or refined.
-  private func finalTrial(_ index: Int, number: Int, of arm: Arm, in experiment: Experiment) -> Trial {
-    let id = "\(experiment.name)-\(arm.name)-final-\(index < 10 ? "0" : "")\(index)"
-    var trial = trial(number: number, id: id, replicate: index, of: arm.stages[0], in: experiment)
+  private func finalTrial(_ index: Int, number: Int, idPrefix: String, of arm: Arm, in experiment: Experiment) -> Trial
+  {
+    // Other IDs have only digits after their last hyphen, so that no name of an arm can give the same ID.
+    let id = idPrefix + String(format: "final%02ld", index)
+    var trial = trial(number: number, id: id, replicate: index, of: arm, in: experiment)
+    trial.isFinal = true
+    trial.replicate += (fullExperiments.first { $0.name == experiment.name } ?? experiment).trialsPerArm
     trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
     trial.arm.pruner = .none
-    trial.finalSettings = arm.samplesTunedHyperparameters ? .awaitingWinner : .fixed
-    if trial.repeatsWinner { trial.sampledValues = [:] }
+    trial.experiment.usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(arm)
     return trial
   }
 

@@ -28,8 +28,11 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The sampled hyperparameters, except conditional ones that do not apply to the sampled categorical values.
   package var sampledValues: SettingValues = [:]
 
-  /// The origin of the settings if the trial is final; otherwise `nil`.
-  package var finalSettings: FinalSettings?
+  /// Whether the trial is one of `Experiment.finalTrials`, whose seeds no search has used.
+  package var isFinal = false
+
+  /// The `round` of the search whose settings this final trial repeats; `nil` for all other trials.
+  package var winnerRound: Int?
 
   /// The index of the trial's search space in `Arm.stages`; `nil` unless the search was refined.
   package var searchStage: Int?
@@ -68,13 +71,14 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
-  /// Whether the coordinator chooses the trial's values when it begins: those of a Bayesian sampler, or of a winner.
-  package var hasDeferredValues: Bool { arm.isAdaptive || repeatsWinner }
+  /// Whether the trial trains the winner of a search again.
+  package var repeatsWinner: Bool { winnerRound != nil }
 
-  /// Whether the coordinator has yet to do so.
-  package var hasUnsampledValues: Bool {
-    isFinal ? finalSettings == .awaitingWinner : arm.isAdaptive && sampledValues.isEmpty
-  }
+  /// Whether a Bayesian sampler on the coordinator chooses the trial's values when it begins.
+  package var hasDeferredValues: Bool { arm.isAdaptive && !isFinal }
+
+  /// Whether the sampler has yet to do so.
+  package var hasUnsampledValues: Bool { hasDeferredValues && sampledValues.isEmpty }
 
   /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
   var hasDeferredChoice: Bool { alternativesDigest != nil }

@@ -57,6 +57,7 @@ extension Coordinator {
     for event in files.dequeueEvents() {
       switch event {
       case .input(let input): step(input)
+      case .decided(let changes): pendingActions.changes += changes
       case .reply(let message): pendingActions.messages.append(message)
       // If the disk is full, workers repeat their requests.
       case .failed(let error): _ = try waitingForSpace { () -> Void in throw error }

@@ -39,6 +39,10 @@ package final class Coordinator {
   let monitor: (any WorkerMonitor)?
   var stateMachine: CoordinatorStateMachine
   var pendingActions = CoordinatorActions()
+
+  /// The trials whose end is in `pendingActions`, and of which the workload does not know yet.
+  private var endedTrials: [StoredTrial] = []
+
   package internal(set) var status: StudyStatus
   var isInterrupted = false
 
@@ -78,7 +82,8 @@ package final class Coordinator {
     outputDirectory = try DirectoryHandle(directory)
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
-    store = try Self.openStore(of: sweep, in: directory, options)
+    let upcomingCount: Int
+    (store, upcomingCount) = try Self.openStore(of: sweep, in: directory, options)
     crash = CoordinatorCrash(recordingIn: directory)
     files = try FileTransfers(directory: directory, workload: options.workload)
 
@@ -90,7 +95,8 @@ package final class Coordinator {
     accessControl = usesNetwork ? try AccessControl(options, workerKeyFile: workerKeyFile, in: context) : nil
     socket = try Self.openSocket(
       at: options.endpoint ?? socketDirectory?.endpoint, accessControl: accessControl, in: context)
-    let configuration = try Self.configuration(for: sweep, in: directory, store, options)
+    var configuration = try Self.configuration(for: sweep, in: directory, store, options)
+    configuration.upcomingCount = upcomingCount
     let trials = try store.trials()
     stateMachine = CoordinatorStateMachine(
       trials: trials, sharedFiles: try store.sharedFiles(), configuration: configuration, timing: options.timing,
@@ -99,10 +105,11 @@ package final class Coordinator {
     status = StudyStatus(
       study: sweep.name, subset: options.subset, generation: configuration.welcome.generation, trials: trials,
       incidents: try store.incidents(), time: startTime)
+    status.add(TrialAddition(upcomingCount: upcomingCount))
     status.resumeCommand = options.resumeCommand
     localLauncher = try LocalLauncher(
       command: options.workerCommand + (workerKeyFile.map { ["--key", $0.path] } ?? []),
-      count: min(options.localWorkers, stateMachine.trials.count { !$0.state.isFinal }),
+      count: min(options.localWorkers, upcomingCount + stateMachine.trials.count { !$0.state.isFinal }),
       logs: OutputEntry.logs.url(in: directory), share: options.reservation)
     self.launchers = [localLauncher] + launchers
     for launcher in self.launchers {
@@ -113,20 +120,23 @@ package final class Coordinator {
   /// Stores a study for a coordinator that starts later, and that then needs nothing but the directory. Until then,
   /// the study is stopped, however its last run has ended. The directory must be locked.
   package static func store(_ sweep: Sweep, in directory: URL, options: CoordinatorOptions) throws {
-    let store = try openStore(of: sweep, in: directory, options)
+    let store = try openStore(of: sweep, in: directory, options).store
     var status = try StudyStatus(directory: directory) { _ in options.subset }
     status.end()
     try store.save(status: status.json())
   }
 
   /// Opens or creates the store, in which the trials that this run has to train are then pending.
-  private static func openStore(of sweep: Sweep, in directory: URL, _ options: CoordinatorOptions) throws -> StudyStore
-  {
+  private static func openStore(
+    of sweep: Sweep, in directory: URL, _ options: CoordinatorOptions
+  ) throws -> (store: StudyStore, upcomingCount: Int) {
     let store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
     if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
     try store.requeueFailedTrials()
     try store.requeueCancelledTrials(for: options.timeLimits)
-    return store
+    let addition = try options.workload.begin()
+    try store.apply([.added(addition)])
+    return (store, addition.upcomingCount)
   }
 
   private static func openSocket(
@@ -163,7 +173,6 @@ package final class Coordinator {
     }
     configuration.dismissesIdleWorkers = options.dismissesIdleWorkers
     configuration.order = options.order
-    configuration.prerequisites = options.prerequisites
     configuration.formerOwners = try store.owners()
     // The workers of one machine share their files without the coordinator.
     if options.endpoint?.usesNetwork == true { configuration.fileSharing = options.fileSharing }
@@ -228,6 +237,7 @@ package final class Coordinator {
   private func begin() throws {
     pendingActions.events.append(.began)
     step(.start)
+    try addFollowingTrials()
     try applyActions()
     try refreshDisplays()
     guard options.endpoint != nil else { return }
@@ -260,6 +270,7 @@ package final class Coordinator {
     if hasMessages { try receiveMessages() }
     try handleFileEvents()
     step(.tick)
+    try addFollowingTrials()
     // The last running trial has finished after a request to stop.
     if stateMachine.drainReason != nil, !stateMachine.isComplete { isInterrupted = true }
     try applyActions()
@@ -280,7 +291,32 @@ package final class Coordinator {
   }
 
   func step(_ input: CoordinatorStateMachine.Input) {
-    pendingActions += stateMachine.step(input, at: now)
+    let actions = stateMachine.step(input, at: now)
+    pendingActions += actions
+    endedTrials += actions.changes.compactMap(trial(endedBy:))
+  }
+
+  /// Returns the trial that a change has ended, with its result; `nil` for other changes.
+  private func trial(endedBy change: DurableChange) -> StoredTrial? {
+    switch change {
+    case .accepted(let report, _):
+      var trial = stateMachine.trials[report.attempt.trialNumber].stored
+      trial.result = report.payload
+      trial.needsEvaluation = false
+      return trial
+    case .failed(let attempt, _, _, _, .failed): return stateMachine.trials[attempt.trialNumber].stored
+    case .cancelled(let number, _): return stateMachine.trials[number].stored
+    default: return nil
+    }
+  }
+
+  /// Adds the trials that follow from those that have ended. Both are then in `pendingActions`, and stored together.
+  private func addFollowingTrials() throws {
+    while !endedTrials.isEmpty {
+      for trial in exchange(&endedTrials, with: []) {
+        if let addition = try options.workload.didEnd(trial) { step(.add(addition)) }
+      }
+    }
   }
 
   /// Gives local workers time to save their checkpoints.

@@ -39,11 +39,8 @@ package struct CoordinatorOptions: Sendable {
   /// The settings for sharing files, which have no effect unless workers can connect through a network.
   package var fileSharing: FileSharing?
 
-  /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
-  package var order: [Int]?
-
-  /// The trials that must be finished before a trial is assigned, by its number.
-  package var prerequisites: [Int: Range<Int>] = [:]
+  /// See `CoordinatorStateMachine.Configuration.order`.
+  package var order: [Int] = []
 
   /// The numbers of the trials that are trained elsewhere; `nil` for the same ones as in the previous run.
   package var otherShards: Set<Int>?

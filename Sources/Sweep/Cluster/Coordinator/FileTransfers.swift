@@ -11,6 +11,9 @@ final class FileTransfers: Sendable {
     case input(CoordinatorStateMachine.Input)
     case reply(OutgoingMessage)
 
+    /// Changes that must be stored before any later reply is sent.
+    case decided([DurableChange])
+
     /// The study cannot continue.
     case failed(HeatsweepError)
   }
@@ -59,7 +62,7 @@ final class FileTransfers: Sendable {
       switch event {
       case .reply(let message): pendingPeers.withLock { _ = $0.remove(message.recipient) }
       case .input(.message(_, let identity, _)): checkedPeers.withLock { _ = $0.remove(identity) }
-      case .input, .failed: break
+      case .input, .decided, .failed: break
       }
     }
     return received
@@ -110,10 +113,10 @@ final class FileTransfers: Sendable {
     case .sendDataInfo(let query, let identity):
       reply(to: identity) { [self] state in .dataInfo(try dataInfo(for: query.name, &state)) }
     case .answerQuery(let query, let trialNumber, let identity):
-      let trialID = trials[trialNumber].id
-      reply(to: identity) { [workload] _ in
-        let answer = try workload.answer(to: query.text, ofTrial: trialID)
-        return .queryResult(QueryResult(query: query.text, payload: answer ?? Data()))
+      reply(to: identity) { [workload, events] _ in
+        let answer = try workload.answer(to: query.text, ofTrial: trialNumber)
+        if let answer { events.post(.decided(answer.changes)) }
+        return .queryResult(QueryResult(query: query.text, payload: answer?.payload ?? Data()))
       }
     }
   }
@@ -208,8 +211,6 @@ final class FileTransfers: Sendable {
     try dataDirectory.makeDirectory()
     if data.path != nil {
       state.mappedData[digest] = data.bytes
-      // Earlier versions have left a link here.
-      unlink(path)
       try DurableFile.write(Data(name.utf8), to: path + Self.nameSuffix)
     } else {
       try DurableFile.write(data.bytes, to: path)

@@ -12,7 +12,16 @@ package protocol Workload: Sendable {
 
   /// Returns the answer to a query of a trial, or `nil` if the query is unknown. The same query must always get the
   /// same answer. Errors stop the coordinator.
-  func answer(to query: String, ofTrial id: String) throws -> Data?
+  func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer?
+
+  /// Returns the trials that the stored results call for, and that the store lacks. Called before all other methods,
+  /// once the trials of this run are pending in the store.
+  func begin() throws -> TrialAddition
+
+  /// Returns the trials that follow from the end of a trial, or `nil` if nothing changes. They are stored in the same
+  /// transaction as that end.
+  /// - Parameter trial: with its `result`, if it is done.
+  func didEnd(_ trial: StoredTrial) throws -> TrialAddition?
 
   /// Returns the reason to reject a result, which a faulty or malicious worker may have made up; `nil` if it is valid.
   /// - Parameter files: the directory of the result's output files, if they are stored.
@@ -33,7 +42,15 @@ extension Workload {
     nil
   }
 
-  package func answer(to query: String, ofTrial id: String) -> Data? {
+  package func answer(to query: String, ofTrial number: Int) -> QueryAnswer? {
+    nil
+  }
+
+  package func begin() -> TrialAddition {
+    TrialAddition()
+  }
+
+  package func didEnd(_ trial: StoredTrial) -> TrialAddition? {
     nil
   }
 
@@ -56,3 +73,16 @@ extension Workload {
 
 /// A workload with all defaults.
 struct OpaqueWorkload: Workload {}
+
+/// The answer to a query of a trial, and the decisions that were made for it.
+package struct QueryAnswer: Sendable {
+  package let payload: Data
+
+  /// The changes, which are stored before the answer is sent.
+  package let changes: [DurableChange]
+
+  package init(_ payload: Data, changes: [DurableChange] = []) {
+    self.payload = payload
+    self.changes = changes
+  }
+}

@@ -106,6 +106,8 @@ extension StudyStatus {
     case .failed(let attempt, let worker, let reason, let willRetry):
       update(worker) { $0.end(attempt) }
       updateTrial(of: attempt, to: willRetry ? stateBeforeRetry(of: attempt) : .failed) { $0.failureReason = reason }
+    case .added(let addition):
+      add(addition)
     case .cancelled(let attempt, _):
       updateTrial(of: attempt, to: .cancelled)
     case .logged:
@@ -119,6 +121,23 @@ extension StudyStatus {
       break
     }
     advance(to: time)
+  }
+
+  /// Counts new trials. Upcoming ones count as pending, so that the progress does not fall when they are added.
+  mutating func add(_ addition: TrialAddition) {
+    trials.addPending(addition.upcomingCount - upcoming.unfinishedCount)
+    upcoming.unfinishedCount = addition.upcomingCount
+    trials.planned += addition.trials.count
+    for trial in addition.trials.map({ StoredTrial($0) }) {
+      storedTrials.append(trial)
+      adjustCounts(of: trial, by: 1)
+    }
+  }
+
+  /// The group of the trials that have no ID yet. No ID contains an asterisk.
+  private var upcoming: TrialGroup {
+    get { groups["*", default: TrialGroup()] }
+    set { groups["*"] = newValue }
   }
 
   private mutating func add(_ joined: Event.Worker) {

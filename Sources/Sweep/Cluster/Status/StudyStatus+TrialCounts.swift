@@ -35,6 +35,11 @@ extension StudyStatus {
     /// All counts as a phrase, such as `3/16 trials finished, 13 cancelled`.
     package var summary: String { "\(progressText) trials finished\(failuresText)" }
 
+    mutating func addPending(_ count: Int) {
+      planned += count
+      pending += count
+    }
+
     mutating func adjustCount(of state: TrialState, kind: ResultKind, by change: Int) {
       switch state {
       case .pending: pending += change

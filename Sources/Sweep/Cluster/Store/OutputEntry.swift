@@ -16,7 +16,6 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   case externalTestLock = ".external.lock"
   case activeHosts = "launch-hosts.yaml"
   case nonce = ".coordinator"
-  case search = "search.json"
   case slurmJobs = "slurm-jobs"
   case kubernetesJobs = "kubernetes-jobs"
   case kubernetesLock = ".kubernetes.lock"

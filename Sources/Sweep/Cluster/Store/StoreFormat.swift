@@ -101,7 +101,7 @@ package struct StoreFormat: Sendable {
   }
 
   private func updateFingerprint(in database: Database) throws {
-    let rows = try database.rows("SELECT * FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number")
+    let rows = try database.rows("SELECT * FROM trial WHERE number < (SELECT planned FROM study) ORDER BY number")
     let trials = try rows.map { try PlannedTrial(id: $0["id"], payload: $0["payload"]) }
     try database.execute("UPDATE study SET fingerprint = ?", [Sweep.fingerprint(of: trials)])
   }

@@ -26,6 +26,9 @@ package struct StoreHeader: Sendable {
   /// The number of trials, including those of other shards.
   let trialCount: Int
 
+  /// The number of trials in the `Sweep`, which lacks those that were added while it ran.
+  let plannedCount: Int
+
   fileprivate let counts: StudyStatus.TrialCounts
 
   /// The trials without a result that have failed at least once.
@@ -87,6 +90,11 @@ package struct StoreHeader: Sendable {
     fingerprint = try study["fingerprint"]
     generation = try study["generation"]
     trialCount = try study["trials"]
+    plannedCount = try study["planned"]
+    let upcomingCount: Int = try study["upcoming"]
+    guard [trialCount, plannedCount, upcomingCount].allSatisfy(MessageLimits.numberRange.contains) else {
+      throw Database.Failure.corrupted
+    }
     self.isRunning = isRunning
     incidents = try database.incidents()
     let status: Data? = try database.value("SELECT json FROM status")
@@ -94,7 +102,8 @@ package struct StoreHeader: Sendable {
     failedTrials = try database.trials(
       where: "number < ? AND failure NOT NULL AND state NOT IN ('done', 'cancelled')", [trialCount],
       includesResults: false)
-    let tally = try Self.tally(of: trialCount, in: database)
+    var tally = try Self.tally(of: trialCount, in: database)
+    tally.counts.addPending(upcomingCount)
     counts = tally.counts
     revision = blake2b(resolvedStudy + analysisPlan + Data(tally.outcomes.utf8))
     guard MessageLimits.numberRange ~= generation, name.isSafeFileName else { throw Database.Failure.corrupted }

@@ -4,20 +4,22 @@ import SQLite
 
 /// SQLite does not detect changed bits within values, so the rows that matter contain a checksum.
 enum StoreSchema {
-  /// The tables of heatsweep 1.0, which only the migrations of `StoreFormat` change.
+  /// The tables of `StoreFormat.firstVersion`, which only the migrations of `StoreFormat` change.
   ///
-  /// Trials from number `study.trials` on were left out of the edited study.
+  /// The first `study.planned` trials are those of the `Sweep`. The next ones were added while it ran, and those from
+  /// number `study.trials` on were left out of the edited study. `study.upcoming` is `TrialAddition.upcomingCount`.
   /// `is_outdated` is 1 for the result of a retried trial, and 2 if `StoredTrial.needsEvaluation`.
   static let tables = """
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,
-      resolved BLOB NOT NULL, plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL,
-      secret TEXT NOT NULL, checksum TEXT) STRICT;
+      resolved BLOB NOT NULL, plan BLOB NOT NULL, planned INTEGER NOT NULL, trials INTEGER NOT NULL,
+      upcoming INTEGER NOT NULL DEFAULT 0, generation INTEGER NOT NULL, secret TEXT NOT NULL, checksum TEXT) STRICT;
     CREATE TABLE trial (
       number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, identity TEXT NOT NULL, payload BLOB NOT NULL,
       state TEXT NOT NULL,
       attempts INTEGER NOT NULL, failures INTEGER NOT NULL, last_failed_attempt INTEGER NOT NULL,
-      failure TEXT, worker TEXT, failure_domains TEXT, open_attempts TEXT NOT NULL DEFAULT '', checksum TEXT) STRICT;
+      failure TEXT, worker TEXT, failure_domains TEXT, open_attempts TEXT NOT NULL DEFAULT '', epochs TEXT,
+      search_state BLOB, checksum TEXT) STRICT;
     CREATE TABLE result (
       trial INTEGER PRIMARY KEY REFERENCES trial (number), attempt INTEGER NOT NULL, worker TEXT NOT NULL,
       digest TEXT NOT NULL, kind TEXT NOT NULL, payload BLOB NOT NULL, is_outdated INTEGER NOT NULL,

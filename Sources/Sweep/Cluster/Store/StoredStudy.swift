@@ -9,7 +9,7 @@ package struct StoredStudy: Sendable {
   package let header: StoreHeader
   package let sweep: Sweep
 
-  /// The trials of `sweep`, with their states and results.
+  /// The trials of `sweep` and those that were added while it ran, with their states and results.
   package let trials: [StoredTrial]
 
   /// All trials. The trials that were left out when the study was edited come last.
@@ -33,7 +33,7 @@ package struct StoredStudy: Sendable {
     trials = Array(allTrials.prefix(header.trialCount))
     sweep = try Sweep(
       name: header.name, studyText: header.studyText, resolvedStudy: header.resolvedStudy,
-      analysisPlan: header.analysisPlan, trials: trials.map(\.plan))
+      analysisPlan: header.analysisPlan, trials: trials.prefix(header.plannedCount).map(\.plan))
     // Detects missing rows, and numbers that are too large for messages.
     let areTrialsValid = allTrials.enumerated().allSatisfy { index, trial in
       let stateMatchesResult = (trial.state == .done) == (trial.resultDigest != nil)
@@ -81,6 +81,7 @@ extension StoredTrial {
     failureReason = try row["failure"]
     domainsWithFailures = try [FailureDomain](json: row["failure_domains"]) ?? []
     if state != .done, let items: String = try row["epochs"] { epochs = [ReportedEpoch](json: "[\(items)]") ?? [] }
+    searchState = try row["search_state"]
     result = try row["result"]
     resultDigest = try row["digest"]
     acceptedAttempt = try row["accepted_attempt"]

@@ -59,8 +59,8 @@ package final class StudyStore {
         try database.writeRows(
           of: "study",
           """
-          INSERT INTO study (id, name, fingerprint, text, resolved, plan, trials, generation, secret)
-          VALUES (1, ?, ?, ?, ?, ?, ?, 0, lower(hex(randomblob(32))))
+          INSERT INTO study (id, name, fingerprint, text, resolved, plan, planned, trials, generation, secret)
+          VALUES (1, ?1, ?2, ?3, ?4, ?5, ?6, ?6, 0, lower(hex(randomblob(32))))
           """,
           [sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count])
         for trial in sweep.trials {
@@ -285,6 +285,10 @@ extension DurableChange {
     case .closed(let attempt):
       let assignment = "open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' '))"
       try database.updateTrial(attempt.trialNumber, set: assignment, [attempt.number])
+    case .added(let addition):
+      try database.add(addition)
+    case .decided(let state, let trialNumber):
+      try database.updateTrial(trialNumber, set: "search_state = ?", [state])
     case .requeued(let trialNumber):
       try database.updateTrial(trialNumber, set: "state = 'pending'")
     case .epochsFinished(let epochs, let trialNumber):

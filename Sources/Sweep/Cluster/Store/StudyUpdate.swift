@@ -11,6 +11,9 @@ package struct TrialMatching: Sendable {
     package let edited: PlannedTrial
   }
 
+  /// The trials of the edited study.
+  fileprivate let edited: [PlannedTrial]
+
   /// The stored number of each trial of the edited study; `nil` for new trials.
   package let storedNumbers: [Int?]
 
@@ -22,21 +25,23 @@ package struct TrialMatching: Sendable {
   /// The stored trial has a result, which prevents the update.
   package let conflicts: [Conflict]
 
-  package init(of sweep: Sweep, in stored: StoredStudy) {
+  /// - Parameter added: the trials that follow those of the sweep; see `TrialAddition`.
+  package init(of sweep: Sweep, adding added: [PlannedTrial] = [], in stored: StoredStudy) {
+    edited = sweep.trials + added
     let all = stored.allTrials
     let allByID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
-    var storedNumbers = sweep.trials.map { trial in
+    var storedNumbers = edited.map { trial in
       allByID[trial.id].flatMap { $0.plan.identity == trial.identity ? $0.number : nil }
     }
     var unmatched = Set(all.indices).subtracting(storedNumbers.compactMap(\.self))
     // The numbers are in descending order, so that `popLast` takes the lowest one.
     var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { all[$0].plan.identity }
-    for trial in sweep.trials where storedNumbers[trial.number] == nil {
+    for trial in edited where storedNumbers[trial.number] == nil {
       guard let number = renamed[trial.identity]?.popLast() else { continue }
       storedNumbers[trial.number] = number
       unmatched.remove(number)
     }
-    let trials = Dictionary(uniqueKeysWithValues: sweep.trials.map { ($0.id, $0) })
+    let trials = Dictionary(uniqueKeysWithValues: edited.map { ($0.id, $0) })
     let differing = unmatched.sorted().compactMap { number in
       trials[all[number].id].map { Conflict(stored: all[number], edited: $0) }
     }
@@ -48,11 +53,6 @@ package struct TrialMatching: Sendable {
 }
 
 extension StudyStore {
-  /// Tables with a column `trial`, and whether their rows have checksums.
-  private static let tablesOfTrials = [
-    ("result", true), ("result_mismatch", true), ("file", true), ("incident", false),
-  ]
-
   /// Returns the paths of a trial's directory and of its log.
   private func paths(ofTrial id: String) -> [String] {
     let directory = URL(filePath: path).deletingLastPathComponent()
@@ -69,17 +69,19 @@ extension StudyStore {
       }
     }
     try writeTransaction {
-      // Trials get their new numbers before the rows that refer to them.
-      try database.execute("PRAGMA defer_foreign_keys = ON")
       for conflict in matching.replacements {
-        try delete(conflict.stored)
+        try database.deleteTrial(conflict.stored.id)
       }
-      try renumber(from: matching.storedNumbers + matching.omittedNumbers.map(Optional.some))
-      try write(sweep.trials, isNew: matching.storedNumbers.map { $0 == nil })
+      try database.renumber(from: matching.storedNumbers + matching.omittedNumbers.map(Optional.some))
+      try write(matching.edited, isNew: matching.storedNumbers.map { $0 == nil })
       if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint { try invalidateAttempts() }
       try database.writeRows(
-        of: "study", "UPDATE study SET name = ?, fingerprint = ?, text = ?, resolved = ?, plan = ?, trials = ?",
-        [sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count])
+        of: "study",
+        "UPDATE study SET name = ?, fingerprint = ?, text = ?, resolved = ?, plan = ?, planned = ?, trials = ?",
+        [
+          sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count,
+          matching.edited.count,
+        ])
     }
     try finishRenamingDirectories()
   }
@@ -105,15 +107,6 @@ extension StudyStore {
     }
   }
 
-  /// Removes the reported epochs of trials, whose next attempts report theirs from the first one on.
-  package func removeEpochs(of numbers: [Int]) throws {
-    try writeTransaction {
-      for number in numbers {
-        try database.writeRows(of: "trial", "UPDATE trial SET epochs = NULL WHERE number = ?", [number])
-      }
-    }
-  }
-
   /// Cancels trials that are not finished. No coordinator may be running.
   package func cancel(_ numbers: [Int]) throws {
     let unfinished = try trials().filter { numbers.contains($0.number) && !$0.state.isFinal }
@@ -129,30 +122,6 @@ extension StudyStore {
   private func invalidateAttempts() throws {
     try database.writeRows(of: "study", "UPDATE study SET secret = lower(hex(randomblob(32)))")
     try database.writeRows(of: "trial", "UPDATE trial SET state = 'pending' WHERE state = 'leased'")
-  }
-
-  private func delete(_ trial: StoredTrial) throws {
-    for (table, _) in Self.tablesOfTrials {
-      try database.execute("DELETE FROM \(table) WHERE trial = (SELECT number FROM trial WHERE id = ?)", [trial.id])
-    }
-    try database.execute("DELETE FROM trial WHERE id = ?", [trial.id])
-  }
-
-  /// - Parameter oldNumbers: the stored number of each trial, indexed by its new number; `nil` for new trials.
-  private func renumber(from oldNumbers: [Int?]) throws {
-    let columns = [("trial", "number", true)] + Self.tablesOfTrials.map { ($0, "trial", $1) }
-    for (table, column, hasChecksum) in columns {
-      // Uses negative numbers at first, since a new number may still belong to another trial.
-      for case (let new, let old?) in oldNumbers.enumerated() where old != new {
-        try database.execute("UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1", [old, -1 - new])
-      }
-      let statement = "UPDATE \(table) SET \(column) = -1 - \(column) WHERE \(column) < 0"
-      if hasChecksum {
-        try database.writeRows(of: table, statement)
-      } else {
-        try database.execute(statement)
-      }
-    }
   }
 
   private func write(_ trials: [PlannedTrial], isNew: [Bool]) throws {
@@ -232,6 +201,55 @@ extension StoredTrial {
 }
 
 extension Database {
+  /// Tables with a column `trial`, and whether their rows have checksums.
+  private static let tablesOfTrials = [
+    ("result", true), ("result_mismatch", true), ("file", true), ("incident", false),
+  ]
+
+  /// Inserts trials after those of the study, and before those that were left out, which they replace if they have
+  /// their IDs.
+  func add(_ addition: TrialAddition) throws {
+    if let first = addition.trials.first?.number {
+      for trial in addition.trials {
+        let number: Int? = try value("SELECT number FROM trial WHERE id = ? AND number >= ?", [trial.id, first])
+        if number != nil { try deleteTrial(trial.id) }
+      }
+      let omitted = try rows("SELECT number FROM trial WHERE number >= ? ORDER BY number", [first])
+      try renumber(from: omitted.map { try $0["number"] }, startingAt: first + addition.trials.count)
+      try addition.trials.forEach(insert)
+    }
+    try writeRows(
+      of: "study", "UPDATE study SET trials = trials + ?1, upcoming = ?2 WHERE ?1 > 0 OR upcoming != ?2",
+      [addition.trials.count, addition.upcomingCount])
+  }
+
+  fileprivate func deleteTrial(_ id: String) throws {
+    for (table, _) in Self.tablesOfTrials {
+      try execute("DELETE FROM \(table) WHERE trial = (SELECT number FROM trial WHERE id = ?)", [id])
+    }
+    try execute("DELETE FROM trial WHERE id = ?", [id])
+  }
+
+  /// Gives consecutive numbers to some trials.
+  /// - Parameter oldNumbers: the stored number of each trial, in the new order; `nil` for new trials.
+  fileprivate func renumber(from oldNumbers: [Int?], startingAt first: Int = 0) throws {
+    // Trials get their new numbers before the rows that refer to them.
+    try execute("PRAGMA defer_foreign_keys = ON")
+    let columns = [("trial", "number", true)] + Self.tablesOfTrials.map { ($0, "trial", $1) }
+    for (table, column, hasChecksum) in columns {
+      // Uses negative numbers at first, since a new number may still belong to another trial.
+      for case (let new, let old?) in zip(first..., oldNumbers) where old != new {
+        try execute("UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1", [old, -1 - new])
+      }
+      let statement = "UPDATE \(table) SET \(column) = -1 - \(column) WHERE \(column) < 0"
+      if hasChecksum {
+        try writeRows(of: table, statement)
+      } else {
+        try execute(statement)
+      }
+    }
+  }
+
   func insert(_ trial: PlannedTrial) throws {
     try writeRows(
       of: "trial",

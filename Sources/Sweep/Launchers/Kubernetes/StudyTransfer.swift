@@ -10,8 +10,8 @@ package struct StudyTransfer {
   /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
   private static let receivedDatabaseName = OutputEntry.receivedStore.rawValue
 
-  /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
-  private static let copiedPaths = ["models", "logs", "tensorboard", "search.json", failurePath]
+  /// The other files and folders to copy.
+  private static let copiedPaths = ["models", "logs", "tensorboard", failurePath]
 
   /// The file that records why the Jobs have failed.
   private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"

@@ -32,8 +32,9 @@ struct StudyEdit {
   init(of stored: StoredStudy, to edited: StudyRun) throws {
     self.stored = stored
     self.edited = edited
-    matching = TrialMatching(of: edited.sweep, in: stored)
-    matches = try Self.match(edited.trials, in: stored, by: matching)
+    let trials: [Trial]
+    (trials, matching) = try edited.matchTrials(in: stored)
+    matches = try Self.match(trials, in: stored, by: matching)
     // A study may be renamed, but then it must have a trial in common with the stored one.
     guard !matches.isEmpty || stored.sweep.name == edited.study.name else {
       throw HeatsweepError(
@@ -73,16 +74,17 @@ struct StudyEdit {
   }
 
   private var trialSummary: String {
+    let trialCount = matching.storedNumbers.count
     let retrainedCount = reevaluations.count { !Self.keepsModel($0) }
     let counts = [
-      (count: edited.trials.count - matches.count, label: "new"),
+      (count: trialCount - matches.count, label: "new"),
       (count: reevaluations.count - retrainedCount, label: "evaluated again"),
       (count: retrainedCount, label: "trained again"),
       (count: matching.omittedNumbers.count, label: "left out of the report, with their results kept"),
     ]
     let parts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.label)" }
     guard !parts.isEmpty else { return "the study file has changed: no trials are affected" }
-    return "the study file has changed: \(edited.trials.count.counted("trial")), \(parts.joined(separator: ", "))"
+    return "the study file has changed: \(trialCount.counted("trial")), \(parts.joined(separator: ", "))"
   }
 
   /// Changes the output directory. If this is interrupted, applying the same edit again completes it.
@@ -90,7 +92,7 @@ struct StudyEdit {
     let store = try StudyStore(stored)
     // This fails if weights are missing, so it precedes all removals.
     let checkpoints = try makeCheckpoints()
-    try removeStaleTrialState()
+    removeStaleTensorBoardFiles()
     // Trials are requeued before the study is replaced, or a crash in between would leave results without the new
     // metrics.
     if !reevaluations.isEmpty {
@@ -124,8 +126,8 @@ struct StudyEdit {
     return checkpoints
   }
 
-  /// Removes the TensorBoard files and the hyperparameter search state of the trials that are replaced or renamed.
-  private func removeStaleTrialState() throws {
+  /// Removes the TensorBoard files of the trials that are replaced or renamed.
+  private func removeStaleTensorBoardFiles() {
     let renamedIDs = matches.filter { $0.old.id != $0.new.id }.flatMap { [$0.old.id, $0.new.id] }
     let changedIDs = Set(matching.replacements.map(\.stored.id) + renamedIDs)
     OutputEntry.removeTensorBoardFiles(
@@ -135,10 +137,6 @@ struct StudyEdit {
       OutputEntry.removeTensorBoardFiles(ofTrials: matches.map(\.new.id), in: edited.directory)
       OutputEntry.removeTensorBoardTable(in: edited.directory)
     }
-    var search = try SearchState(in: edited.directory)
-    guard search.trials.keys.contains(where: changedIDs.contains) else { return }
-    search.trials = search.trials.filter { !changedIDs.contains($0.key) }
-    try search.write(to: edited.directory)
   }
 
   /// Returns the new analysis plan, in which comparisons changed after results existed are post hoc.
@@ -162,11 +160,7 @@ struct StudyEdit {
 extension Trial {
   /// Returns whether a model would get the same metrics in both trials, including the metrics per group.
   package func hasSameEvaluation(as other: Trial) -> Bool {
-    // A study of 1.0 has stored no guess with which its plan could be resolved.
-    let hasSamePlan =
-      experiment.evaluation == other.experiment.evaluation
-      || experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
-    return hasSamePlan
+    experiment.resolvedEvaluation == other.experiment.resolvedEvaluation
       && experiment.comparesModelsByRobustness == other.experiment.comparesModelsByRobustness
       && experiment.source.format.positiveClass == other.experiment.source.format.positiveClass
       && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest

@@ -27,7 +27,7 @@ extension StudyRun {
   /// - Parameter id: the ID under which the trial is stored.
   /// - Throws: `WeightsError` if the model's file is missing or damaged.
   func saveCheckpoint(of result: TrialResult, for planned: Trial, id: String) throws -> TrialFile {
-    let trial = result.sampledValues.flatMap { study.applying($0, to: planned, winnerRound: result.winnerRound) }
+    let trial = result.sampledValues.flatMap { study.applying($0, to: planned) }
     let folder = OutputEntry.modelDirectory(ofTrial: id, in: directory)
     let name = try Checkpoints(directory: folder).save(result, of: trial ?? planned)
     let bytes = try Data(contentsOf: folder.appending(path: name), options: .mappedIfSafe)
@@ -48,7 +48,7 @@ extension StudyRun {
   }
 
   /// Returns whether this run leaves a trial as it is.
-  func isSettled(_ trial: StoredTrial) -> Bool {
+  private func isSettled(_ trial: StoredTrial) -> Bool {
     let lastingReasons: [String?] = timeLimits.lastingCauses.map(\.description)
     return trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
       || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))

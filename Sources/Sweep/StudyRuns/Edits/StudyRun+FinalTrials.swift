@@ -1,47 +1,37 @@
 import Cluster
 import Coordination
-import Foundation
 import Studies
-import TrialResults
 
 extension StudyRun {
-  /// Requeues the final trials of the searches that this run continues, or whose winner an edit has changed.
+  /// Returns the trials of this run, followed by the stored final trials of searches that it keeps, and the stored trial
+  /// that each of them matches.
   ///
-  /// Each resumes from a checkpoint of its model, so that it is trained again only if another configuration wins.
-  /// - Precondition: the directory is locked, and `applyEdits` was called.
-  package func reopenFinalTrials() throws {
-    guard trials.contains(where: \.repeatsWinner), isStored else { return }
-    let stored = try StoredStudy(directory: directory)
-    var search = try SearchState(in: directory)
-    let records = zip(trials, stored.trials).map { TrialRecord($0, $1, in: study, search: search) }
-    let reopened = Dictionary(grouping: records, by: \.trial.armID).values.flatMap { arm in
-      let continues = arm.contains { !$0.trial.isFinal && !isSettled(stored.trials[$0.trial.number]) }
-      let winners = study.winnersToRepeat(among: arm)
-      return arm.filter { record in
-        guard let winner = winners[record.trial.id], record.result != nil || search.trials[record.trial.id] != nil
-        else { return false }
-        return continues || winner?.round != record.trial.winnerRound
-      }
+  /// A final trial follows its winner through an edit: it is renamed, evaluated again or left out with it.
+  func matchTrials(in stored: StoredStudy) throws -> (trials: [Trial], matching: TrialMatching) {
+    let planned = TrialMatching(of: sweep, in: stored)
+    guard study.experiments.contains(where: { $0.finalTrials != nil }) else { return (trials, planned) }
+    let old = try parallelMap(stored.allTrials.count) { try stored.decodedTrial(stored.allTrials[$0]) }
+    var editedRounds: [ArmID: [Int: Trial]] = [:]
+    for case (let trial, let number?) in zip(trials, planned.storedNumbers) where !trial.isFinal {
+      editedRounds[old[number].armID, default: [:]][trial.round] = trial
     }
-    guard !reopened.isEmpty else { return }
 
-    var checkpoints: [Int: TrialFile] = [:]
-    for record in reopened {
-      guard let result = record.result, result.hasModel, result.trainingVersion == TrainingVersion.current else {
-        continue
-      }
-      // A model whose file was deleted is trained again.
-      checkpoints[record.trial.number] = try? saveCheckpoint(of: result, for: record.trial, id: record.trial.id)
+    var finals: [Trial] = []
+    for previous in old {
+      guard let round = previous.winnerRound, let edited = editedRounds[previous.armID]?[round],
+        let winner = study.applying(previous.sampledValues, to: edited),
+        var trial = study.finalTrials(repeating: winner).first(where: { $0.seed == previous.seed }),
+        trial.identity == previous.identity
+      else { continue }
+      trial.number = trials.count + finals.count
+      finals.append(trial)
     }
-    let numbers = reopened.map(\.trial.number).filter { !stored.trials[$0].isCancelledByUser }
-    let store = try StudyStore(stored)
-    try store.retry(numbers, checkpoints: checkpoints, needsEvaluation: true)
-    try store.removeEpochs(of: numbers)
-    OutputEntry.removeTensorBoardFiles(ofTrials: reopened.map(\.trial.id), in: directory)
-    // The decisions are removed last, so that the next run repeats all this if the process is killed before.
-    for record in reopened {
-      search.trials[record.trial.id] = nil
-    }
-    try search.write(to: directory)
+    return (trials + finals, TrialMatching(of: sweep, adding: try finals.map(PlannedTrial.init), in: stored))
+  }
+
+  /// Stores the final trials of the searches that have ended without a coordinator, since their last trials were
+  /// cancelled. The directory must be locked.
+  package func addFinalTrials(to store: StudyStore) throws {
+    try store.apply([.added(StudyWorkload(self).begin())])
   }
 }

@@ -37,16 +37,18 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
   /// - Parameter retried: the finished trials that the run trains again, by their numbers in the output directory.
   package init?(in run: StudyRun, retried: Set<Int>) {
     // Read errors are ignored here, since the coordinator reports them when it opens the directory.
-    guard let stored = try? StoredStudy(directory: run.directory) else { return nil }
-    let storedNumbers = TrialMatching(of: run.sweep, in: stored).storedNumbers
-    let actions = parallelMap(run.trials.count) { number in
+    guard let stored = try? StoredStudy(directory: run.directory),
+      let (all, matching) = try? run.matchTrials(in: stored)
+    else { return nil }
+    let storedNumbers = matching.storedNumbers
+    let actions = parallelMap(all.count) { number in
       let previous = storedNumbers[number].flatMap { retried.contains($0) ? nil : stored.allTrials[$0] }
-      return Self.action(for: run.trials[number], stored: previous, in: run)
+      return Self.action(for: all[number], stored: previous, in: run)
     }
-    restarted = run.trials.filter { actions[$0.number] == .restart }
+    restarted = all.filter { actions[$0.number] == .restart }
     // Trials are compared within experiments. A result of the current version shows that the user has already accepted.
     for experiment in run.study.experiments {
-      let trials = run.trials.filter { $0.experiment.name == experiment.name }
+      let trials = all.filter { $0.experiment.name == experiment.name }
       let versions = trials.compactMap { actions[$0.number].keptVersion }
       let toTrain = trials.filter { [.train, .restart].contains(actions[$0.number]) }
       guard !versions.isEmpty, !toTrain.isEmpty, !versions.contains(TrainingVersion.current) else { continue }

@@ -19,7 +19,7 @@ package struct HeatmapFeed {
   var throttle = Throttle()
 
   mutating func add(_ changes: [StoredTrial]) {
-    let trained = changes.filter(directory.contains).map(directory.record(of:)).filter { $0.state == .done }
+    let trained = changes.compactMap(directory.record(of:)).filter { $0.state == .done }
     unsent = (unsent + trained).suffix(DashboardState.maxModels)
   }
 

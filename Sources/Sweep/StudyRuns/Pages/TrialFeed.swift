@@ -10,41 +10,29 @@ struct TrialFeed {
   private let directory: StudyDirectory
   private let metricsByExperiment: [String: [Metric]]
   private let hyperparametersByExperiment: [String: [SearchDimension]]
-  private var records: [TrialRecord]
+  private var recordsByNumber: [Int: TrialRecord]
   private var areLeaderboardsOutdated = true
-
-  /// The running trials whose hyperparameters are not sampled yet, by number. They are polled, since the sampler writes
-  /// to `SearchState` and not to the store.
-  private var awaitingSampler: [Int: StoredTrial] = [:]
 
   init(directory: StudyDirectory) {
     self.directory = directory
     let study = directory.study
     metricsByExperiment = Dictionary(study.experiments.map { ($0.name, study.dashboardMetrics(of: $0)) }) { $1 }
     hyperparametersByExperiment = Dictionary(study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
-    records = directory.records
+    recordsByNumber = Dictionary(uniqueKeysWithValues: zip(0..., directory.allRecords))
   }
 
   /// Returns the rows of the changed trials, and the leaderboards if one of them is finished or was before.
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
-    var latest = awaitingSampler
-    for stored in changes where directory.contains(stored) {
-      latest[stored.number] = stored
-    }
-    // Without a readable search state, the rows only lack their hyperparameters.
-    let search = latest.isEmpty ? nil : try? SearchState(in: directory.url)
     var rows: [DashboardTrial] = []
-    for stored in latest.values.sorted(by: { $0.number < $1.number }) {
-      let previous = records[stored.number]
-      let record = TrialRecord(previous.trial, stored, in: directory.study, search: search)
-      let row = row(of: record, stored)
-      if record.state != .pending || previous.state != .pending { areLeaderboardsOutdated = true }
-      records[stored.number] = record
-      awaitingSampler[stored.number] = row.state == .running && record.trial.hasUnsampledValues ? stored : nil
-      rows.append(row)
+    for stored in changes {
+      guard let record = directory.record(of: stored) else { continue }
+      let previous = recordsByNumber.updateValue(record, forKey: stored.number)
+      if record.state != .pending || previous?.state != .pending { areLeaderboardsOutdated = true }
+      rows.append(row(of: record, stored))
     }
     guard areLeaderboardsOutdated else { return [.trials(rows)] }
     areLeaderboardsOutdated = false
+    let records = directory.study.withoutFormerWinners(recordsByNumber.values.sortedByNumber())
     let leaderboards = directory.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
     return [.trials(rows), .leaderboards(leaderboards)]
   }
