@@ -46,7 +46,7 @@ extension EndToEndTests {
       let real = try FileManager.default.subpathsOfDirectory(atPath: sandbox.output.path)
       let further = [
         "study.sqlite-wal", "study.sqlite-shm", "study.sqlite-journal", "slurm-jobs/failure", "tests/1/logs/study.log",
-        "kubernetes-jobs/follower.log", "tensorboard/size-a-00/events", "data/.part.incoming", "figures/a.svg",
+        "kubernetes-jobs/monitor.log", "tensorboard/size-a-00/events", "data/.part.incoming", "figures/a.svg",
       ]
       return Set(real.filter { !$0.hasPrefix("figures/") } + further + OutputEntry.allCases.map(\.rawValue)).sorted()
     }

@@ -64,7 +64,7 @@ extension EndToEndTests {
     /// Submits a study, and ends the process that follows it, as if the machine was switched off.
     private func detach(_ command: String) throws -> String {
       let messages = try user.run("\(command) --detach")
-      let follower = try #require(FileLock.holder(sandbox.file("kubernetes-jobs/follower.lock").path))
+      let follower = try #require(FileLock.holder(sandbox.file("kubernetes-jobs/monitor.lock").path))
       kill(follower, SIGTERM)
       return messages
     }

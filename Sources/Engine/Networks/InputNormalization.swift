@@ -12,16 +12,13 @@ package struct InputNormalization: Codable, Sendable, Equatable {
   /// The positive standard deviations: one per channel, or a single one for all.
   package let standardDeviation: [Double]
 
-  /// The order of the channels; `nil` for RGB, so that files and trial identities without an order stay valid.
-  private let order: ChannelOrder?
+  package let channelOrder: ChannelOrder
 
   package init(mean: [Double], standardDeviation: [Double], channelOrder: ChannelOrder = .rgb) {
     self.mean = mean
     self.standardDeviation = standardDeviation
-    order = channelOrder == .rgb ? nil : channelOrder
+    self.channelOrder = channelOrder
   }
-
-  package var channelOrder: ChannelOrder { order ?? .rgb }
 
   /// The normalization of torchvision's weights and of most of timm's.
   package static let imagenet = InputNormalization(

@@ -23,9 +23,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The positive class of a binary task, for sensitivity and AUROC; `nil` to choose it by the names of the classes.
   package var positive: String?
 
-  /// The index of the positive class in the digest of a dataset of heatsweep 1.0; `nil` for the same in all datasets.
-  package var hashedPositiveClass: Int?
-
   package var maskValues = MaskValues()
 
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
@@ -77,11 +74,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
-
-  /// Whether the images are prepared as by heatsweep 1.0, to resume a study that it has begun; `nil` for no. It is not
-  /// a field of study files. Random splits may then divide patients who share a duplicate, blank slices are duplicates
-  /// too, and compressed color masks have a fixed threshold.
-  package var followsVersion1: Bool?
 
   package var balance = ClassBalance.none
 

@@ -98,7 +98,7 @@ struct DatasetWriter {
         + manifest.notes(ofKinds: .mergedPatients).map(\.text)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
-    let canMove = if case .column = settings.folds { false } else { settings.followsVersion1 != true }
+    let canMove = if case .column = settings.folds { false } else { true }
     if canMove,
       let linked = LinkedPatients(
         unsplit, splitByPatients: images.samples, groups: related.groups, areFoldsSites: settings.folds == .sites)

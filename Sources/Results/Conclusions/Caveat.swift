@@ -32,9 +32,6 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// These arms have layers that are neither pretrained nor trained.
   case frozenRandomLayers(arms: [String])
 
-  /// Another version has chosen another model, which the user may have relied on.
-  case changedChoice(earlier: EarlierChoice)
-
   /// The chosen model is far worse on the study's own test images than on its validation images.
   case fallFromValidation(accuracies: SplitAccuracies)
 

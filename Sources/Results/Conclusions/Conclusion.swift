@@ -55,7 +55,7 @@ package struct Conclusion: Codable, Sendable, Equatable {
   /// The results of all labels; `nil` except in the first conclusion of an experiment with several labels.
   package internal(set) var labels: LabelResults?
 
-  init(_ evidence: Evidence, furtherCaveats: [Caveat], earlierChoice: EarlierChoice?) {
+  init(_ evidence: Evidence, furtherCaveats: [Caveat]) {
     let verdict = evidence.verdict
     experiment = evidence.experiment.name
     mainResult = MainResult(evidence)
@@ -79,8 +79,7 @@ package struct Conclusion: Codable, Sendable, Equatable {
     leadingCaveats = leading
     qualifications = evidence.qualifications(among: all, after: mainResult)
     let shown = leading + qualifications
-    let changes = [earlierChoice].compactMap(\.self).filter { $0.trials != evidence.choice?.trials }
-    caveats = changes.map(Caveat.changedChoice) + furtherCaveats + all.filter { !shown.contains($0) }
+    caveats = furtherCaveats + all.filter { !shown.contains($0) }
     nextSteps = evidence.nextSteps(after: mainResult)
   }
 }
@@ -94,11 +93,6 @@ extension Conclusion {
 
   package var allCaveats: [Caveat] { leadingCaveats + qualifications + caveats }
 
-  /// The model that another version has chosen; `nil` unless it differs.
-  package var earlierChoice: EarlierChoice? {
-    if case .changedChoice(let earlier) = caveats.first { earlier } else { nil }
-  }
-
   /// The caveats that matter even if another experiment answers the study's question: harm, and doubtful results.
   package var caveatsForStudy: [Caveat] {
     let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
@@ -106,7 +100,7 @@ extension Conclusion {
       switch caveat {
       case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
       case .inseparableProperties: true
-      case .initialWeights, .changedChoice, .fallFromValidation, .undefinedFolds, .optimistic: true
+      case .initialWeights, .fallFromValidation, .undefinedFolds, .optimistic: true
       case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions, .mixedObjectives: true
       default: false
       }

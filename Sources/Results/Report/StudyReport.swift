@@ -81,12 +81,11 @@ package struct StudyReport: Sendable {
   /// - Parameters:
   ///   - records: one per trial, in any order; trials without a record count as pending.
   ///   - caveats: those about results that could not be read.
-  ///   - earlierChoices: the models that another version has chosen, by experiment.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
-    earlierChoices: [String: EarlierChoice] = [:], versions: SoftwareVersions, expectsMoreResults: Bool = false,
+    versions: SoftwareVersions, expectsMoreResults: Bool = false,
     resultsDigest: String = ""
   ) {
     self.study = study
@@ -95,8 +94,7 @@ package struct StudyReport: Sendable {
     var names = NameTable()
     testSets = names.add(datasets, externalTests)
     analysis = Analysis(
-      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats,
-      earlierChoices: earlierChoices, titles: ArmLabel.titles)
+      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats, titles: ArmLabel.titles)
     findings = ExecutiveSummary(analysis.conclusions, of: study)
     self.images = images
     self.examples = examples

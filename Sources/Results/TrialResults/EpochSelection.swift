@@ -5,7 +5,7 @@ extension Arm {
   /// Whether training ends after the epochs with these results.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
-    guard let patience, let best = bestEpoch(of: results, by: { $0.scoreValue < $1.scoreValue }) else { return false }
+    guard let patience, let best = bestEpoch(of: results, by: { $0.score.value < $1.score.value }) else { return false }
     // While the learning rate is low, a lack of progress says nothing.
     return results.count - max(best + 1, warmupEpochs) >= patience
   }
@@ -33,19 +33,16 @@ extension Arm {
 }
 
 extension EpochResult {
-  fileprivate var scoreValue: Double { score?.value ?? selectionAccuracy }
-
   /// Whether a later epoch is more accurate, and has learned more than twice as much. This one then owes its worst case
   /// to a lack of training, and would hide what the training learns.
   fileprivate func isPremature(beside later: EpochResult) -> Bool {
-    guard let own = score?.explainedLoss, let other = later.score?.explainedLoss else { return false }
-    return other > 2 * abs(own)
+    later.score.explainedLoss > 2 * abs(score.explainedLoss)
       && later.balancedAccuracy ?? later.validationAccuracy > balancedAccuracy ?? validationAccuracy
   }
 
   /// Whether the other epoch is preferred: it has the higher score or, with an equal score, the lower loss.
   package func isWorse(than other: EpochResult) -> Bool {
-    guard scoreValue == other.scoreValue else { return scoreValue < other.scoreValue }
+    guard score.value == other.score.value else { return score.value < other.score.value }
     return validationLoss > other.validationLoss
   }
 }

@@ -5,12 +5,9 @@ import Foundation
 /// It may contain regular files, folders, and symbolic links to these. The directory itself may be a link.
 package struct ConfinedDirectory {
   private let root: String
-  private let isIgnored: ([String]) -> Bool
 
-  /// - Parameter isIgnored: gets the components of a link's path, and returns whether the caller never follows it.
-  package init(_ url: URL, ignoringLinks isIgnored: @escaping ([String]) -> Bool = { _ in false }) {
+  package init(_ url: URL) {
     root = url.path
-    self.isIgnored = isIgnored
   }
 
   /// Checks the way to a relative path, and all that lies below it. The path need not exist.
@@ -24,7 +21,6 @@ package struct ConfinedDirectory {
       let isRepeated = path != folder && !visited.insert(Array(location(of: folder).utf8)).inserted
       guard !isRepeated, type(of: folder) == S_IFDIR else { continue }
       for name in try names(in: folder) {
-        if path == folder, isIgnored(path + [name]), type(of: folder + [name]) == S_IFLNK { continue }
         pending.append((path + [name], try resolve([name], from: folder)))
       }
     }

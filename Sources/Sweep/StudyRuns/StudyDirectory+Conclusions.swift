@@ -53,9 +53,6 @@ extension StudyDirectory {
     return summary.conclusions
   }
 
-  /// The models that another version has chosen, by experiment.
-  var earlierChoices: [String: EarlierChoice] { StoredChoices.ofOtherVersion(in: url, trialCount: records.count) }
-
   /// Returns the current conclusions, for choosing a model.
   /// - Throws: `HeatsweepError` if the datasets' metadata is unreadable, since the choice depends on its patient IDs.
   func conclusions() throws -> [Conclusion] {
@@ -95,7 +92,6 @@ extension StudyDirectory {
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
       datasets: inputs.datasets, externalTests: inputs.externalTests, caveats: inputs.caveats,
-      earlierChoices: earlierChoices, versions: .current,
-      expectsMoreResults: isRunning || hasOtherShards, resultsDigest: inputs.digest)
+      versions: .current, expectsMoreResults: isRunning || hasOtherShards, resultsDigest: inputs.digest)
   }
 }

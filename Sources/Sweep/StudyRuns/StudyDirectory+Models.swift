@@ -15,11 +15,6 @@ extension StudyDirectory {
     let experiment = try findExperiment(named: experiment, withArm: arm)
     let members = try arm.map { bestModels(of: $0, in: experiment) } ?? recommendedModels(of: experiment)
     guard !members.isEmpty else { throw noModelError(arm: arm, in: experiment) }
-    if let earlier = earlierChoices[experiment.name], arm ?? earlier.arm == earlier.arm,
-      earlier.trials != members.map(\.trial.id)
-    {
-      Logger.console.warning("\(earlier.sentence(chosenArm: members[0].trial.arm.name))")
-    }
     return members
   }
 

@@ -28,17 +28,8 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The number of epochs without the mitigation at first, in which a model can learn the shortcut.
   package var delayEpochs = 0
 
-  /// The step size of the weights of `group_dro`.
-  package var stepSize: Double {
-    get { otherStepSize ?? Self.defaultStepSize }
-    set { otherStepSize = newValue == Self.defaultStepSize ? nil : newValue }
-  }
-
-  /// The storage of `stepSize`; `nil` for the default, so that other mitigations are stored as in version 2.0.
-  private var otherStepSize: Double?
-
-  /// The default of the authors' code.
-  private static let defaultStepSize = 0.01
+  /// The step size of the weights of `group_dro`. The default is the one in the authors' code.
+  package var stepSize = 0.01
 
   package init(
     type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,

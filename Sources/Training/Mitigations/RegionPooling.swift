@@ -26,7 +26,7 @@ struct RegionPooling: Mitigation {
     let network = model.network
     // Random features change too much in the first steps for a fit to be of use.
     guard model.isPretrained || !trainsLocalizer(of: network) else { return }
-    let parameters = try model.localizer(maskFraction: settings.maskFraction).networks[0].parameters
+    let parameters = try model.localizer(maskFraction: settings.maskFraction).network.parameters
     model.setInitialWeights(
       Dictionary(uniqueKeysWithValues: Network.localizerParameterNames.map { ($0, parameters[$0]) }))
   }

@@ -11,7 +11,6 @@ package final class ImageBatch {
 
   package let count: Int
   private let makeImages: () throws -> [ImageDataset]
-  private let makeFingerprints: () -> [UInt64]
   private let stored: (any StoredOutputs)?
   private var knownImages: [ImageDataset]?
   private var loadedPixels: PendingTensor?
@@ -19,33 +18,21 @@ package final class ImageBatch {
   private var changes: [String: [ChangedImage]] = [:]
   private var batchesAfterSteps: [String: ImageBatch] = [:]
 
-  /// The `ImageDataset.fingerprint(of:)` of each image as it was read, before any change.
-  lazy var fingerprints = makeFingerprints()
-
   /// - Parameters:
   ///   - images: datasets of one image each.
-  ///   - originals: the images of which these are changed versions; `nil` if they are unchanged.
   ///   - stored: outputs of frozen layers for these images, which are then not computed again.
-  package convenience init(
-    _ images: [ImageDataset], originals: [ImageDataset]? = nil, stored: (any StoredOutputs)? = nil
-  ) {
-    self.init(
-      count: images.count, images: { images }, fingerprints: { (originals ?? images).map { $0.fingerprint(of: 0) } },
-      stored: stored)
+  package convenience init(_ images: [ImageDataset], stored: (any StoredOutputs)? = nil) {
+    self.init(count: images.count, images: { images }, stored: stored)
   }
 
   package convenience init(_ dataset: ImageDataset, _ indices: some Sequence<Int>, stored: (any StoredOutputs)? = nil) {
     self.init(indices.map { dataset.subset([$0]) }, stored: stored)
   }
 
-  private init(
-    count: Int, images: @escaping () throws -> [ImageDataset], fingerprints: @escaping () -> [UInt64],
-    stored: (any StoredOutputs)?
-  ) {
+  private init(count: Int, images: @escaping () throws -> [ImageDataset], stored: (any StoredOutputs)?) {
     self.count = count
     self.stored = stored
     makeImages = images
-    makeFingerprints = fingerprints
   }
 
   /// Divides `0..<count` into the ranges of batches.
@@ -62,9 +49,7 @@ package final class ImageBatch {
 
   /// Returns a batch for each image, which computes all outputs again.
   func separated() throws -> [ImageBatch] {
-    try zip(images(), fingerprints).map { image, fingerprint in
-      ImageBatch(count: 1, images: { [image] }, fingerprints: { [fingerprint] }, stored: nil)
-    }
+    try images().map { ImageBatch([$0]) }
   }
 
   /// Returns the first images as the input of a network: count x height x width x channels, from -1 to 1.
@@ -116,7 +101,7 @@ package final class ImageBatch {
     // The reference is unowned, since this batch holds the new one.
     let batch = ImageBatch(
       count: count, images: { [unowned self] in try changes(by: step).map { try $0.image() } },
-      fingerprints: { [unowned self] in fingerprints }, stored: stored?.after(step))
+      stored: stored?.after(step))
     batchesAfterSteps[step.identity] = batch
     return batch
   }

@@ -136,7 +136,7 @@ package struct TrainedModel: Codable, Sendable {
   }
 
   /// All networks that the model runs.
-  package var networks: [FittedNetwork] { branches.flatMap(\.networks) + (sliceLocalizer?.networks ?? []) }
+  package var networks: [FittedNetwork] { branches.flatMap(\.networks) + [sliceLocalizer?.network].compactMap(\.self) }
 
   /// Whether the model, which may come from a file, can be applied to images of a format.
   package func fits(_ format: ImageFormat) -> Bool {

@@ -113,12 +113,10 @@ struct BranchTrainer {
       let heldOut = LabeledLogits(
         logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
         offsets: trial.arm.mitigations.calibrationOffsets(of: images.validation))
-      let epoch = EpochResult(
-        trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: result.loss,
-        validationAccuracy: result.accuracy)
-      return try validator.validating(
-        epoch, of: [preparation.branch(with: parameters)], heldOut,
-        by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
+      return try validator.result(
+        of: [preparation.branch(with: parameters)], heldOut,
+        by: heldOut.rule ?? DecisionRule(classCount: network.classCount), validationLoss: result.loss,
+        training: (trainingLoss, trainingAccuracy))
     }
   }
 

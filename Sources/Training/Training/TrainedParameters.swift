@@ -77,13 +77,13 @@ extension Trial {
     guard experiment.source.customDataset != nil || branches.contains(where: \.hasStep) else {
       return commonSize + inheritedSize
     }
-    // Each branch may have a classifier of patients, and a step and the slices may have two localizers each, with the
-    // fingerprints of all images. Pretrained layers under a trained network are stored once more.
+    // Each branch may have a classifier of patients, and a step and the slices may have a localizer each.
+    // Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
     let counts = experiment.images
-    let bytesPerImage = 200 + 2 * ImageHashes.maxBytesPerHash
-    let fingerprintsSize = bytesPerImage * (counts.training + counts.validation + counts.test) + inheritedSize
-    return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + fingerprintsSize + 1_000_000
+    let bytesPerImage = 2 * ImageHashes.maxBytesPerHash
+    let hashesSize = bytesPerImage * (counts.training + counts.validation + counts.test) + inheritedSize
+    return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + hashesSize + 1_000_000
   }
 
   /// Returns the maximum size in bytes of a file with some tensors for each parameter of the network.

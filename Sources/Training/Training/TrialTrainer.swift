@@ -93,8 +93,10 @@ package struct TrialTrainer {
     let fit = try ModelFitting(trial: trial, images: images, features: features).fit(trainers)
     var epochs = trainers[0].state.epochs
     let kept = trial.arm.keptEpoch(of: epochs) ?? 0
-    let completed = try validator.validating(
-      epochs[kept], of: fit.validatedBranches, fit.validationLogits, by: fit.model.rule)
+    var completed = try validator.result(
+      of: fit.validatedBranches, fit.validationLogits, by: fit.model.rule, validationLoss: epochs[kept].validationLoss,
+      training: (epochs[kept].trainingLoss, epochs[kept].trainingAccuracy))
+    completed.gradientNorms = epochs[kept].gradientNorms
     // The completed model may have several branches, a new head or another threshold. If epochs are compared, their
     // results must stay those by which the kept one was chosen.
     if !trial.arm.comparesEpochs { epochs[kept] = completed }
@@ -132,12 +134,8 @@ package struct TrialTrainer {
     }
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
-      if trial.experiment.skipsSwapTestAsInVersion1(training: images.original.training) {
-        result.swap = .skipped(because: .body)
-      } else {
-        tester.willEvaluate("test images with swapped backgrounds")
-        try swapTest(on: test, preparation).run(tester.classifier, into: &result, &examples)
-      }
+      tester.willEvaluate("test images with swapped backgrounds")
+      try swapTest(on: test, preparation).run(tester.classifier, into: &result, &examples)
     }
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
     let file = try trial.safetensors(of: model, pretrained: weights).encoded()

@@ -16,30 +16,32 @@ struct Validator {
   /// Whether the robust accuracy is measured, which takes long.
   var measuresRobustness: Bool
 
-  /// Returns an epoch with the results of a model.
+  /// Returns the result of an epoch: its losses, and the accuracies and the score of its model.
   /// - Parameters:
   ///   - heldOut: the model's logits for the validation images.
   ///   - rule: the rule for the accuracies, as on test images. The score leaves out its threshold, which is usually
   ///     fitted to these images, and so makes a model look better than it is.
-  func validating(_ epoch: EpochResult, of branches: [Branch], _ heldOut: LabeledLogits, by rule: DecisionRule) throws
-    -> EpochResult
-  {
-    var epoch = epoch
+  func result(
+    of branches: [Branch], _ heldOut: LabeledLogits, by rule: DecisionRule, validationLoss: Double,
+    training: (loss: Double, accuracy: Double)
+  ) throws -> EpochResult {
     let classes = heldOut.classes
     let areCorrect = zip(heldOut.logits, classes).map { rule($0).classIndex == $1 }
     let balanced = balancedAccuracy(areCorrect, classes: classes)
-    epoch.validationAccuracy = Double(areCorrect.count { $0 }) / Double(areCorrect.count)
-    epoch.balancedAccuracy = balanced == epoch.validationAccuracy ? nil : balanced
+    let accuracy = Double(areCorrect.count { $0 }) / Double(areCorrect.count)
 
     var model = TrainedModel(branches: branches)
     model.rule = rule.withPrevalences(of: classes)
     let decisions = heldOut.logits.map { model.rule($0) }
-    epoch.robustAccuracy = try robustAccuracy(of: model, decisions: decisions)
-    epoch.score = ValidationScore(
+    let robust = try robustAccuracy(of: model, decisions: decisions)
+    let score = ValidationScore(
       areCorrect: zip(decisions, classes).map { $0.classIndex == $1 }, logits: heldOut.logits, classes: classes,
       patients: images.validation.imagesByPatient, subgroups: images.validation.scoredSubgroups,
-      robustAccuracy: trial.experiment.scoresRobustness ? epoch.robustAccuracy : nil)
-    return epoch
+      robustAccuracy: trial.experiment.scoresRobustness ? robust : nil)
+    return EpochResult(
+      trainingLoss: training.loss, trainingAccuracy: training.accuracy, validationLoss: validationLoss,
+      validationAccuracy: accuracy, balancedAccuracy: balanced == accuracy ? nil : balanced, robustAccuracy: robust,
+      score: score)
   }
 
   private func robustAccuracy(of model: TrainedModel, decisions: [Decision]) throws -> Double? {

@@ -23,7 +23,7 @@ extension DatasetSettings {
   }
 
   private func assignObjectsToLabels(in manifest: inout DatasetManifest) throws {
-    guard let rule = source.layout?.labelRule, rule.readsLists else { return }
+    guard source.layout?.labelRule.readsLists == true else { return }
     let regions = maskValues.regionByValue
     for (index, entry) in manifest.entries.enumerated() {
       guard case .shapes(var shapes) = entry.mask else { continue }
@@ -33,8 +33,6 @@ extension DatasetSettings {
       }
       if shapes.contains(where: { $0.labels != nil }) { try rejectCropAtMasksOfLabels() }
       manifest.entries[index].mask = .shapes(shapes)
-      guard let label = rule.singleLabel else { continue }
-      manifest.entries[index].mask = MaskSource.shapes(shapes).selecting(entry.label == label ? label : nil)
     }
   }
 

@@ -11,7 +11,7 @@ struct LabelList {
   /// Sentences about what has been guessed.
   private(set) var notes: [SensitiveText] = []
 
-  /// Creates the syntax of `single_label`, in which each of the usual separators counts.
+  /// Creates the syntax in which each of the usual separators counts.
   init() {}
 
   /// Takes the first separator that any cell has, so that the others may occur in names.

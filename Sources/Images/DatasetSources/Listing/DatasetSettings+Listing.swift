@@ -42,7 +42,6 @@ extension DatasetSettings {
   private func labeledFiles(_ all: DatasetManifest, of listing: ImageListing) throws -> DatasetManifest {
     let layout = listing.layout
     var manifest = all
-    try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     // In the ACDC cardiac MRI dataset, the views are cardiac phases, of which the study selects some.
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
     if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }

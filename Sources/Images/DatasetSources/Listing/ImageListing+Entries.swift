@@ -43,7 +43,7 @@ extension ImageListing {
     }
     if let table { manifest.notes += notes(onOtherImagesIn: table) }
     manifest.suspectedPatientColumn = suspectedPatientColumn
-    manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(MultiLabel.classes)
+    manifest.classOrder = layout.isACDC ? ACDC.diagnoses : nil
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
     let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
@@ -88,7 +88,8 @@ extension ImageListing {
       let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
       return ManifestEntry(
         pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
-        label: try layout.labelRule.className(labels: labels, location: location(of: record, field: FieldName.label)),
+        label: try layout.labelRule.className(
+          of: record[FieldName.label] ?? "", location: location(of: record, field: FieldName.label)),
         labels: self.labels(of: record, in: record.rows), patient: patient, split: split,
         group: record[FieldName.group], view: record.values[FieldName.view],
         site: record[FieldName.site], cells: placeholderValues + tableCells,

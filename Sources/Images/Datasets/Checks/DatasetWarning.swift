@@ -9,8 +9,8 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// The sentences that follow, such as the fix; `nil` for none.
   package private(set) var details: String?
 
-  /// The `SensitiveText.nameRanges` of `problem` and of `details`; `nil` if heatsweep 2.0 or earlier has stored them.
-  private var nameRanges: [[Range<Int>]]?
+  /// The `SensitiveText.nameRanges` of `problem` and of `details`.
+  private var nameRanges: [[Range<Int>]]
 
   package var text: String { details.map { "\(problem) \($0)" } ?? problem }
 
@@ -42,30 +42,20 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
 
   /// The `text` with its names marked.
   package var message: SensitiveText {
-    let start = marked(problem, nameRanges?.first)
-    return details.map { "\(start) \(marked($0, nameRanges?.last))" } ?? start
+    let start = marked(problem, nameRanges.first)
+    return details.map { "\(start) \(marked($0, nameRanges.last))" } ?? start
   }
 
   /// Returns the warning with another text in place of each name or list of names of patients and files.
   package func replacingNames(with replacement: (String) -> String) -> DatasetWarning {
     var warning = self
-    warning.problem = marked(problem, nameRanges?.first).replacingNames(with: replacement)
-    warning.details = details.map { marked($0, nameRanges?.last).replacingNames(with: replacement) }
+    warning.problem = marked(problem, nameRanges.first).replacingNames(with: replacement)
+    warning.details = details.map { marked($0, nameRanges.last).replacingNames(with: replacement) }
     warning.nameRanges = [[], []]
     return warning
   }
 
   private func marked(_ text: String, _ ranges: [Range<Int>]?) -> SensitiveText {
-    SensitiveText(text, nameRanges: ranges ?? (property == nil ? Self.possibleNames(in: text) : []))
-  }
-
-  /// Earlier versions have not marked their names. All of them follow one of a few phrases, or are paths at the start.
-  /// Where they end is unknown, so that the rest of the text counts too.
-  private static func possibleNames(in text: String) -> [Range<Int>] {
-    let phrase = /(such as|They are|example to|first files are|same folders,|their series:|be used:|a mismatch:)\s/
-    let pathAtStart = /(\S+|[^:]*\/[^:]*|[^:]*\.\w+`?):\s/
-    let start = text.prefixMatch(of: pathAtStart) == nil ? text.firstRange(of: phrase)?.upperBound : text.startIndex
-    guard let start else { return [] }
-    return [text[..<start].utf8.count..<text.utf8.count - (text.hasSuffix(".") ? 1 : 0)]
+    SensitiveText(text, nameRanges: ranges ?? [])
   }
 }

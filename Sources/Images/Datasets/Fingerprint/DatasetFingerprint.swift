@@ -37,7 +37,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// The widths of the files divided by their heights.
   let aspectRatios: ClosedRange<Double>
 
-  /// The values in the masks; `nil` if none are listed or named, and in the models of heatsweep 1.0.
+  /// The values in the masks; `nil` if none are listed or named.
   let masks: MaskProfile?
 
   init(_ images: StoredImages, _ settings: DatasetSettings) {

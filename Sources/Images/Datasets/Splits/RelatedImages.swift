@@ -28,9 +28,9 @@ struct RelatedImages {
     let similarPairs = [finder.pairs() + rotatedPairs, rotatedPairs].flatMap { Self.distinctive($0, samples) }
       .sorted { $0 < $1 }
     var originals = pixels.originals(of: samples)
-    // The outer slices of unrelated volumes are often blank. Studies of heatsweep 1.0 keep their splits.
+    // The outer slices of unrelated volumes are often blank.
     for (index, sample) in samples.enumerated() where originals[index] != nil && sample.file.stack.isVolume {
-      if settings.followsVersion1 != true, pixels.isBlank(sample) { originals[index] = nil }
+      if pixels.isBlank(sample) { originals[index] = nil }
     }
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first

@@ -46,7 +46,7 @@ struct DatasetBuilder {
 
   /// See `ImageFormat.backgroundClass`.
   private var backgroundClass: Int? {
-    guard let label = settings.label ?? settings.source.layout?.labelRule.singleLabel,
+    guard let label = settings.label,
       let negative = classes.firstIndex(where: { $0 != label }),
       !images.masksByLabel.isEmpty || images.samples.contains(where: { $0.maskPosition != nil })
     else { return nil }
@@ -59,7 +59,6 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
-    format.positiveClass = settings.hashedPositiveClass ?? ImageFormat.defaultPositiveClass
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.backgroundClass = backgroundClass

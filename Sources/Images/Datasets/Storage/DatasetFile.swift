@@ -209,7 +209,7 @@ final class DatasetDraft: Sendable {
     }
     let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: Data(), metadata: $0) }
     let images = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3]).digest
-    // Properties follow from the images. Studies that were stored without them therefore keep their digest.
+    // Properties follow from the images, so that the digest need not include them.
     let columns = metadata.columns.filter { $0.kind != .property }.map { "\($0.name) \($0.kind) \($0.digest)" }
     let digest = columns.isEmpty ? images : sha256(([images] + columns).map { Array($0.utf8) })
     let json = try JSONEncoder().encode(metadata)

@@ -1,6 +1,6 @@
 /// Random changes of the training images and their masks. They depend only on the trial's seed, the epoch and the
 /// image, so that matched trials see the same images in every arm.
-package struct Augmentation: Sendable, Equatable {
+package struct Augmentation: Codable, Sendable, Equatable {
   /// A reflection, applied with probability 1/2. Horizontal flips swap left and right.
   package enum Flip: String, Codable, Sendable, CaseIterable {
     case horizontal, vertical
@@ -36,33 +36,4 @@ package struct Augmentation: Sendable, Equatable {
 
   /// Whether any image may be changed. Otherwise, there is no augmentation.
   package var changesImages: Bool { self != Augmentation() }
-}
-
-/// The settings that version 2.0 lacked are left out while they are 0, so that its trials keep their identities.
-extension Augmentation: Codable {
-  private enum CodingKeys: CodingKey {
-    case flips, shift, rotation, noise, crop, brightness, contrast
-  }
-
-  package init(from decoder: any Decoder) throws {
-    let container = try decoder.container(keyedBy: CodingKeys.self)
-    flips = try container.decode([Flip].self, forKey: .flips)
-    shift = try container.decode(Double.self, forKey: .shift)
-    rotation = try container.decode(Double.self, forKey: .rotation)
-    noise = try container.decode(Double.self, forKey: .noise)
-    crop = try container.decodeIfPresent(Double.self, forKey: .crop) ?? 0
-    brightness = try container.decodeIfPresent(Double.self, forKey: .brightness) ?? 0
-    contrast = try container.decodeIfPresent(Double.self, forKey: .contrast) ?? 0
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(flips, forKey: .flips)
-    try container.encode(shift, forKey: .shift)
-    try container.encode(rotation, forKey: .rotation)
-    try container.encode(noise, forKey: .noise)
-    for (key, value) in [(CodingKeys.crop, crop), (.brightness, brightness), (.contrast, contrast)] where value != 0 {
-      try container.encode(value, forKey: key)
-    }
-  }
 }

@@ -55,9 +55,6 @@ package struct MaskColors {
   /// Whether the study file states that the values are weights, which can then have any scale.
   private let areSoft: Bool
 
-  /// Whether compressed masks are thresholded at half of white, however bright they are.
-  private let hasFixedThreshold: Bool
-
   init(_ settings: DatasetSettings?) {
     let maskValues = settings?.maskValues ?? MaskValues()
     areSoft = maskValues.areSoft == true
@@ -66,7 +63,6 @@ package struct MaskColors {
     }
     listed = Dictionary(colorsAndValues, uniquingKeysWith: { first, _ in first })
     numbers = Set(maskValues.configuredValues).subtracting(listed.values)
-    hasFixedThreshold = !listed.isEmpty || settings?.followsVersion1 == true
   }
 
   /// The mask values of a file, height x width. `remarks` receives what was changed.
@@ -170,6 +166,6 @@ package struct MaskColors {
     }
     guard nearest.distance > Self.maxNoise else { return nearest.value }
     // No listed color is near: dark colors count as black, bright colors as colors that are not listed.
-    return 2 * color.brightness < (hasFixedThreshold ? 255 : peak) ? 0 : Self.otherValue
+    return 2 * color.brightness < (listed.isEmpty ? peak : 255) ? 0 : Self.otherValue
   }
 }

@@ -23,11 +23,10 @@ package struct Analysis: Sendable {
   /// - Parameters:
   ///   - plan: `nil` to regard all comparisons as planned.
   ///   - caveats: those about results that could not be read.
-  ///   - earlierChoices: the models that another version has chosen, by experiment.
   ///   - titles: returns the titles in figures for the arms of an experiment.
   package init(
     study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets, caveats: [Caveat],
-    earlierChoices: [String: EarlierChoice], titles: ([Arm]) -> [String]
+    titles: ([Arm]) -> [String]
   ) {
     let sorted = testSets.completing(records).sortedByNumber()
     let plannedComparisons = study.plannedComparisons
@@ -56,9 +55,7 @@ package struct Analysis: Sendable {
     let main = experiments.first { $0.relevance == highestRelevance }?.name
     let ordered = experiments.filter { $0.name == main } + experiments.filter { $0.name != main }
     evidence = ordered.map { [counts] in Evidence($0, in: study, counts: counts) }
-    conclusions = evidence.map {
-      Conclusion($0, furtherCaveats: caveats, earlierChoice: earlierChoices[$0.experiment.name])
-    }
+    conclusions = evidence.map { Conclusion($0, furtherCaveats: caveats) }
     for labels in study.experimentsByBaseName where labels.count > 1 {
       addResults(ofLabels: labels.map(\.name))
     }

@@ -39,7 +39,6 @@ extension ConclusionText {
       return CaveatText(
         "The frozen layers of \(arms.map(\.inQuotes).list("and")) have random weights, and not pretrained ones.",
         "These results do not show what the network can learn.")
-    case .changedChoice(let earlier): return CaveatText(earlier.sentence(chosenArm: conclusion.choice?.arm))
     case .fallFromValidation(let accuracies):
       let (validation, test) = MetricUnit.fraction.texts(accuracies.validation, accuracies.test)
       let fall = "from \(validation) on validation images to \(test) on test \(accuracies.testedUnits)"
@@ -195,16 +194,6 @@ extension ConclusionText {
     }
     let arms = differences.map { "\($0.arm.inQuotes) by \($0.amount)" }
     return CaveatText("Worse\(heading ?? ""): \(arms.joined(separator: ", ")).")
-  }
-}
-
-extension EarlierChoice {
-  /// Returns a sentence that names the model, and the option that selects it if there is one.
-  package func sentence(chosenArm: String?) -> String {
-    let start = "Another version of heatsweep chose another model"
-    if trials.count == 1 { return "\(start); to keep it, add `--trial \(trials[0].shellWord)`." }
-    if arm != chosenArm { return "\(start); to keep its arm, add `--arm \(arm.shellWord)`." }
-    return "\(start), the ensemble of \(trials.list("and"))."
   }
 }
 

@@ -66,13 +66,7 @@ extension StudyReport {
     let records = analysis.records.filter { $0.scopedMetrics[Metric(.testAccuracy, scope: .patients)] != nil }
     let texts = records.map { record -> String in
       guard record.result?.hasPatientClassifier == true else { return "the mean logits of their images" }
-      // Before version 3, the mitigation decided this.
-      let input =
-        if record.result?.trainingVersion ?? 0 < 3 {
-          "inputs of the network’s head (its outputs, if a mitigation changed only the head)"
-        } else {
-          record.trial.arm.patientInput == .logits ? "logits" : "inputs of the network’s head"
-        }
+      let input = record.trial.arm.patientInput == .logits ? "logits" : "inputs of the network’s head"
       return "a logistic regression on the \(input), averaged over the images of each view, with the views side by side"
     }
     let hasVolumes = study.experiments.map(\.source.format).contains {

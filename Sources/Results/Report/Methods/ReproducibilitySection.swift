@@ -29,7 +29,7 @@ extension StudyReport {
       remark +=
         " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
     }
-    if arms.contains(where: { $0.earlierStages != nil }) {
+    if arms.contains(where: { !$0.earlierStages.isEmpty }) {
       remark += " The search was refined, and this file has only its last ranges and choices."
     }
     return remark

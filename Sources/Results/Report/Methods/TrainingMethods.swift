@@ -68,7 +68,7 @@ extension StudyReport {
       return "the search had a budget of \(experiment.trialsPerArm.counted("trial"))"
     }
     sentences += sentencesByArm { arm, _ in
-      arm.earlierStages == nil ? nil : "the search was refined by hand after some of its results were known"
+      arm.earlierStages.isEmpty ? nil : "the search was refined by hand after some of its results were known"
     }
     sentences += sentencesByArm { arm, experiment in
       guard arm.pruner == .asha, arm.samplesTunedHyperparameters || experiment.finalTrials == nil else { return nil }
@@ -84,7 +84,7 @@ extension StudyReport {
     }
     sentences += sentencesByArm { arm, experiment in
       guard arm.samplesTunedHyperparameters || arm.comparesEpochs,
-        SelectionMetric(of: experiment, records: analysis.records) == .score
+        SelectionMetric(of: experiment) == .score
       else { return nil }
       return "the validation score was \(experiment.scoreDefinition)"
     }

@@ -18,7 +18,7 @@ package struct Ranking: Sendable {
   /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
   package init(_ records: [TrialRecord], in experiment: Experiment) {
     let own = records.filter { $0.trial.experiment.name == experiment.name }
-    metric = SelectionMetric(of: experiment, records: own)
+    metric = SelectionMetric(of: experiment)
     let baseNames = experiment.arms.map(\.baseName).uniqued()
 
     func key(of configuration: Configuration) -> (Int, Double, Double, Int, String) {

@@ -16,8 +16,17 @@ package struct ValidationScore: Codable, Sendable, Equatable {
   /// Whether the model may have learned nothing yet.
   package var isUntrained: Bool { mayBeGuessing || abs(explainedLoss) < 0.01 }
 
+  /// The value that a pruner compares. All models that may be untrained are tied, so that none prunes another.
+  package var pruningValue: Double { isUntrained ? 0 : value }
+
   /// The level of the test against chance. It is low, since a search repeats the test for many epochs and trials.
   private static let significanceLevel = 0.01
+
+  package init(value: Double, mayBeGuessing: Bool, explainedLoss: Double) {
+    self.value = value
+    self.mayBeGuessing = mayBeGuessing
+    self.explainedLoss = explainedLoss
+  }
 
   /// - Parameters:
   ///   - areCorrect: whether the prediction for each validation image is correct; at least one.

@@ -61,9 +61,9 @@ package struct ResultsTable: Sendable {
     ]
     let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
       let identity = ResultsColumn.identity.map { $0.text(record) }
-      let hasScore = SelectionMetric(of: record.trial.experiment, records: [record]) == .score
+      let hasScore = SelectionMetric(of: record.trial.experiment) == .score
       return record.epochs.enumerated().map { index, epoch -> [String?] in
-        let score = hasScore ? epoch.selectionValue(in: record.trial.experiment) : nil
+        let score = hasScore ? epoch.score.value : nil
         let values = columns.map { $0.value(epoch) } + [score]
         return identity + ["\(index + 1)"] + values.map { $0?.description }
       }

@@ -18,7 +18,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The location of the images, on which later models are tested too.
   package var dataset: ExternalDataset
 
-  /// The way in which the images were read for the first experiment; `nil` if heatsweep 1.0 has read them.
+  /// The way in which the images were read for the first experiment; `nil` until they are read.
   package var choices: DataChoices?
 
   /// The number of images that count as evidence, by class.
@@ -68,8 +68,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
     package var fingerprints: [UInt64]
 
-    /// The class to which `metrics` refer; `nil` if heatsweep 1.0 has computed them.
-    fileprivate var positiveClass: Int?
+    /// The class to which `metrics` refer.
+    fileprivate var positiveClass = ImageFormat.defaultPositiveClass
 
     package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
@@ -141,7 +141,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// Computes the metrics again from the stored logits if the positive class of an experiment has been corrected.
   package mutating func updateMetrics(of experiment: Experiment, records: [TrialRecord]) {
     guard let stored = predictions[experiment.name],
-      stored.positiveClass ?? ImageFormat.defaultPositiveClass != experiment.source.format.positiveClass
+      stored.positiveClass != experiment.source.format.positiveClass
     else { return }
     add(stored, of: experiment, records: records)
   }

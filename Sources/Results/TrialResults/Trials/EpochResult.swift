@@ -20,15 +20,15 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
   package var robustAccuracy: Double?
 
-  /// The score; `nil` if version 2.0 or an earlier one has stored the epoch.
-  package var score: ValidationScore?
+  package var score: ValidationScore
 
   /// The norms of the gradients for the epoch's first batch; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?
 
   package init(
     trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
-    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil
+    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, score: ValidationScore,
+    gradientNorms: GradientNorms? = nil
   ) {
     self.trainingLoss = trainingLoss
     self.trainingAccuracy = trainingAccuracy
@@ -36,6 +36,7 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.validationAccuracy = validationAccuracy
     self.balancedAccuracy = balancedAccuracy
     self.robustAccuracy = robustAccuracy
+    self.score = score
     self.gradientNorms = gradientNorms
   }
 

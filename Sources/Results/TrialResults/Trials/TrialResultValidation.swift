@@ -157,7 +157,7 @@ extension EpochResult {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
     return fractionError(trainingAccuracy) ?? fractionError(validationAccuracy)
       ?? balancedAccuracy.flatMap(fractionError) ?? robustAccuracy.flatMap(fractionError)
-      ?? (score?.value).flatMap(fractionError)
+      ?? fractionError(score.value)
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first
   }
 }

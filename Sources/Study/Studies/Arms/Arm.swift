@@ -25,8 +25,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The storage of `alternatives`, except the first, which is this arm. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
-  /// The stages of the search before it was last refined; `nil` if it never was, as in all studies of 1.0.
-  package var earlierStages: [SearchStage]?
+  /// The stages of the search before it was last refined; empty if it never was.
+  package var earlierStages: [SearchStage] = []
 
   /// The mitigation that `recommended` resolves to; `nil` unless the arm has it, by either name.
   package var recommendation: MitigationKind?
@@ -46,25 +46,13 @@ package struct Arm: Codable, Sendable, Equatable {
   package var inputNormalization: InputNormalization?
 
   /// What the head reads, if the model is a built-in transformer.
-  package var globalPool: GlobalPool {
-    get { otherGlobalPool ?? .tokenAndAverage }
-    set { otherGlobalPool = newValue == .tokenAndAverage ? nil : newValue }
-  }
-
-  /// The storage of `globalPool`; `nil` for the only value of version 2.0, whose stored arms lack it.
-  private var otherGlobalPool: GlobalPool?
+  package var globalPool = GlobalPool.tokenAndAverage
 
   package var trainableLayers: TrainableLayers
   package var lastLayerInit = LastLayerInit.nearZero
   package var batchNorm = BatchNormMode.batch
 
-  package var patientInput: PatientInput {
-    get { otherPatientInput ?? .logits }
-    set { otherPatientInput = newValue == .logits ? nil : newValue }
-  }
-
-  /// The storage of `patientInput`, which stored arms of version 2.0 lack; `nil` for the default.
-  private var otherPatientInput: PatientInput?
+  package var patientInput = PatientInput.logits
 
   // MARK: Images and loss
 

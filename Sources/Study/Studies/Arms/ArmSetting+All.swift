@@ -23,18 +23,6 @@ extension ArmSetting {
       """,
       columns: [.text("global_pool") { $0.globalPool.rawValue }], checkedBy: { _ = try $0.choice(GlobalPool.self) })
     setting.appliesToModel = { $0.architecture?.hasGlobalPool == true }
-    setting.isHashed = { $0.globalPool != .tokenAndAverage }
-    return setting
-  }()
-
-  private static let patientInput: ArmSetting = {
-    var setting = choice(
-      "patient_input", \.patientInput, title: "input of the classifier of patients",
-      """
-      What the [classifier of patients](testing.md#patients) reads of their images: `logits` (default), or `features`, \
-      the inputs of the head.
-      """)
-    setting.isHashed = { $0.patientInput != .logits }
     return setting
   }()
 
@@ -230,7 +218,12 @@ extension ArmSetting {
       linear probe (`optimizer: lbfgs`), and a cross-validation. It is then the default.
       """,
       columns: [.text("refit") { "\($0.refit)" }], parsedBy: { try $0.bool() }),
-    patientInput,
+    .choice(
+      "patient_input", \.patientInput, title: "input of the classifier of patients",
+      """
+      What the [classifier of patients](testing.md#patients) reads of their images: `logits` (default), or `features`, \
+      the inputs of the head.
+      """),
   ]
 
   private static let searchSettings: [ArmSetting] = [

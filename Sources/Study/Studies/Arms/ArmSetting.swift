@@ -34,10 +34,6 @@ package struct ArmSetting: Sendable {
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
   let hashInput: HashInput
 
-  /// Returns whether the value is hashed at all. That of a setting which was added later must not be while it is the
-  /// one that stored arms have.
-  var isHashed: @Sendable (Arm) -> Bool = { _ in true }
-
   /// Returns whether the setting has an effect on a model.
   var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
 

@@ -42,7 +42,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The column that the field `group` names; `nil` if the images have no groups.
   package var group: GroupColumn?
 
-  /// The guess of what the images show; `nil` if they have not been read, or if heatsweep 1.0 has stored the dataset.
+  /// The guess of what the images show; `nil` if they have not been read.
   package var subject: ImageSubject?
 
   /// The labels of which `DatasetSettings.label` is one; `nil` unless the field `labels` is set.
@@ -80,8 +80,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package var resolvedSettings: DatasetSettings {
     var resolved = settings
     if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }
-    resolved.hashedPositiveClass = hashedPositiveClass
-    if isFromVersion1 { resolved.followsVersion1 = true }
     return resolved
   }
 

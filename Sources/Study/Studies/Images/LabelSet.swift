@@ -95,7 +95,7 @@ extension Study {
       if let omitted = experiments[0].source.labelSet?.omitted, !omitted.isEmpty {
         lines.append("labels with too few patients are left out: \(omitted.map(quoted).list("and"))")
       }
-      for arms in experiments.compactMap(\.omittedArms).uniqued() {
+      for arms in experiments.map(\.omittedArms).uniqued() where !arms.isEmpty {
         let lacking = experiments.filter { $0.omittedArms == arms }
         let names =
           lacking.count == experiments.count

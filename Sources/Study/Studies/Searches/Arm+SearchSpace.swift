@@ -9,7 +9,7 @@ extension Arm {
 
   /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
   package var samplesTunedHyperparameters: Bool {
-    earlierStages != nil || !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
+    !earlierStages.isEmpty || !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
   }
 
   /// Returns whether a dimension only varies the replicates, and is not searched for its best value.
@@ -28,7 +28,7 @@ extension Arm {
   /// each is a single configuration, and its own only alternative. It keeps this `searchSpace` for reference only.
   /// Those of `earlierStages` come last.
   package var alternatives: [Arm] {
-    (0...otherAlternatives.count).map(alternative(at:)) + (earlierStages ?? []).flatMap(\.arm.alternatives)
+    (0...otherAlternatives.count).map(alternative(at:)) + earlierStages.flatMap(\.arm.alternatives)
   }
 
   /// Returns one of `alternatives`. The arm's own settings are the first one.
@@ -47,8 +47,8 @@ extension Arm {
     for index in otherAlternatives.indices {
       update(&otherAlternatives[index])
     }
-    for index in (earlierStages ?? []).indices {
-      earlierStages?[index].arm.updateAlternatives(update)
+    for index in earlierStages.indices {
+      earlierStages[index].arm.updateAlternatives(update)
     }
   }
 
@@ -64,7 +64,7 @@ extension Arm {
   /// Returns whether the trials of two arms are matched pairs: trial k has the same seed, learning rate and, if both
   /// sample them, other settings. Bayesian searches are never matched, since their values depend on the results.
   package func isMatched(with other: Arm) -> Bool {
-    guard earlierStages == nil, other.earlierStages == nil else { return false }
+    guard earlierStages.isEmpty, other.earlierStages.isEmpty else { return false }
     guard !isAdaptive, !other.isAdaptive, hasSameSamples(as: other) else { return false }
     // A linear probe has no learning rate.
     return isLinearProbe || other.isLinearProbe || fixedLearningRate == other.fixedLearningRate

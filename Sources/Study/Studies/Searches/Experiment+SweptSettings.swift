@@ -14,7 +14,7 @@ extension Experiment {
   private func combinedDistribution(of setting: String) -> Distribution {
     let distributions = arms.flatMap(\.stages).flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(
       \.distribution)
-    let fixed = arms.filter { $0.earlierStages != nil }.flatMap { arm in
+    let fixed = arms.filter { !$0.earlierStages.isEmpty }.flatMap { arm in
       arm.alternatives.compactMap { arm.fixedValues(of: $0)[setting] }
     }
     let choices = arms.compactMap { $0.gridValue(of: setting) } + distributions.flatMap(\.choices) + fixed

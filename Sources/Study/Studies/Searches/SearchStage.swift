@@ -11,18 +11,18 @@ package struct SearchStage: Codable, Sendable, Equatable {
 
 extension Arm {
   /// The arm in each stage of its search, the current one last. Unless the search was refined, that is the only one.
-  package var stages: [Arm] { (earlierStages ?? []).map(\.arm) + [currentStage] }
+  package var stages: [Arm] { earlierStages.map(\.arm) + [currentStage] }
 
   /// The arm as its study file has it.
   var currentStage: Arm {
     var arm = self
-    arm.earlierStages = nil
+    arm.earlierStages = []
     return arm
   }
 
   /// Returns the index in `stages` of a `Trial.round`; `nil` unless the search was refined.
   func stageIndex(ofRound round: Int) -> Int? {
-    earlierStages.map { stages in stages.firstIndex { $0.rounds.contains(round) } ?? stages.count }
+    earlierStages.isEmpty ? nil : earlierStages.firstIndex { $0.rounds.contains(round) } ?? earlierStages.count
   }
 
   /// Returns the values that one of `alternatives` has fixed, and that other stages sample.

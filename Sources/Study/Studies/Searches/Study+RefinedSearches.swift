@@ -17,9 +17,9 @@ extension Study {
       let oldArms = stored.study.experiments.first { $0.name == experiment.name }?.arms ?? []
       let isAlone = experiment.arms.count == 1
       study.experiments[index].arms = try experiment.arms.map { arm in
-        let omitted = stored.study.omittedSearches?[experiment.name]?.first { $0.name == arm.name }
+        let omitted = stored.study.omittedSearches[experiment.name]?.first { $0.name == arm.name }
         if let omitted, arm.settings(differingFrom: omitted.currentStage).isEmpty {
-          return arm.continuing(omitted.earlierStages ?? [])
+          return arm.continuing(omitted.earlierStages)
         }
         // An only arm may have been renamed.
         guard let old = oldArms.first(where: { $0.name == arm.name || (isAlone && oldArms.count == 1) }),
@@ -29,7 +29,7 @@ extension Study {
         let written = WrittenArm(ArmID(experiment: experiment.name, arm: arm.name), in: file)
         let changes = written.changes(
           of: arm.settings(differingFrom: old.currentStage), since: WrittenArm(id, in: stored.file))
-        var stages = old.earlierStages ?? []
+        var stages = old.earlierStages
         guard !changes.isEmpty else { return arm.continuing(stages) }
         guard isAlone, old.name == arm.name, changes.allSatisfy(\.isOfSearchSpace) else { return arm }
         let rounds = Set(try finishedTrials().filter { $0.armID == id && !$0.isFinal }.map(\.round)).subtracting(
@@ -42,16 +42,16 @@ extension Study {
     return study
   }
 
-  private func refinedSearches(missingFrom other: Study) -> [String: [Arm]]? {
-    let all = (omittedSearches ?? [:]).merging(experiments.map { ($0.name, $0.arms) }, uniquingKeysWith: +)
+  private func refinedSearches(missingFrom other: Study) -> [String: [Arm]] {
+    let all = omittedSearches.merging(experiments.map { ($0.name, $0.arms) }, uniquingKeysWith: +)
     var missing: [String: [Arm]] = [:]
     for (experiment, arms) in all {
       let names = other.experiments.first { $0.name == experiment }?.arms.map(\.name) ?? []
-      for arm in arms where arm.earlierStages != nil && !names.contains(arm.name) {
+      for arm in arms where !arm.earlierStages.isEmpty && !names.contains(arm.name) {
         missing[experiment, default: []].append(arm)
       }
     }
-    return missing.isEmpty ? nil : missing
+    return missing
   }
 }
 

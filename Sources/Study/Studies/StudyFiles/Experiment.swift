@@ -33,8 +33,8 @@ package struct Experiment: Codable, Sendable, Equatable {
 
   package var arms: [Arm]
 
-  /// The names of the arms that are left out, since the experiment's label has too few masks; `nil` if none are.
-  package var omittedArms: [String]?
+  /// The names of the arms that are left out, since the experiment's label has too few masks.
+  package var omittedArms: [String] = []
 
   package init(
     name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,

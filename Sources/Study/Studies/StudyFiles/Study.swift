@@ -26,8 +26,8 @@ package struct Study: Codable, Sendable, Equatable {
   /// Folders or tables of images on which all models are tested after the training.
   package var external: [ExternalDataset] = []
 
-  /// The refined searches that an edit has left out, by experiment, so that they can return; `nil` if there are none.
-  var omittedSearches: [String: [Arm]]?
+  /// The refined searches that an edit has left out, by experiment, so that they can return.
+  var omittedSearches: [String: [Arm]] = [:]
 
   package var subset: StudySubset?
 

@@ -7,9 +7,6 @@ struct TrainingInput {
 
   let value: any Encodable
 
-  /// See `ArmSetting.isHashed`.
-  var isHashed = true
-
   /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
   var displayValues: () -> [(field: String, text: String)] = { [] }
 

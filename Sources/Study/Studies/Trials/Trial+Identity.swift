@@ -11,7 +11,7 @@ extension Trial {
   /// number of trials and the evaluation are therefore not part of it. Neither is the device, which only affects the
   /// rounding, unless the user asks for identical rounding with `instruction_set`.
   package var identity: String {
-    let lines = trainingInputs.filter(\.isHashed).map { "\($0.field) \($0.json)\n" }.joined()
+    let lines = trainingInputs.map { "\($0.field) \($0.json)\n" }.joined()
     // If the sampler picks a categorical value only when the trial starts, all candidate configurations are hashed.
     return sha256((lines + (alternativesDigest ?? "")).utf8)
   }
@@ -30,8 +30,8 @@ extension Trial {
 
   /// The inputs of `identity`, except `alternativesDigest`, which belongs to no single field of the study file.
   ///
-  /// Identities are saved with results, so these inputs, their order and their `Codable` forms are frozen, which
-  /// `CompatibilityTests` checks. A setting that is added after 1.0 must be left out while it has its default value.
+  /// Identities are saved with results, so that a change of these inputs, of their order or of their `Codable` forms
+  /// needs a migration in `StoreFormat`. `CompatibilityTests` checks that.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
@@ -68,7 +68,7 @@ extension Trial {
     case .custom(let dataset):
       var format = dataset.format
       format.groups = nil  // `groupDigest` covers them if they matter.
-      format.positiveClass = dataset.hashedPositiveClass ?? ImageFormat.defaultPositiveClass
+      format.positiveClass = ImageFormat.defaultPositiveClass
       let contents = DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold)
       return TrainingInput(field: "data", value: contents)
     }
@@ -78,7 +78,7 @@ extension Trial {
 extension Arm {
   fileprivate var settingInputs: [TrainingInput] {
     ArmSetting.all.map { setting in
-      TrainingInput(field: setting.name, value: setting.hashInput(self), isHashed: setting.isHashed(self)) {
+      TrainingInput(field: setting.name, value: setting.hashInput(self)) {
         setting.columns.compactMap { column in column.valueInArm(self).map { (column.field, "\($0)") } }
       }
     }
@@ -87,7 +87,7 @@ extension Arm {
   /// The value of `Trial.alternativesDigest` for the trials of this arm.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
-    let inputs = alternatives.flatMap(\.settingInputs).filter(\.isHashed)
+    let inputs = alternatives.flatMap(\.settingInputs)
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }

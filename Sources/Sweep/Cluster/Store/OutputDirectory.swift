@@ -17,22 +17,14 @@ package struct OutputDirectory: Sendable {
   /// - Throws: `HeatsweepError` for a symbolic link that leads out, and for a pipe, socket or device.
   package func check(_ entries: [OutputEntry] = OutputEntry.allCases) throws {
     for name in entries.flatMap(\.names) {
-      try confined.check(name)
+      try ConfinedDirectory(url).check(name)
     }
   }
 
   /// Returns the location of a relative path, after the same check.
   package func file(_ path: String) throws -> URL {
-    try confined.check(path)
+    try ConfinedDirectory(url).check(path)
     return url.appending(path: path)
-  }
-
-  /// heatsweep 1.0 and 2.0 have left links to their cache in `data`. They are never followed.
-  private var confined: ConfinedDirectory {
-    ConfinedDirectory(url) { names in
-      let inStudy = names.first == OutputEntry.tests.rawValue ? names.dropFirst(2) : names[...]
-      return inStudy.count == 2 && inStudy.first == OutputEntry.data.rawValue && inStudy.last?.isDigest == true
-    }
   }
 }
 

@@ -14,20 +14,12 @@ package struct StoreFormat: Sendable {
   package typealias Migration = @Sendable (Database) throws -> Void
 
   /// The format that this program writes. To change a table or a stored type, append a migration.
-  package static let current = StoreFormat(
-    firstVersion: 100,
-    migrations: [
-      // Datasets may have a `subject`, and then have other digests than 1.0 would compute.
-      { _ in },
-      // Trials report their epochs, and arms may have `earlierStages`.
-      { try $0.execute("ALTER TABLE trial ADD COLUMN epochs TEXT") },
-      // Arms may have another `globalPool` and further kinds of augmentation, which 2.0 would ignore.
-      { _ in },
-      // Studies may have final trials, and epochs have their validation score.
-      { _ in },
-    ])
+  package static let current = StoreFormat(firstVersion: 300, migrations: [])
 
-  /// The version of heatsweep 1.0, whose tables are `StoreSchema.tables`. Lower ones are those of 0.x.
+  /// The versions of heatsweep that were never published, by the versions of their stores, which are not read.
+  private static let unpublishedWriters = [100: "1.0", 101: "2.0", 102: "2.0", 103: "2.1", 104: "2.1"]
+
+  /// The oldest version that is read, whose tables are `StoreSchema.tables`.
   package let firstVersion: Int
 
   package let migrations: [Migration]
@@ -84,8 +76,12 @@ package struct StoreFormat: Sendable {
   private func checkedVersion(of database: Database, at path: String) throws -> Int {
     let found: Int = try database.value("PRAGMA user_version") ?? 0
     guard found >= firstVersion else {
+      let writer = Self.unpublishedWriters[found] ?? "0.x or another program"
       throw HeatsweepError(
-        "\(path): is not from heatsweep 1.0 or later; use the heatsweep that began the study, or another directory")
+        """
+        \(path): is from heatsweep \(writer), whose studies heatsweep \
+        \(CurrentExecutable.version) cannot read; use that version, or run the study file with another --output
+        """)
     }
     guard found <= version else {
       throw HeatsweepError(

@@ -170,10 +170,10 @@ package struct KubernetesJobs: BatchJobs {
   var lockPath: String { OutputEntry.kubernetesLock.url(in: directory).path }
 
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
-  package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
+  package var monitorLockPath: String { folder.appending(path: "monitor.lock").path }
 
-  /// The log of a monitor that runs in the background. The file names say `follower` for compatibility.
-  package var monitorLogPath: String { folder.appending(path: "follower.log").path }
+  /// The log of a monitor that runs in the background.
+  package var monitorLogPath: String { folder.appending(path: "monitor.log").path }
 
   /// Returns the stored state of the submission; `nil` if the study has no objects on the cluster.
   func readRecord() throws -> KubernetesRecord? {

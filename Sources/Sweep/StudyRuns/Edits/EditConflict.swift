@@ -42,9 +42,7 @@ extension TrialMatching {
   /// is an upgrade of heatsweep instead of an edit.
   func requireNoConflicts(between stored: StoredStudy, and edited: StudyRun) throws {
     guard let conflict = try editConflict(between: stored, and: edited) else { return }
-    // The same images can have another digest than in 1.0.
-    let dataset = try Trial(payload: conflicts[0].stored.plan.payload).experiment.source.customDataset
-    let areFilesEdited = dataset?.isFromVersion1 != true && conflict.changes.contains(where: \.isFileContentChange)
+    let areFilesEdited = conflict.changes.contains(where: \.isFileContentChange)
     let isEdited = stored.sweep.studyText != edited.sweep.studyText || areFilesEdited
     let versions = conflicts.compactMap { TrialProvenance(result: $0.stored.result)?.trainingVersion }
     if isEdited || versions.allSatisfy({ $0 == TrainingVersion.current }) { throw conflict }

@@ -86,7 +86,6 @@ package struct StudyDiff {
       let differences = after.sets.differences(from: before.sets).joined(separator: "; ")
       text = differences.isEmpty ? "the names, patients or splits in \(new.settings.name) have changed" : differences
     }
-    if old.isFromVersion1 { text += ", or heatsweep 1.0 has prepared them in another way" }
     imageChangeCache[key] = text
     return text
   }

@@ -66,7 +66,8 @@ struct StudyEdit {
 
   /// Returns how a refined search continues; `nil` for other experiments.
   private func searchSummary(of experiment: Experiment) -> String? {
-    guard experiment.arms.count == 1, let stage = experiment.arms[0].earlierStages?.count else { return nil }
+    guard experiment.arms.count == 1, !experiment.arms[0].earlierStages.isEmpty else { return nil }
+    let stage = experiment.arms[0].earlierStages.count
     let count = edited.trials.count { $0.experiment.name == experiment.name && $0.searchStage == stage }
     let kept = (experiment.trialsPerArm - count).counted("trial")
     let next = count > 0 ? ", and draws \(count) from the new ones" : "; to try the new ones, raise `trials_per_arm`"

@@ -69,6 +69,9 @@ package struct CellExamples: Sendable {
 extension RegionLocalizer {
   /// Fits the last layer of a network that ends with a localizer.
   package init(_ network: FittedNetwork, learning examples: CellExamples) {
-    self.init(members: [Member(network: examples.fitting(network), seenImages: [])])
+    guard let localizer = RegionLocalizer(in: examples.fitting(network)) else {
+      preconditionFailure("\(network.network.name) has no localizer")
+    }
+    self = localizer
   }
 }

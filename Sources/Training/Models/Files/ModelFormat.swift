@@ -2,14 +2,17 @@ import Networks
 
 /// The format of the files in which heatsweep stores trained models: those in a study's directory, and exported ones.
 package enum ModelFormat {
-  /// The version of heatsweep 1.0. Lower ones are those of 0.x.
-  private static let firstVersion = 100
+  /// The oldest version that is read.
+  private static let firstVersion = 300
 
-  /// The version that this program writes. It reads all versions since that of 1.0, with the same predictions.
+  /// The versions of heatsweep that were never published, by the versions of their models, which are not read.
+  private static let unpublishedWriters = [100: "1.0", 101: "2.0 or 2.1"]
+
+  /// The version that this program writes. It reads all versions since `firstVersion`, with the same predictions.
   ///
   /// Raise it if an earlier program could not read a new file, or would predict something else with it. A change in how
   /// models are trained does not affect it.
-  package static let version = 101
+  package static let version = 300
 
   /// The key of the version in the metadata of a file.
   package static let key = "heatsweep_format_version"
@@ -17,9 +20,13 @@ package enum ModelFormat {
   /// Throws `WeightsError` unless this program reads the version in the metadata of a file that heatsweep has written.
   /// - Parameter name: the name of the file, for the message.
   package static func check(_ metadata: [String: String], of name: String) throws {
-    guard let found = metadata[key].flatMap({ Int($0) }), found >= firstVersion else {
+    let found = metadata[key].flatMap { Int($0) } ?? 0
+    guard found >= firstVersion else {
       throw WeightsError(
-        "\(name): is not from heatsweep 1.0 or later; use the heatsweep that wrote it, or train the model again")
+        """
+        \(name): is from heatsweep \(unpublishedWriters[found] ?? "0.x"), whose models this version cannot read; use \
+        that version, or train the model again
+        """)
     }
     guard found <= version else {
       throw WeightsError(

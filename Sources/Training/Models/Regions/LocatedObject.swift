@@ -38,9 +38,9 @@ extension RegionLocalizer {
   /// Returns the object of each image; `nil` where the region does not look like one.
   /// - Parameter hasMasks: whether masks say that there are objects. Attention finds something in every image.
   package func objects(in batch: ImageBatch, hasMasks: Bool) throws -> [LocatedObject?] {
-    guard let layer = networks[0].network.localizerInputIndex else { preconditionFailure("a member has no localizer") }
+    guard let layer = network.network.localizerInputIndex else { preconditionFailure("the network has no localizer") }
     let maps = try maps(in: batch)
-    let features = try batch.output(of: layer, in: networks[0]).array
+    let features = try batch.output(of: layer, in: network).array
     let size = features.count / maps.count
     return maps.enumerated().map { image, map in
       hasMasks || map.showsObject ? LocatedObject(map, features: features[image * size..<(image + 1) * size]) : nil

@@ -18,23 +18,20 @@ struct EditedImageClassifier {
   private static let chunkSize = 320
 
   /// Returns the model's decision on each image after its edit.
-  /// - Parameter edit: returns the edited image for a position in `indices`, as a dataset of its own. Called on
+  /// - Parameter edit: returns the edited image for a position below `count`, as a dataset of its own. Called on
   ///   several threads.
   /// - Throws: `CancellationError`.
-  func decisions(
-    on indices: [Int], of images: ImageDataset, edit: @escaping (_ position: Int) -> ImageDataset
-  ) throws -> [Decision] {
+  func decisions(count: Int, edit: @escaping (_ position: Int) -> ImageDataset) throws -> [Decision] {
     let chunkSize = shared == nil ? ImageBatch.size : Self.chunkSize
     var decisions: [Decision] = []
-    try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(indices.count, size: chunkSize)) { chunk in
+    try Prefetcher.forDefaultDevice.forEach(ImageBatch.ranges(count, size: chunkSize)) { chunk in
       chunk.map(edit)
     } body: { chunk, edited in
-      let originals = indices[chunk].map { images.subset([$0]) }
-      let features = shared?.features(of: edited, position: (chunk.lowerBound, indices.count))
+      let features = shared?.features(of: edited, position: (chunk.lowerBound, count))
       for range in ImageBatch.ranges(edited.count) {
         if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let stored = features?.outputs(of: range)
-        let batch = ImageBatch(Array(edited[range]), originals: Array(originals[range]), stored: stored)
+        let batch = ImageBatch(Array(edited[range]), stored: stored)
         decisions += Decision.means(of: try models.map { try $0.decisions(for: batch) })
       }
     }

@@ -29,7 +29,7 @@ struct RegionInterventions {
   /// - Parameter changes: returns the changes for a position in `indices`. Called on several threads.
   /// - Throws: `CancellationError`.
   func decisions(on indices: [Int], after changes: @escaping (_ position: Int) -> [Change]) throws -> [Decision] {
-    try classifier.decisions(on: indices, of: images) { image(indices[$0], after: changes($0)) }
+    try classifier.decisions(count: indices.count) { image(indices[$0], after: changes($0)) }
   }
 
   /// Returns a changed image, as a dataset of its own.

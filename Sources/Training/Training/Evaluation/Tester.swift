@@ -199,7 +199,7 @@ package struct Tester {
     for variant in variants.all {
       guard let changedImages = images.applying(variant) else { continue }
       willEvaluate("test images \(variant.title)")
-      let decisions = try classifier.decisions(on: Array(0..<images.count), of: images) { image in
+      let decisions = try classifier.decisions(count: images.count) { image in
         changedImages.subset([image])
       }
       let newPredictions = decisions.map(\.classIndex)

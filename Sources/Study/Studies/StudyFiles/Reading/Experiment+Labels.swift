@@ -66,7 +66,7 @@ extension Experiment {
 
   private mutating func omitArms(of fields: DocumentFields, where isOmitted: (Arm) -> Bool) throws {
     let omitted = arms.filter(isOmitted).map(\.baseName).uniqued()
-    omittedArms = omitted.isEmpty ? nil : omitted
+    omittedArms = omitted
     arms.removeAll(where: isOmitted)
     guard !arms.isEmpty else {
       throw fields.mapping.error("no arm can be trained for `\(name)`, a label \(omissionReason); add a baseline")

@@ -26,7 +26,7 @@ extension PlannedComparison {
       among: experiments.map(\.baseName).uniqued(), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.baseName == experiment }
     // A name refers to one arm of a hyperparameter grid or, as the base name, to all of them.
-    let omitted = candidates.flatMap { $0.omittedArms ?? [] }
+    let omitted = candidates.flatMap(\.omittedArms)
     let armNames = omitted + candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")
     let arms = try fields.required("arms").items(expected: "arms").map { field in
