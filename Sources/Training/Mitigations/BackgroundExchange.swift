@@ -9,10 +9,6 @@ struct BackgroundExchange: Mitigation {
 
   let fill: RegionFill
 
-  var input: MitigationInput { .changedImages }
-
-  var requirement: MitigationRequirement? { fill == .noise ? .masks : nil }
-
   func changedPixels(of image: BatchImage) -> [Float]? {
     // The name of the stream is part of every result.
     let seed = RandomGenerator.derive(image.trialSeed, "counterexample", "\(image.epoch)", "\(image.index)")
@@ -47,7 +43,7 @@ struct BackgroundExchange: Mitigation {
 
 extension MitigationKind {
   package static let backgroundExchange = MitigationKind(
-    name: "background_exchange", title: "background exchange", mechanism: .imageEdit(defaultFill: .exchangeAll),
+    name: "background_exchange", title: "background exchange",
     definition: """
       no extra loss term: in each epoch, a random fraction of the images, given by the weight, gets the irrelevant \
       region of another image, or noise; by default, marked objects also get the color, contrast and sharpness of \
@@ -57,6 +53,7 @@ extension MitigationKind {
     origin: """
       It is heatsweep’s variant of training on counterexamples (Teso and Kersting, 2019), in which the irrelevant \
       pixels are randomized, as they are here only with noise.
-      """
+      """,
+    fields: MitigationField.forMasks.union([.fill]), input: .changedImages, negativeMask: .borrowed
   ) { BackgroundExchange(fraction: $0.weight, fill: $0.fill ?? .exchangeAll) }
 }

@@ -19,11 +19,6 @@ struct CAMVariance: Mitigation {
     variance = VarianceMitigation(settings: settings)
   }
 
-  var input: MitigationInput { variance.input }
-
-  var requirement: MitigationRequirement? { .masks }
-  var negativeMask: NegativeMask { .empty }
-
   func unsupportedLayer(of network: Network) -> String? {
     pooling.unsupportedLayer(of: network)
   }
@@ -64,12 +59,14 @@ private struct WeightedSum: ExplanationLoss {
 
 extension MitigationKind {
   package static let camVariance = MitigationKind(
-    name: "cam_variance", title: "CAM variance loss", mechanism: .penalizedRegionPooling,
+    name: "cam_variance", title: "CAM variance loss",
     definition: """
       a linear head classifies the mean features within the predicted object mask, and the loss is the variance of its \
       class activation map (CAM) over the feature-map positions outside the masks of the training images, averaged \
       over the classes; if earlier layers are trained, the cross-entropy of the predicted mask is added
       """,
-    origin: "This loss on class activation maps (Zhou et al., 2016) is heatsweep’s own."
+    origin: "This loss on class activation maps (Zhou et al., 2016) is heatsweep’s own.",
+    fields: [.weight, .maskFraction], requirement: .masks, input: .targetLayers, negativeMask: .empty,
+    effects: [.poolsRegions, .penalizesVariance], parts: [.regionPooling, .variance]
   ) { CAMVariance($0) }
 }

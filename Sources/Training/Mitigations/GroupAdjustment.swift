@@ -8,7 +8,13 @@ struct GroupAdjustment: Mitigation {
   /// is added to each combination would do so too, but would make every rare group speak for the smallest class.
   private static let smoothing = 0.01
 
-  var requirement: MitigationRequirement? { .groups }
+  func conflict(with arm: ArmContext) -> String? {
+    guard arm.classificationLoss == "mse" else { return nil }
+    return """
+      `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: mse`; \
+      set `classification_loss: cross_entropy`
+      """
+  }
 
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of
   /// the classes, and so suit any class weights.
@@ -33,7 +39,7 @@ struct GroupAdjustment: Mitigation {
 
 extension MitigationKind {
   package static let groupAdjustment = MitigationKind(
-    name: "group_adjustment", title: "group adjustment", mechanism: .headCorrection,
+    name: "group_adjustment", title: "group adjustment",
     definition: """
       no extra loss term: in the training and the calibration, the logit of each class gets a fixed offset, the \
       logarithm of the frequency of the image's group in that class, among the training or the held-out images; \
@@ -46,6 +52,7 @@ extension MitigationKind {
     origin: """
       It is logit adjustment (Menon et al., 2021) for known groups. Logit correction (Liu et al., 2023) has the same \
       aim, but estimates the groups and mixes their images.
-      """
+      """,
+    requirement: .groups, effects: [.offsetsLogits]
   ) { _ in GroupAdjustment() }
 }

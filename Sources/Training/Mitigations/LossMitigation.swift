@@ -12,12 +12,6 @@ package struct LossMitigation: Mitigation {
     self.settings = settings
   }
 
-  package var input: MitigationInput {
-    settings.type.usesActivationMaps && settings.targetLayers.isEmpty ? .targetLayers : .allLayers
-  }
-
-  package var requirement: MitigationRequirement? { .masks }
-
   package func unsupportedLayer(of network: Network) -> String? {
     type.unsupportedLayer(of: network)
   }
@@ -47,9 +41,15 @@ package struct LossMitigation: Mitigation {
 extension MitigationKind {
   /// Creates the type of mitigation that adds a loss.
   package init(_ loss: any NamedLoss.Type) {
+    let penalizesInputGradients = loss.weightScaleExponent > 0
+    var fields = MitigationField.forLoss(usingMaps: loss.usesActivationMaps, ofContrast: loss.explainsContrast)
+    if penalizesInputGradients { fields.insert(.scale) }
     self.init(
-      name: loss.name, title: loss.title, mechanism: .namedLoss(loss), definition: loss.definition,
-      reference: loss.reference, origin: loss.origin
+      name: loss.name, title: loss.title, definition: loss.definition, reference: loss.reference, origin: loss.origin,
+      fields: fields, defaultWeight: loss.defaultWeight, defaultMethod: loss.usesGradCAM ? .gradcam : .hirescam,
+      requirement: .masks, input: loss.usesActivationMaps ? .targetLayers : .allLayers,
+      needsUniformLastLayer: loss.needsUniformLastLayer,
+      effects: penalizesInputGradients ? [.penalizesInputGradients] : []
     ) {
       LossMitigation(loss, $0)
     }

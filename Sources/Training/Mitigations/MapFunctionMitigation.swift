@@ -6,16 +6,9 @@ struct MapFunctionMitigation: Mitigation {
   let function: any MapFunction
   let settings: MitigationSettings
 
-  var input: MitigationInput {
-    function.maps.contains(.gradient) || !settings.targetLayers.isEmpty ? .allLayers : .targetLayers
-  }
-
-  var requirement: MitigationRequirement? { .masks }
-
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
-    // `method` is a class activation map in all validated trials, so the default is never used.
     let loss = MapFunctionLoss(
-      function, method: (settings.method.method as? any ClassActivationMap) ?? HiResCAM(),
+      function, method: settings.activationMap,
       explainsPredictedClass: settings.targetClass == .predictedClass, layers: settings.targetLayers)
     return Objective.WeightedLoss(loss, weight: settings.weight)
   }
@@ -24,8 +17,15 @@ struct MapFunctionMitigation: Mitigation {
 extension MitigationKind {
   /// Creates the type of mitigation that adds a function of maps to the loss.
   package init(_ function: any MapFunction, name: String, title: String, definition: String, reference: String? = nil) {
-    self.init(name: name, title: title, mechanism: .mapFunction(function), definition: definition, reference: reference)
-    {
+    let explainsContrast = function.maps.contains(.contrast) && !function.maps.contains(.classMap)
+    let usesGradients = function.maps.contains(.gradient)
+    // Nothing is known about the function, so that the safer start of the last layer is advised.
+    self.init(
+      name: name, title: title, definition: definition, reference: reference,
+      fields: MitigationField.forLoss(usingMaps: function.usesActivationMaps, ofContrast: explainsContrast),
+      requirement: .masks, input: usesGradients ? .allLayers : .targetLayers, needsUniformLastLayer: true,
+      effects: usesGradients ? [.penalizesInputGradients] : [], formula: function as? Formula
+    ) {
       MapFunctionMitigation(function: function, settings: $0)
     }
   }
@@ -35,7 +35,4 @@ extension MitigationKind {
   package init(formula: Formula) {
     self.init(formula, name: formula.text, title: "formula loss", definition: formula.definition)
   }
-
-  /// The formula of the loss; `nil` unless a formula defines the mitigation.
-  package var formula: Formula? { function as? Formula }
 }

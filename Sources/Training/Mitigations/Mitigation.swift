@@ -3,21 +3,18 @@ import Autodiff
 import Images
 import Models
 import Networks
+import Randomness
 
 /// A training method against shortcuts, as hooks that the trainer calls. All hooks do nothing by default.
+///
+/// Its `MitigationKind` describes it.
 ///
 /// If an arm has several mitigations, each hook is called for all of them, in the order of the study file. The trainer
 /// selects the masks, and skips the hooks of batches before `MitigationSettings.delayEpochs`. Hooks have no state, and
 /// derive random numbers from the seeds that they get, so that a resumed training gives the same model.
 package protocol Mitigation: Sendable {
-  /// The input that the hooks need in a training step.
-  var input: MitigationInput { get }
-
-  /// The annotation that the dataset must have; `nil` for none.
-  var requirement: MitigationRequirement? { get }
-
-  /// The mask of the images of `ImageFormat.backgroundClass`.
-  var negativeMask: NegativeMask { get }
+  /// Returns an error message, with its fix, if the mitigation cannot work in an arm; otherwise `nil`.
+  func conflict(with arm: ArmContext) -> String?
 
   /// Returns the first layer that the mitigation does not support, or `nil` if it supports all.
   func unsupportedLayer(of network: Network) -> String?
@@ -29,13 +26,13 @@ package protocol Mitigation: Sendable {
   func willBeginTraining(_ model: inout some UntrainedModel) throws
 
   /// Returns new pixels for an image of a batch, or `nil` to leave it unchanged. Called on several threads, and only
-  /// if `input` is `.changedImages`.
+  /// if `MitigationKind.input` is `.changedImages`.
   func changedPixels(of image: BatchImage) -> [Float]?
 
   /// Returns the term that is added to the loss of each batch, or `nil` for none. Called once per training.
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss?
 
-  /// Returns the same term for a linear probe, or `nil` for none; see `MitigationKind.hasQuadraticLoss`.
+  /// Returns the same term for a linear probe, or `nil` for none; see `MitigationEffect.penalizesVariance`.
   /// - Parameters:
   ///   - images: the training images, which `masks` belong to.
   ///   - seed: the seed for samples of them, which all trials of an experiment share.
@@ -44,26 +41,21 @@ package protocol Mitigation: Sendable {
   ) throws -> QuadraticPenalty?
 
   /// Returns what is added to the logits of some images while the model is fitted to them, images x classes, or `nil`
-  /// for nothing. The classification loss and the calibration get these offsets, and predictions never do.
+  /// for nothing. Predictions never get these offsets.
   /// - Parameter images: all images of a split.
   func logitOffsets(of images: ImageDataset) -> [[Float]]?
 
-  /// Returns the offsets for the calibration, by default the `logitOffsets`. A model that ignores the groups needs
-  /// those of `group_adjustment`, or else its threshold would favor the frequent subgroups.
-  func calibrationOffsets(of images: ImageDataset) -> [[Float]]?
-
-  /// The step size of a `SubgroupLoss` on batches that are balanced over the subgroups; `nil` for the arm's own loss on
-  /// shuffled images.
-  var subgroupStepSize: Double? { get }
+  /// Returns how the training images are drawn and weighted, or `nil` for the arm's own loss on shuffled images.
+  func reweighting(of images: ImageDataset) -> (any Reweighting)?
 
   /// Changes the model after its last epoch, before it is tested. Called again if a worker dies meanwhile.
   func didEndTraining(_ model: inout some RetrainableModel) throws
 }
 
 extension Mitigation {
-  package var input: MitigationInput { .nothing }
-
-  package var negativeMask: NegativeMask { input == .changedImages ? .borrowed : .missing }
+  package func conflict(with arm: ArmContext) -> String? {
+    nil
+  }
 
   package func unsupportedLayer(of network: Network) -> String? {
     nil
@@ -93,28 +85,66 @@ extension Mitigation {
     nil
   }
 
-  package func calibrationOffsets(of images: ImageDataset) -> [[Float]]? {
-    logitOffsets(of: images)
+  package func reweighting(of images: ImageDataset) -> (any Reweighting)? {
+    nil
   }
-
-  package var subgroupStepSize: Double? { nil }
 
   package func didEndTraining(_ model: inout some RetrainableModel) throws {}
 }
 
 extension [MitigationSettings] {
-  /// Returns the first `calibrationOffsets`, since all correct for the same groups; empty if there are none.
-  package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
-    compactMap { $0.implementation.calibrationOffsets(of: images) }.first ?? []
+  /// Returns whether a mitigation learns from the groups of a dataset.
+  package func usesGroups(of format: ImageFormat) -> Bool {
+    contains { $0.type.requirement == .groups || ($0.type.requirement == .counterexamples && format.hasGroupColumn) }
   }
 
-  package var subgroupStepSize: Double? { compactMap(\.implementation.subgroupStepSize).first }
+  /// Returns what is added to the logits of held-out images in the calibration, images x classes; empty for nothing.
+  /// Without these offsets, the threshold of a model that ignores the groups would favor the frequent subgroups.
+  package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
+    usesGroups(of: images.format) ? GroupAdjustment().logitOffsets(of: images) ?? [] : []
+  }
 
   /// Returns the sum of the mitigations' `logitOffsets`, images x classes; empty if none has any.
   package func logitOffsets(of images: ImageDataset) -> [[Float]] {
     let all = compactMap { $0.implementation.logitOffsets(of: images) }
     return all.dropFirst().reduce(all.first ?? []) { zip($0, $1).map { zip($0, $1).map(+) } }
   }
+}
+
+/// The settings of an arm with which a mitigation may conflict.
+package struct ArmContext {
+  /// All mitigations of the arm, in their order.
+  package var mitigations: [MitigationSettings] = []
+
+  package var isPretrained = false
+  package var isLinearProbe = false
+
+  /// The value of the field `classification_loss`, such as `cross_entropy`.
+  package var classificationLoss = ""
+
+  /// Whether the field `class_weights` lists a weight for each class.
+  package var listsClassWeights = false
+
+  /// The network with the head that the mitigations need, and the format of its images; `nil` while they are unknown.
+  package var model: (network: Network, format: ImageFormat)?
+
+  package init() {}
+}
+
+/// The order in which training images are drawn, and a loss that adapts their weights from step to step.
+package protocol Reweighting {
+  /// Returns the indices of the images of an epoch: as many as there are training images, perhaps with repetitions.
+  func order(using random: inout RandomGenerator) -> [Int]
+
+  /// Returns the classification loss for the images of a batch.
+  /// - Parameter logWeights: the `ReweightedLoss.updatedLogWeights` of the previous step; `nil` in the first one.
+  func loss(on batch: [Int], logWeights: Tensor?, labelSmoothing: Double) -> any ReweightedLoss
+}
+
+/// A classification loss with a weight for each subgroup, which checkpoints store.
+package protocol ReweightedLoss: ClassificationLoss {
+  /// Returns the logarithms of the weights that this step uses and passes on, 1 x subgroups, as constants.
+  func updatedLogWeights(logits: Tensor, classes: [Int]) -> Tensor
 }
 
 /// The input that a mitigation needs in a training step, which decides whether the outputs of frozen layers can be
@@ -224,9 +254,10 @@ package protocol RetrainableModel {
   /// validation patients; `nil` if it has neither.
   var counterexamples: ImageSets? { get }
 
-  /// Replaces the head by one that is trained from random weights, while all other layers are frozen.
+  /// Replaces the head by one that is trained from random weights, while all other layers are frozen. Each step of AdamW
+  /// sees all images, with balanced class weights.
   /// - Parameter images: a selection from the dataset, such as `counterexamples`.
-  mutating func retrainHead(on images: ImageSets, with settings: HeadTraining) throws
+  mutating func retrainHead(on images: ImageSets, steps: Int, learningRate: Double, weightDecay: Double) throws
 
   /// Replaces the last layer by the mean of linear probes.
   /// - Parameter subsets: for each probe, the indices of its images in the training set of `images`.
@@ -237,17 +268,4 @@ package protocol RetrainableModel {
 
   /// Reports a problem that does not stop the trial, in one line.
   var warn: (String) -> Void { get }
-}
-
-/// The settings for training a head with AdamW, on all images at once and with balanced class weights.
-package struct HeadTraining: Sendable {
-  package var learningRate: Double
-  package var weightDecay: Double
-  package var steps: Int
-
-  package init(learningRate: Double, weightDecay: Double, steps: Int) {
-    self.learningRate = learningRate
-    self.weightDecay = weightDecay
-    self.steps = steps
-  }
 }

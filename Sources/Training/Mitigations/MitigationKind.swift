@@ -1,7 +1,10 @@
 import Attribution
 import Registry
 
-/// A type of mitigation: everything that study files and reports say about it, and how it is created.
+/// A type of mitigation: all that study files, the trainer and reports know about it, and how its hooks are created.
+///
+/// Each type is declared in the file of its `Mitigation`, and listed in `builtIn`. Other code asks for its properties,
+/// and never for its name.
 package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The types that the program adds.
   package static let registry = Registry<MitigationKind>()
@@ -25,117 +28,88 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   package let definition: String
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
-  package let reference: String?
+  package var reference: String?
 
   /// How the mitigation differs from its source; see `NamedLoss.origin`.
-  package let origin: String?
+  package var origin: String?
 
-  package let mechanism: Mechanism
-  package let make: @Sendable (MitigationSettings) -> any Mitigation
+  // MARK: Settings
 
-  /// The way in which a mitigation acts on a model, from which follows which of its settings have an effect.
-  package enum Mechanism: Sendable {
-    /// Adds a built-in loss.
-    case namedLoss(any NamedLoss.Type)
+  /// The fields that have an effect, and that a study file may therefore set.
+  package var fields: Set<MitigationField> = []
 
-    /// Adds a loss that is defined outside heatsweep.
-    case mapFunction(any MapFunction)
+  package var defaultWeight = 1.0
+  package var defaultMethod = AttributionMethodKind.hirescam
 
-    /// Changes a fraction of the training images, given by the weight.
-    /// - Parameter defaultFill: the default of the field `fill`; `nil` if the mitigation has no such field.
-    case imageEdit(defaultFill: RegionFill?)
+  // MARK: What it needs
 
-    /// Pools the features in the regions that a localizer predicts.
-    case regionPooling
+  /// The annotation that the dataset must have; `nil` for none.
+  package var requirement: MitigationRequirement?
 
-    /// The same, and adds the `VarianceLoss`.
-    case penalizedRegionPooling
+  /// The input that the hooks need in a training step; see also `MitigationSettings.input`.
+  package var input = MitigationInput.nothing
 
-    /// Adds an `ImageStep` that crops each image to the region that a localizer predicts.
-    case regionCropping
+  /// The mask of the images of `ImageFormat.backgroundClass`.
+  package var negativeMask = NegativeMask.missing
 
-    /// Trains a branch of the model with each of some mitigations, and averages their logits.
-    case ensemble([MitigationKind])
+  /// Whether the last layer needs uniform initial weights; see `NamedLoss.needsUniformLastLayer`.
+  package var needsUniformLastLayer = false
 
-    /// Corrects the head with labels or groups, without masks.
-    case headCorrection
+  // MARK: What it does
 
-    /// Changes how often the images are drawn, and how much they count in the loss.
-    case reweighting
-  }
+  package var effects: Set<MitigationEffect> = []
 
-  /// The meaning of `MitigationSettings.weight`.
-  package enum WeightMeaning: Sendable {
-    case factor
+  /// The mitigations that this one includes, and that an arm therefore cannot list beside it.
+  package var parts: [MitigationKind] = []
 
-    /// The weight is a fraction of the images, from 0 to 1.
-    case fractionOfImages
+  /// The formula of the loss; `nil` unless a formula defines the mitigation.
+  package var formula: Formula?
 
-    /// The mitigation adds no loss, and applies to all images.
-    case unused
-  }
-
-  package init(
-    name: String, title: String, mechanism: Mechanism, definition: String, reference: String? = nil,
-    origin: String? = nil, make: @escaping @Sendable (MitigationSettings) -> any Mitigation
-  ) {
-    self.name = name
-    self.title = title
-    self.mechanism = mechanism
-    self.definition = definition
-    self.reference = reference
-    self.origin = origin
-    self.make = make
-  }
-
-  package var weightMeaning: WeightMeaning {
-    switch mechanism {
-    case .namedLoss, .mapFunction, .regionPooling, .penalizedRegionPooling: .factor
-    case .imageEdit: .fractionOfImages
-    case .regionCropping, .ensemble, .headCorrection, .reweighting: .unused
-    }
-  }
+  let make: @Sendable (MitigationSettings) -> any Mitigation
 
   /// Whether the model has a localizer, which predicts the regions of the masks.
-  package var predictsRegions: Bool {
-    switch mechanism {
-    case .regionPooling, .penalizedRegionPooling, .regionCropping: true
-    case .ensemble(let branches): branches.contains(where: \.predictsRegions)
-    case .namedLoss, .mapFunction, .imageEdit, .headCorrection, .reweighting: false
-    }
+  package var predictsRegions: Bool { !effects.isDisjoint(with: [.poolsRegions, .cropsToRegion]) }
+
+  package var addsLossTerm: Bool { input == .targetLayers || input == .allLayers }
+
+  package var usesActivationMaps: Bool { fields.contains(.method) }
+
+  /// Whether the maps of the loss explain the contrasts between all classes, instead of a target class.
+  package var explainsContrast: Bool { usesActivationMaps && !fields.contains(.targetClass) }
+}
+
+/// A way in which a mitigation changes a model, and that plans, estimates or reports must allow for.
+package enum MitigationEffect: Sendable {
+  /// The head pools the features in the regions that a localizer predicts.
+  case poolsRegions
+
+  /// An `ImageStep` crops each image to the region that a localizer predicts.
+  case cropsToRegion
+
+  /// A branch of the model is trained with each of `MitigationKind.parts`, and their logits are averaged.
+  case averagesParts
+
+  /// The loss changes the gradients with respect to the pixels.
+  case penalizesInputGradients
+
+  /// The loss is a variance over the cells of several images. That is quadratic in the weights of a linear head, so
+  /// that a linear probe gets it as a `Mitigation.probePenalty`.
+  case penalizesVariance
+
+  /// The mitigation has only `Mitigation.logitOffsets`, and so changes neither images nor features.
+  case offsetsLogits
+}
+
+extension MitigationKind {
+  /// Creates the type of a mitigation that changes a fraction of the training images, which its weight gives.
+  package init(
+    imageEdit name: String, title: String, definition: String, reference: String? = nil, needsMasks: Bool,
+    make: @escaping @Sendable (MitigationSettings) -> any Mitigation
+  ) {
+    self.init(
+      name: name, title: title, definition: definition, reference: reference, fields: MitigationField.forMasks,
+      requirement: needsMasks ? .masks : nil, input: .changedImages, negativeMask: .borrowed, make: make)
   }
-
-  package var loss: (any NamedLoss.Type)? { if case .namedLoss(let loss) = mechanism { loss } else { nil } }
-
-  package var function: (any MapFunction)? { if case .mapFunction(let function) = mechanism { function } else { nil } }
-
-  package var defaultFill: RegionFill? { if case .imageEdit(let fill) = mechanism { fill } else { nil } }
-
-  package var branches: [MitigationKind] { if case .ensemble(let branches) = mechanism { branches } else { [] } }
-
-  package var cropsToRegion: Bool { if case .regionCropping = mechanism { true } else { false } }
-
-  /// Whether it adds the `VarianceLoss`, which is quadratic in the weights of a linear probe.
-  package var hasQuadraticLoss: Bool { self == .variance || self == .camVariance }
-
-  package var addsLossTerm: Bool { loss != nil || function != nil || hasQuadraticLoss }
-
-  package var usesActivationMaps: Bool { function?.usesActivationMaps ?? loss?.usesActivationMaps ?? false }
-
-  package var explainsContrast: Bool {
-    if let function { return function.maps.contains(.contrast) && !function.maps.contains(.classMap) }
-    return loss?.explainsContrast ?? false
-  }
-
-  package var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
-
-  package var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
-
-  package var defaultWeight: Double { loss?.defaultWeight ?? 1 }
-
-  /// Whether the last layer needs uniform initial weights; see `NamedLoss.needsUniformLastLayer`. Nothing is known
-  /// about a function, so the safer start is advised.
-  package var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
 }
 
 extension MitigationKind: RawRepresentable {

@@ -16,7 +16,7 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The factor of a term in the loss, or the fraction of the images that are changed.
   package var weight: Double
 
-  /// Whether the weight is adapted to the dataset; ignored unless `MitigationKind.penalizesInputGradients`.
+  /// Whether the weight is adapted to the dataset: the field `scale`.
   package var scalesWeight = false
 
   /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
@@ -47,8 +47,8 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   package init(_ type: MitigationKind) {
     self.init(
       type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.defaultWeight,
-      fill: type.defaultFill)
-    scalesWeight = type.penalizesInputGradients
+      fill: type.fields.contains(.fill) ? .exchangeAll : nil)
+    scalesWeight = type.fields.contains(.scale)
   }
 
   /// The `method`, which is a class activation map in all validated trials, so that the default is never used.
@@ -57,15 +57,42 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 
+  /// The annotation that the dataset must have; `nil` for none. Noise can only replace a region that is known.
+  package var requirement: MitigationRequirement? { fill == .noise ? .masks : type.requirement }
+
+  /// The input that the hooks need in a training step. Only the activations of the arm's own target layers are stored.
+  package var input: MitigationInput { type.input == .targetLayers && !targetLayers.isEmpty ? .allLayers : type.input }
+
   /// Whether the mitigation uses the masks of a batch, so that it gets predicted regions for images without one.
   package var takesPredictedRegions: Bool {
-    !type.predictsRegions && mask != .whole && (implementation.requirement == .masks || fill != nil)
+    !type.predictsRegions && mask != .whole && (requirement == .masks || fill != nil)
   }
 
   /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
   package var optimizedMethod: AttributionMethodKind? {
     if type.usesActivationMaps { return method }
-    return type.penalizesInputGradients || type.function != nil ? .inputGradient : nil
+    return type.effects.contains(.penalizesInputGradients) ? .inputGradient : nil
+  }
+}
+
+/// A field of a mitigation in a study file, besides `type` and `formula`.
+package enum MitigationField: String, Sendable, CaseIterable {
+  case method
+  case targetLayers = "target_layers"
+  case targetClass = "target_class"
+  case fill, mask, weight
+  case maskFraction = "mask_fraction"
+  case delayEpochs = "delay_epochs"
+  case scale
+  case stepSize = "step_size"
+
+  /// The fields of every mitigation that uses the masks of each batch.
+  static let forMasks: Set<Self> = [.mask, .maskFraction, .weight, .delayEpochs]
+
+  /// Returns the fields of a loss, which may use class activation maps: of a class, or of the contrast of all classes.
+  static func forLoss(usingMaps: Bool, ofContrast: Bool) -> Set<Self> {
+    guard usingMaps else { return forMasks }
+    return forMasks.union([.method, .targetLayers]).union(ofContrast ? [] : [.targetClass])
   }
 }
 

@@ -10,9 +10,6 @@ import Networks
 struct RegionPooling: Mitigation {
   let settings: MitigationSettings
 
-  var requirement: MitigationRequirement? { .masks }
-  var negativeMask: NegativeMask { .emptyInSample }
-
   func unsupportedLayer(of network: Network) -> String? {
     (try? network.poolingByRegions(regionCount: 1)) == nil ? network.layers.last?.name : nil
   }
@@ -63,12 +60,13 @@ private struct LocalizerLoss: ExplanationLoss {
 
 extension MitigationKind {
   package static let regionPooling = MitigationKind(
-    name: "region_pooling", title: "region pooling", mechanism: .regionPooling,
+    name: "region_pooling", title: "region pooling",
     definition: """
       a linear layer on the last feature map learns from the masks of the training images which cells show each \
       region, and the classifier takes the mean features of each region, weighted by the squared probabilities; \
       if earlier layers are trained, the cross-entropy between map and masks is added to the loss
       """,
-    origin: "It is heatsweep’s own form of masked average pooling."
+    origin: "It is heatsweep’s own form of masked average pooling.",
+    fields: [.weight, .maskFraction], requirement: .masks, negativeMask: .emptyInSample, effects: [.poolsRegions]
   ) { RegionPooling(settings: $0) }
 }

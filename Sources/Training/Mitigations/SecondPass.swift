@@ -6,7 +6,11 @@ import Networks
 struct SecondPass: Mitigation {
   let settings: MitigationSettings
 
-  var requirement: MitigationRequirement? { .masks }
+  func conflict(with arm: ArmContext) -> String? {
+    guard arm.isPretrained else { return "`second_pass` finds the region with a pretrained network; set `weights`" }
+    guard arm.mitigations.first(where: \.type.predictsRegions) != settings else { return nil }
+    return "`second_pass` changes the images that the other mitigations learn from; list it first"
+  }
 
   func unsupportedLayer(of network: Network) -> String? {
     (try? network.locating(regionCount: 1)) == nil ? network.layers.last?.name : nil
@@ -19,11 +23,12 @@ struct SecondPass: Mitigation {
 
 extension MitigationKind {
   package static let secondPass = MitigationKind(
-    name: "second_pass", title: "second pass", mechanism: .regionCropping,
+    name: "second_pass", title: "second pass",
     definition: """
       no extra loss term: a linear layer on the last feature map of the pretrained network learns from the masks \
       where the region is, and the classifier sees only the predicted region, enlarged
       """,
-    origin: "It is heatsweep’s own form of cropping to a region of interest."
+    origin: "It is heatsweep’s own form of cropping to a region of interest.",
+    fields: [.maskFraction], requirement: .masks, effects: [.cropsToRegion]
   ) { SecondPass(settings: $0) }
 }

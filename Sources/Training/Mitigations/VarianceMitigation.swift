@@ -8,14 +8,28 @@ import Networks
 /// On frozen layers, the map of a class with the weights w is w · x at a cell x. Its variance over the background is
 /// wᵀ S w, where S is the covariance of these cells, so that L-BFGS can still fit the head.
 struct VarianceMitigation: Mitigation {
+  /// The penalty of a linear probe is a square matrix with a row for each input.
+  private static let maxProbeInputs = 8192
+
   let settings: MitigationSettings
 
-  var input: MitigationInput { settings.targetLayers.isEmpty ? .targetLayers : .allLayers }
-
-  var requirement: MitigationRequirement? { .masks }
-  var negativeMask: NegativeMask { .empty }
-
   private var loss: VarianceLoss { VarianceLoss(method: settings.activationMap, layers: settings.targetLayers) }
+
+  func conflict(with arm: ArmContext) -> String? {
+    if arm.mitigations.contains(where: { $0.type.effects.contains(.poolsRegions) }) {
+      guard settings.method != .hirescam || !settings.targetLayers.isEmpty || settings.mask != .inside else {
+        return nil
+      }
+      return """
+        with region pooling, `variance` uses the pooled map and region; remove `method`, `target_layers` and `mask`
+        """
+    }
+    guard arm.isLinearProbe, arm.model?.network.headInputShape.count ?? 0 > Self.maxProbeInputs else { return nil }
+    return """
+      a linear probe (`optimizer: lbfgs`) with `variance` takes at most \(Self.maxProbeInputs) inputs; set \
+      `optimizer: adamw` for all arms
+      """
+  }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
     let pooled: (any ExplanationLoss)? = PooledVarianceLoss(of: network)
@@ -75,7 +89,13 @@ private struct PooledVarianceLoss: ExplanationLoss {
 
 extension MitigationKind {
   package static let variance = MitigationKind(
-    name: VarianceLoss.name, title: VarianceLoss.title, mechanism: .namedLoss(VarianceLoss.self),
-    definition: VarianceLoss.definition, origin: VarianceLoss.origin
+    name: "variance", title: "variance loss",
+    definition: """
+      the variance of a class’s map over all cells of a batch that are outside the masks, averaged over the classes; \
+      maps are multiplied by their number of cells, and their mean over the classes is subtracted
+      """,
+    origin: "This loss on class activation maps (Zhou et al., 2016) is heatsweep’s own.",
+    fields: MitigationField.forLoss(usingMaps: true, ofContrast: true), defaultWeight: 16, requirement: .masks,
+    input: .targetLayers, negativeMask: .empty, effects: [.penalizesVariance]
   ) { VarianceMitigation(settings: $0) }
 }

@@ -58,7 +58,7 @@ struct BranchTrainer {
       if trial.arm.isLinearProbe {
         try fitLinearProbe(to: training, validation: validation)
       } else {
-        try trainEpochs(in: loop(on: images, input: training), validation: validation)
+        try trainEpochs(in: loop(of: trial, on: images, input: training), validation: validation)
       }
     }
     for mitigation in trial.arm.mitigations {
@@ -139,11 +139,7 @@ struct BranchTrainer {
       if trial.arm.isLinearProbe { return preparation.branch(with: try probe.fit(keptParameters, to: training)) }
       var refit = TrainingState(of: trial, pretrained: preparation.weights)
       refit.parameters = keptParameters(withHeadOf: refit.parameters)
-      let loop = loop(on: others, input: training)
-      for epoch in 0..<trial.arm.epochs {
-        try loop.train(epoch: epoch, &refit, recorder: nil)
-      }
-      return preparation.branch(with: refit.evaluatedParameters)
+      return preparation.branch(with: try loop(of: trial, on: others, input: training).trainedParameters(from: refit))
     }
   }
 
@@ -151,7 +147,7 @@ struct BranchTrainer {
     keptParameters.replacing(Dictionary(uniqueKeysWithValues: network.headParameterNames.map { ($0, other[$0]) }))
   }
 
-  private func loop(on images: TrialImages, input: ModelInput) -> TrainingLoop {
+  private func loop(of trial: Trial, on images: TrialImages, input: ModelInput) -> TrainingLoop {
     let loader = DataLoader(trial: trial, network: network, images: images, input: input)
     return TrainingLoop(trial: trial, network: network, loader: loader, delegate: delegate)
   }
@@ -181,12 +177,20 @@ extension BranchTrainer: RetrainableModel {
   var seed: UInt64 { trial.seed }
   var warn: (String) -> Void { delegate.warn }
 
-  mutating func retrainHead(on sets: ImageSets, with settings: HeadTraining) throws {
+  mutating func retrainHead(on sets: ImageSets, steps: Int, learningRate: Double, weightDecay: Double) throws {
+    let batches = features.batches(.training, of: sets.withoutUnselectedSlices, after: preparation.steps)
+    var retraining = trial
+    retraining.arm = Arm(
+      name: trial.arm.name, trainableLayers: .head, optimizer: .adamw, learningRate: learningRate,
+      learningRateSchedule: .warmupLinearDecay, epochs: steps, batchSize: batches.images.count)
+    retraining.arm.weightDecay = weightDecay
+    retraining.arm.classWeights = .balanced
+
     let initial = network.initialParameters(
       seed: trial.weightSeed, pretrained: preparation.weights, lastLayer: .nearZero)
-    let untrained = preparation.branch(with: keptParameters(withHeadOf: initial))
-    let training = features.batches(.training, of: sets.withoutUnselectedSlices, after: preparation.steps)
-    keep(try settings.run(untrained.network, on: training, seed: trial.seed, delegate: delegate))
+    let state = TrainingState(of: retraining, network: network, parameters: keptParameters(withHeadOf: initial))
+    let input = try ModelInput(headInputsOf: batches, in: preparation.branch(with: state.parameters).network)
+    keep(try loop(of: retraining, on: images, input: input).trainedParameters(from: state))
   }
 
   mutating func fitLastLayer(on sets: ImageSets, subsets: [[Int]]) throws {

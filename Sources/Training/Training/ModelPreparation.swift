@@ -76,12 +76,11 @@ struct ModelPreparation {
   /// Returns the terms that the mitigations add to the loss of a linear probe; empty for other models.
   func probePenalties(with parameters: Parameters) throws -> [QuadraticPenalty] {
     let seed = trial.imageSeed
-    return try trial.arm.mitigations.filter { trial.arm.isLinearProbe && $0.type.hasQuadraticLoss }.compactMap {
+    guard trial.arm.isLinearProbe else { return [] }
+    return try trial.arm.mitigations.filter { $0.type.effects.contains(.penalizesVariance) }.compactMap {
       try $0.implementation.probePenalty(
         for: branch(with: parameters).network, images: features.batches(.training, of: trialImages.sets, after: steps),
-        masks: MitigationMasks(
-          $0.mask, of: trialImages, fraction: $0.maskFraction, negatives: $0.implementation.negativeMask, seed: seed),
-        seed: seed)
+        masks: trialImages.masks(for: $0, seed: seed), seed: seed)
     }
   }
 

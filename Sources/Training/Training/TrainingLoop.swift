@@ -56,6 +56,15 @@ struct TrainingLoop {
     return progress
   }
 
+  /// Returns the parameters after all epochs of a short training, which is neither validated, shown nor resumed.
+  func trainedParameters(from initial: TrainingState) throws -> Parameters {
+    var state = initial
+    for epoch in 0..<arm.epochs {
+      try train(epoch: epoch, &state, recorder: nil)
+    }
+    return state.evaluatedParameters
+  }
+
   /// Moves the results of steps into the progress of their epoch, and returns the latest loss.
   @discardableResult
   private func read(_ results: inout [TrainingStep.Result], into progress: inout EpochProgress, epoch: Int) throws

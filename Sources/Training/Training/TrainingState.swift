@@ -19,7 +19,7 @@ package struct TrainingState {
 
   package var random: RandomGenerator
 
-  /// The weights of a `SubgroupLoss`; `nil` without one, and before the first step.
+  /// The weights of a `ReweightedLoss`; `nil` without one, and before the first step.
   package var groupLogWeights: Tensor?
 
   package var epochs: [EpochResult] = []
@@ -33,12 +33,18 @@ package struct TrainingState {
 
   package init(of trial: Trial, pretrained weights: PretrainedWeights? = nil) {
     let network = trial.network
-    parameters = network.initialParameters(
+    let parameters = network.initialParameters(
       seed: trial.weightSeed, pretrained: weights,
       lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
+    self.init(of: trial, network: network, parameters: parameters)
+  }
+
+  /// Creates the state before the first step from some initial parameters.
+  init(of trial: Trial, network: Network, parameters: Parameters) {
+    self.parameters = parameters
     optimizer = trial.arm.newOptimizer
     if trial.arm.averageDecay > 0 {
-      let values = trial.arm.updatedParameterNames(of: network).map { [parameters] in ($0, parameters[$0]) }
+      let values = trial.arm.updatedParameterNames(of: network).map { ($0, parameters[$0]) }
       average = WeightAverage(decay: trial.arm.averageDecay, values: Dictionary(uniqueKeysWithValues: values))
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))

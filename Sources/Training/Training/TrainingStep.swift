@@ -17,8 +17,8 @@ struct TrainingStep {
   /// The weight of each class in the loss; `nil` if they are equal.
   private let classWeights: [Double]?
 
-  /// The step size and the initial weights of a `SubgroupLoss`; `nil` if the arm has its plain loss.
-  private let reweighting: (stepSize: Double, logWeights: Tensor)?
+  /// See `DataLoader.reweighting`.
+  private let reweighting: (any Reweighting)?
 
   /// The number of training steps over all epochs.
   private let stepCount: Int
@@ -33,12 +33,7 @@ struct TrainingStep {
     let images = loader.trainingImages
     let weights = arm.classWeights.values(classIndices: images.classIndices, classCount: images.format.classes.count)
     classWeights = arm.classWeights == .equal ? nil : weights
-    reweighting = arm.mitigations.subgroupStepSize.map { stepSize in
-      // Subgroups without images get no weight.
-      let present = Set((0..<images.count).map(images.subgroup))
-      let logWeights = (0..<images.format.subgroupCount).map { present.contains($0) ? 0 : Float(-1e4) }
-      return (stepSize, Tensor([1, logWeights.count], logWeights))
-    }
+    reweighting = loader.reweighting
   }
 
   /// The result of a training step, which a device may still be computing.
@@ -67,7 +62,7 @@ struct TrainingStep {
     let pass = forwardPass(parameters, batch, in: state)
     let loss = pass.objective(logits: pass.outputs.logits, classes: classes, batches: pass.batches)
     let gradients = namedGradients(of: loss, parameters)
-    state.groupLogWeights = subgroupLoss(on: batch, in: state)?.updatedLogWeights(
+    state.groupLogWeights = reweightedLoss(on: batch, in: state)?.updatedLogWeights(
       logits: pass.outputs.logits, classes: classes)
     let rate = arm.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
@@ -108,19 +103,15 @@ struct TrainingStep {
     let batches: [TrainingBatch]
   }
 
-  private func subgroupLoss(on batch: DataLoader.Batch, in state: TrainingState) -> SubgroupLoss? {
-    reweighting.map {
-      SubgroupLoss(
-        subgroups: batch.subgroups, logWeights: state.groupLogWeights ?? $0.logWeights, stepSize: $0.stepSize,
-        labelSmoothing: arm.labelSmoothing)
-    }
+  private func reweightedLoss(on batch: DataLoader.Batch, in state: TrainingState) -> (any ReweightedLoss)? {
+    reweighting?.loss(on: batch.indices, logWeights: state.groupLogWeights, labelSmoothing: arm.labelSmoothing)
   }
 
   private func forwardPass(_ parameters: Parameters, _ batch: DataLoader.Batch, in state: TrainingState) -> ForwardPass
   {
     let step = state.optimizer.state.steps
-    let loss =
-      subgroupLoss(on: batch, in: state)
+    let loss: any ClassificationLoss =
+      reweightedLoss(on: batch, in: state)
       ?? arm.classificationLoss.loss(
         classWeights: classWeights, labelSmoothing: arm.labelSmoothing, offsets: batch.logitOffsets)
     let objective = Objective(classification: loss, terms: batch.mitigations.compactMap(\.applied.lossTerm))

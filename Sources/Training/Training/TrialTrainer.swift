@@ -38,6 +38,7 @@ package struct TrialTrainer {
 
   /// Throws `CancellationError`, `FileError`, and the errors of the delegate and the device.
   package func run() throws -> TrialResult {
+    featureCache.beginTrial()
     let reporter = ProgressReporter(delegate: delegate, sharesFeatures: trial.arm.isPretrained)
     let timer = reporter.timer
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)

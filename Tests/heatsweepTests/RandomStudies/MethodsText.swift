@@ -197,7 +197,7 @@ extension Passage {
       expect("\(range.lowerBound.text) to \(range.upperBound.text)")
     }
     guard ranges.isEmpty else { return }
-    let weighted = terms.filter { $0.type.weightMeaning != .unused }
+    let weighted = terms.filter { $0.type.fields.contains(.weight) }
     expect(each: weighted.map(\.weight), after: "(weight ")
     expect(each: terms.filter { $0.maskFraction < 1 }.map { 100 * $0.maskFraction }, after: ", for ")
     expect(each: terms.filter { $0.delayEpochs > 0 }.map { Double($0.delayEpochs + 1) }, after: "from epoch ")

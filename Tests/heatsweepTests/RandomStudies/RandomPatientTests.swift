@@ -64,7 +64,7 @@ import Testing
 
     var mitigation: YAMLFields = ["type": kind.name]
     // The default fill would also exchange the brightness of the discs.
-    if kind.defaultFill != nil { mitigation["fill"] = draw.one(of: ["exchange", "noise"]) }
+    if kind.fields.contains(.fill) { mitigation["fill"] = draw.one(of: ["exchange", "noise"]) }
     var arm: YAMLFields = ["name": "arm", "mitigation": "\(mitigation)"]
     let isProbe = kind == .camVariance || kind == .regionEnsemble || (kind.loss == nil && draw.chance(0.3))
     arm["trainable_layers"] = isProbe ? "head" : draw.one(of: ["all", "all", "conv2"])

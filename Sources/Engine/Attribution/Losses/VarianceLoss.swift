@@ -11,20 +11,7 @@ import Networks
 /// Maps are multiplied by their number of cells, which gives them the scale of logits, and their mean over the classes
 /// is subtracted, which no prediction depends on. For two classes, the loss is thus a quarter of the variance of the
 /// difference between their maps.
-package struct VarianceLoss: ExplanationLoss, NamedLoss {
-  package static let name = "variance"
-  package static let title = "variance loss"
-  package static let usesActivationMaps = true
-  package static let explainsContrast = true
-  package static let defaultWeight = 16.0
-
-  package static let definition = """
-    the variance of a class’s map over all cells of a batch that are outside the masks, averaged over the classes; \
-    maps are multiplied by their number of cells, and their mean over the classes is subtracted
-    """
-
-  package static let origin: String? = "This loss on class activation maps (Zhou et al., 2016) is heatsweep’s own."
-
+package struct VarianceLoss: ExplanationLoss {
   /// The maximum number of backward passes. With more classes, the loss is estimated from random contrasts.
   private static let maxContrastCount = 8
 
@@ -35,9 +22,6 @@ package struct VarianceLoss: ExplanationLoss, NamedLoss {
 
   package var needsInputGradients: Bool { false }
 
-  package init() {
-    self.init(method: HiResCAM(), layers: [])
-  }
 
   package init(method: any ClassActivationMap, layers: [String]) {
     self.method = method

@@ -82,14 +82,12 @@ extension ImageListing {
       let mask = try mask(of: record, finder: &finder)
       let split = try split(of: record, among: splits)
       let label = record[FieldName.label] ?? ""
-      let labels = [label] + record.rows.compactMap { table?.values(of: $0)[FieldName.label] }
       let patient = record.values[FieldName.patient].map(Patient.named) ?? .unknown(file: record.file.name)
       let placeholderValues = customFields.map { record.values[$0] ?? "" }
       let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
       return ManifestEntry(
         pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
-        label: try layout.labelRule.className(
-          of: record[FieldName.label] ?? "", location: location(of: record, field: FieldName.label)),
+        label: try layout.labelRule.className(of: label, location: location(of: record, field: FieldName.label)),
         labels: self.labels(of: record, in: record.rows), patient: patient, split: split,
         group: record[FieldName.group], view: record.values[FieldName.view],
         site: record[FieldName.site], cells: placeholderValues + tableCells,

@@ -23,7 +23,7 @@ public struct ImageMitigation: Sendable {
     change: @escaping @Sendable (inout TrainingImage) -> Void
   ) {
     kind = MitigationKind(
-      name: name, title: title, mechanism: .imageEdit(defaultFill: nil), definition: definition, reference: reference
+      imageEdit: name, title: title, definition: definition, reference: reference, needsMasks: needsMasks
     ) { settings in
       Hooks(name: name, fraction: settings.weight, needsMasks: needsMasks, change: change)
     }
@@ -34,10 +34,6 @@ public struct ImageMitigation: Sendable {
     let fraction: Double
     let needsMasks: Bool
     let change: @Sendable (inout TrainingImage) -> Void
-
-    var input: MitigationInput { .changedImages }
-
-    var requirement: MitigationRequirement? { needsMasks ? .masks : nil }
 
     func changedPixels(of original: BatchImage) -> [Float]? {
       let seed = RandomGenerator.derive(original.trialSeed, name, "\(original.epoch)", "\(original.index)")

@@ -197,11 +197,11 @@ extension MitigationSettings {
   /// The title, and the settings that have an effect.
   fileprivate var phrase: String {
     let details: [String?] = [
-      type.weightMeaning == .unused ? nil : "weight \(weightTitle)",
+      type.fields.contains(.weight) ? "weight \(weightTitle)" : nil,
       targetClassTitle.map { "\(method.title) maps of the \($0)" },
       fill.map { "replacement: \($0.title)" },
       mask == .inside && maskFraction == 1 ? nil : maskTitle,
-      type == .groupDRO ? "step size \(stepSize)" : nil,
+      type.fields.contains(.stepSize) ? "step size \(stepSize)" : nil,
       delayEpochs > 0 ? "from epoch \(delayEpochs + 1)" : nil,
     ]
     let text = details.compactMap(\.self).joined(separator: "; ")

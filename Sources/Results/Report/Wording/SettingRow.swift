@@ -56,7 +56,7 @@ struct SettingRow: Sendable {
     SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
     // `delayEpochs` is the number of epochs before the loss is added; the report counts epochs from 1.
     SettingRow("mitigation starts in epoch", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
-    SettingRow("step size", fields: ["step_size"]) { $0.type == .groupDRO ? "\($0.stepSize)" : nil },
+    SettingRow("step size", fields: ["step_size"]) { $0.type.fields.contains(.stepSize) ? "\($0.stepSize)" : nil },
     SettingRow("mitigation weight", fields: ["weight"]) { $0.weightTitle },
   ]
 }
@@ -191,7 +191,7 @@ extension MitigationSettings {
   }
 
   var maskTitle: String? {
-    guard implementation.requirement != .groups else { return nil }
+    guard requirement != .groups else { return nil }
     return mask.title + (maskFraction < 1 ? ", for \(NumberText.shortPercent(maskFraction)) of the images" : "")
   }
 

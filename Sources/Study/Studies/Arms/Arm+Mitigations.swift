@@ -2,6 +2,11 @@ import Images
 import Mitigations
 
 extension Arm {
+  /// Returns whether one of the mitigations has an effect.
+  package func hasMitigation(that effect: MitigationEffect) -> Bool {
+    mitigations.contains { $0.type.effects.contains(effect) }
+  }
+
   /// The mitigations that predict the relevant region of an image, to pool over it or to crop to it.
   var regionPredictors: [MitigationSettings] { mitigations.filter(\.type.predictsRegions) }
 
@@ -9,39 +14,36 @@ extension Arm {
   package var usesPredictedRegion: Bool { !regionPredictors.isEmpty }
 
   /// Whether a head that pools predicted regions replaces that of the network.
-  package var poolsRegions: Bool { regionPredictors.contains { !$0.type.cropsToRegion } }
+  package var poolsRegions: Bool { hasMitigation(that: .poolsRegions) }
 
   /// Whether a mitigation is group logit adjustment, which offsets the logits by the class priors of an image's group
   /// (its value in a metadata column, such as the scanner).
-  var usesGroupAdjustment: Bool { mitigations.contains { $0.type == .groupAdjustment } }
+  var usesGroupAdjustment: Bool { hasMitigation(that: .offsetsLogits) }
 
   package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
-    mitigations.filter { $0.type != .groupAdjustment }
+    mitigations.filter { !$0.type.effects.contains(.offsetsLogits) }
   }
 
   /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
   package var mitigationWeight: Double? { mitigations.first?.weight }
 
-  var usesGroupDRO: Bool { mitigations.contains { $0.type == .groupDRO } }
-
   /// Returns whether every configuration learns from the groups of a dataset.
   package func alwaysUsesGroups(of format: ImageFormat) -> Bool {
-    alternatives.allSatisfy {
-      $0.usesGroupAdjustment || $0.usesGroupDRO || ($0.retrainsLastLayer && format.hasGroupColumn)
-    }
+    alternatives.allSatisfy { $0.mitigations.usesGroups(of: format) }
   }
 
   /// Whether a mitigation retrains the last layer on counterexamples (bias-conflicting samples).
-  package var retrainsLastLayer: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
+  package var retrainsLastLayer: Bool { mitigations.contains { $0.requirement == .counterexamples } }
 
   /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
   package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
 
-  /// Whether every configuration has the recommended mitigation or a `region_ensemble`. Group logit
+  /// Whether every configuration has the recommended mitigation, or only the one for a frozen network. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isAlwaysRecommended: Bool {
-    alternatives.allSatisfy { arm in
-      let hasRecommended = arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]
+    let forFrozen = MitigationKind.recommended(masksMarkObjects: true, isPretrained: true, isBackboneFrozen: true)
+    return alternatives.allSatisfy { arm in
+      let hasRecommended = arm.recommendation != nil || arm.mitigations.map(\.type) == [forFrozen]
       return hasRecommended && !arm.usesGroupAdjustment
     }
   }
@@ -49,5 +51,5 @@ extension Arm {
 
 extension MitigationSettings {
   /// Whether the mitigation trains several ensemble members, whose logits are averaged.
-  var isEnsemble: Bool { !type.branches.isEmpty }
+  var isEnsemble: Bool { type.effects.contains(.averagesParts) }
 }

@@ -25,23 +25,29 @@ extension Arm {
     if labelSmoothing != 0, classificationLoss != .crossEntropy {
       return "`label_smoothing` applies to `classification_loss: cross_entropy`, found `\(loss)`; set it to 0"
     }
-    if usesGroupAdjustment, classificationLoss == .meanSquaredError {
-      return """
-        `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: \
-        \(loss)`; set `classification_loss: cross_entropy`
-        """
-    }
-    if usesGroupDRO, let error = groupDROError { return error }
+    if let error = mitigationConflict() { return error }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
     }
     return nil
   }
 
-  private var groupDROError: String? {
-    if usesGroupAdjustment { return "`group_dro` and `group_adjustment` would correct the groups twice; remove one" }
-    if case .values = classWeights { return "`group_dro` weights the classes itself; remove `class_weights`" }
-    return classificationLoss == .crossEntropy ? nil : "`group_dro` needs `classification_loss: cross_entropy`"
+  /// Rejects a mitigation that another one includes, as in `[region_pooling, cam_variance]`, and then asks each
+  /// mitigation whether it can work in this arm.
+  private func mitigationConflict(with model: (network: Network, format: ImageFormat)? = nil) -> String? {
+    let types = mitigations.map(\.type)
+    for type in types {
+      guard let part = types.first(where: type.parts.contains) else { continue }
+      return "`\(type.name)` includes `\(part.name)`; remove one of them"
+    }
+    var context = ArmContext()
+    context.mitigations = mitigations
+    context.isPretrained = isPretrained
+    context.isLinearProbe = isLinearProbe
+    context.classificationLoss = classificationLoss.rawValue
+    if case .values = classWeights { context.listsClassWeights = true }
+    context.model = model
+    return mitigations.map { $0.implementation.conflict(with: context) }.firstError
   }
 
   /// Checks that the arm can use `refit`, which retrains the head on the training and validation images together.
@@ -53,7 +59,7 @@ extension Arm {
       return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
     // A mitigation that needs counterexamples retrains the head itself, on those images.
-    let retraining = mitigations.first { $0.implementation.requirement == .counterexamples }
+    let retraining = mitigations.first { $0.requirement == .counterexamples }
     return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; set `refit: false` for all arms" }
   }
 
@@ -79,7 +85,7 @@ extension Arm {
   private func missingDataError(of mitigation: MitigationSettings, in experiment: Experiment) -> String? {
     let source = experiment.source
     let name = mitigation.type.name
-    switch mitigation.implementation.requirement {
+    switch mitigation.requirement {
     case .masks:
       if experiment.learnsRegionsFromAttention(self) { return nil }
       return source.missingMasksError(for: ArmSetting.mitigationName)
@@ -116,11 +122,9 @@ extension Arm {
       if let error = backbone.layerNameError(in: mitigation.targetLayers) { return "mitigation: \(error)" }
       if let error = mitigation.unsupportedLayerError(in: backbone) { return error }
     }
-    if retrainsLastLayer, format.hasGroupColumn, network(from: backbone, for: format).lastLayerInputIndex == nil {
-      return "`last_layer_retraining` needs a network that ends with a dense layer with biases; choose another `model`"
-    }
-    return unusedMasksError(for: format) ?? ensembleError ?? duplicatePoolingError ?? croppingError
-      ?? replacedLayerError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
+    let network = network(from: backbone, for: format)
+    return unusedMasksError(for: format) ?? ensembleError ?? mitigationConflict(with: (network, format))
+      ?? replacedLayerError(in: network) ?? missingLayerError(in: backbone)
   }
 
   /// Checks that L-BFGS can fit the head as a linear probe: a logistic regression on cached features.
@@ -133,17 +137,10 @@ extension Arm {
     guard trainsPretrainedHead else { return "needs `weights` and `trainable_layers: head`" }
     guard let plan = frozenBackbonePlan else { return "is fitted to stored features, without `augmentation`" }
     guard mitigations.allSatisfy({ $0.delayEpochs == 0 }) else { return "has no epochs, and so no `delay_epochs`" }
-    guard !usesGroupDRO else { return "has no steps, which `group_dro` needs" }
     let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
     guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
-    let network = network(from: backbone, for: format)
-    guard network.hasLinearHead else { return "needs a linear head" }
-    // The penalty is a square matrix of this size.
-    let maxInputs = 8192
-    let isTooWide = !poolsRegions && network.headInputShape.count > maxInputs
-    return isTooWide && mitigations.contains { $0.type == .variance }
-      ? "with `variance` takes at most \(maxInputs) inputs" : nil
+    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
   /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks: it leaves none to learn from.
@@ -161,30 +158,6 @@ extension Arm {
     }
     let other = regionPredictors.first { $0 != ensemble }
     return other.map { "`\(ensemble.type.name)` includes `\($0.type.name)`; remove one of them" }
-  }
-
-  /// Rejects `mitigation: [region_pooling, cam_variance]`, since the latter is region pooling with `variance`, and
-  /// settings of `variance` that the pooling overrides.
-  private var duplicatePoolingError: String? {
-    let types = mitigations.map(\.type)
-    if types.contains(.camVariance), let part = types.first(where: { $0 == .regionPooling || $0 == .variance }) {
-      return "`cam_variance` includes `\(part.name)`; remove one of them"
-    }
-    guard poolsRegions,
-      let variance = mitigations.first(where: { $0.type == .variance }),
-      variance.method != .hirescam || !variance.targetLayers.isEmpty || variance.mask != .inside
-    else { return nil }
-    return "with region pooling, `variance` uses the pooled map and region; remove `method`, `target_layers` and `mask`"
-  }
-
-  /// Checks that cropping to a predicted region has pretrained features, and precedes all other region predictors.
-  private var croppingError: String? {
-    guard let cropping = mitigations.first(where: \.type.cropsToRegion) else { return nil }
-    guard isPretrained else {
-      return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
-    }
-    if regionPredictors.first == cropping { return nil }
-    return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
   }
 
   /// Rejects settings that name a layer of the original head, if pooling over a predicted region has replaced it.

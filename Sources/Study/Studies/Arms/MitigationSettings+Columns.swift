@@ -11,9 +11,9 @@ extension MitigationSettings {
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
     column("target_class") { $0.targetClass.rawValue },
     column("mask") { $0.mask.rawValue },
-    column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
+    column("scale") { $0.type.fields.contains(.scale) ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
-    .number("mitigation.step_size") { $0.mitigations.first { $0.type == .groupDRO }?.stepSize },
+    .number("mitigation.step_size") { $0.mitigations.first { $0.type.fields.contains(.stepSize) }?.stepSize },
     // With several mitigations, these show the smallest fraction and the longest delay.
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },

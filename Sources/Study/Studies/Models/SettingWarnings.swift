@@ -48,7 +48,7 @@ extension Experiment {
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
     warnings.add(bypassWarning(for: arm), about: arm)
-    if !arm.isLinearProbe, arm.minBatchSize == 1, arm.mitigations.contains(where: \.type.hasQuadraticLoss) {
+    if !arm.isLinearProbe, arm.minBatchSize == 1, arm.hasMitigation(that: .penalizesVariance) {
       warnings.add(
         "the variance loss compares the backgrounds of a batch, and needs several images; set `batch_size: 16`",
         about: arm)
@@ -68,9 +68,9 @@ extension Experiment {
         `last_layer_init: uniform` for all arms
         """, about: arm)
     }
-    // `cam_variance` stays active at weight 0, since the weight only scales its regularizer.
+    // A mitigation of several parts stays active at weight 0, since the weight scales only one of them.
     for mitigation in arm.mitigations
-    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type != .camVariance) {
+    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type.parts.isEmpty) {
       let field = mitigation.maskFraction == 0 ? "mask_fraction" : "weight"
       warnings.add("`\(mitigation.type.name)` is switched off, since its `\(field)` is 0", about: arm)
     }
@@ -150,7 +150,8 @@ extension Experiment {
   private func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format) else { return nil }
     // The variance loss also acts on what the cells inside the mask see.
-    let layers = arm.mitigations.filter { $0.type != .variance }.flatMap { $0.lossTargetLayers(in: network) }
+    let layers = arm.mitigations.filter { !$0.type.effects.contains(.penalizesVariance) }
+      .flatMap { $0.lossTargetLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }

@@ -42,8 +42,8 @@ extension Arm {
   /// A step runs all layers if the mitigations need different inputs, or need edited images only after a delay.
   var mitigationInput: MitigationInput {
     // A linear probe gets a quadratic loss as a matrix, before it is fitted.
-    let inSteps = mitigations.filter { !(isLinearProbe && $0.type.hasQuadraticLoss) }
-    let inputs = Set(inSteps.map(\.implementation.input)).subtracting([.nothing])
+    let inSteps = mitigations.filter { !(isLinearProbe && $0.type.effects.contains(.penalizesVariance)) }
+    let inputs = Set(inSteps.map(\.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
     let startsLater = mitigations.contains { $0.delayEpochs != 0 }
     return inputs.count > 1 || (input == .changedImages && startsLater) ? .allLayers : input

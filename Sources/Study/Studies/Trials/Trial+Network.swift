@@ -32,7 +32,7 @@ extension Trial {
   /// A trial for each branch (member of an ensemble, whose logits are averaged); only this trial without an ensemble.
   package var branches: [Trial] {
     guard let index = arm.mitigations.firstIndex(where: \.isEnsemble) else { return [self] }
-    return arm.mitigations[index].type.branches.map { type in
+    return arm.mitigations[index].type.parts.map { type in
       var branch = self
       branch.arm.mitigations[index].type = type
       return branch
@@ -44,8 +44,9 @@ extension Arm {
   /// Whether a mitigation protects the logits, while the features may still show the shortcut.
   package var mitigatesOnlyLogits: Bool {
     // Group logit adjustment does not count: `PatientClassifier` applies the same offsets itself.
-    retrainsLastLayer || usesGroupDRO || mitigations.contains { $0.implementation.input != .nothing && $0.weight > 0 }
-      || mitigations.contains { $0.type == .camVariance }
+    mitigationsExceptGroupAdjustment.contains {
+      [.groups, .counterexamples].contains($0.requirement) || ($0.input != .nothing && $0.weight > 0)
+    }
   }
 
   /// Returns a network with the head that the mitigations need.

@@ -154,10 +154,10 @@ extension Experiment {
 extension MitigationSettings {
   /// An error message if `fill` or `weight` does not suit the type of the mitigation; otherwise `nil`.
   fileprivate var typeMismatchError: String? {
-    let requiresFill = type.defaultFill != nil
+    let requiresFill = type.fields.contains(.fill)
     guard requiresFill == (fill != nil) else {
       return "fill: expected \(fill == nil ? "a value" : "none") for `\(type.name)`"
     }
-    return type.weightMeaning == .fractionOfImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil
+    return type.input == .changedImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil
   }
 }

@@ -98,7 +98,7 @@ package struct DurationEstimate {
     }
     // A heatmap loss adds little to a step of many layers, but differentiates a head twice.
     let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
-    let runsAllLayersAgain = arm.mitigations.contains { $0.implementation.input == .allLayers }
+    let runsAllLayersAgain = arm.mitigations.contains { $0.input == .allLayers }
     return seconds * (runsAllLayersAgain || differentiatesHeadTwice ? Self.secondPassFactor : 1)
   }
 

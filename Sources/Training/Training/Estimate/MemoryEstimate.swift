@@ -61,7 +61,7 @@ private struct MemoryEstimate {
 
   /// Returns the size of what a step keeps for its backward pass, and of a pass without gradients.
   private static func activations(of trial: Trial, _ network: Network) -> Double {
-    let runsAllLayersAgain = trial.arm.mitigations.contains { $0.implementation.input == .allLayers }
+    let runsAllLayersAgain = trial.arm.mitigations.contains { $0.input == .allLayers }
     let layers = network.layers.dropFirst(runsAllLayersAgain ? 0 : network.featureLayerIndex + 1)
     let perImage = layers.reduce(0) { $0 + Double($1.shape.count) } * (runsAllLayersAgain ? 3 : 1)
     let inference = Double(ImageBatch.size) * 3 * network.peakValueCount

@@ -127,7 +127,7 @@ package struct TrialWork {
 }
 
 extension Trial {
-  var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
+  var hasStep: Bool { arm.hasMitigation(that: .cropsToRegion) }
 
   /// A text that is equal for the folds that share a localizer.
   var halfOfFolds: String { "\((fold ?? 0) % 2)" }

@@ -47,19 +47,16 @@ package final class FeatureCache: Sendable {
   }
 
   private struct State {
-    /// The entries, with the latest last. There are three if a second pass needs the features of the images, and of
-    /// their crops for each half of the folds.
-    var entries: [Entry] = []
+    var entries = RecentValues<Entry>()
 
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
-    var digests: [(buffers: [Buffer], digest: String)] = []
+    var digests = RecentValues<(buffers: [Buffer], digest: String)>()
 
     /// The digests of layers without their weights, which take milliseconds to compute.
     var layerDigests: [Network.Description: String] = [:]
 
-    /// The latest results of `shared`: a localizer, the images after a step, a localizer on these, and predicted
-    /// regions, for each half of the folds.
-    var shared: [(key: String, value: any Sendable)] = []
+    /// The latest results of `shared`.
+    var shared = RecentValues<any Sendable>()
 
     var exchange: (any FileExchange)?
     var hasWarned = false
@@ -85,10 +82,19 @@ package final class FeatureCache: Sendable {
     state.withLock { state in
       // Features in memory may have come from other hosts.
       if exchange == nil, state.exchange != nil {
-        state.entries = []
-        state.shared = []
+        state.entries.removeAll()
+        state.shared.removeAll()
       }
       state.exchange = exchange
+    }
+  }
+
+  /// Tells the cache that the following requests belong to another trial; see `RecentValues`.
+  func beginTrial() {
+    state.withLock { state in
+      state.entries.beginTrial()
+      state.digests.beginTrial()
+      state.shared.beginTrial()
     }
   }
 
@@ -151,9 +157,9 @@ package final class FeatureCache: Sendable {
   /// - Parameter key: identifies everything that the value depends on.
   func shared<Value: Sendable>(_ key: String, _ make: () throws -> Value) throws -> Value {
     let key = "\(key) \(DefaultDevice.current != nil)"
-    if let known = state.withLock({ $0.shared.first { $0.key == key }?.value }) as? Value { return known }
-    let value = try checkingDevice(make)
-    state.withLock { $0.shared = $0.shared.suffix(7) + [(key, value)] }
+    let known = state.withLock { $0.shared[key] }
+    let value = try known.flatMap { $0 as? Value } ?? checkingDevice(make)
+    state.withLock { $0.shared.use(value, forKey: key) }
     return value
   }
 
@@ -286,8 +292,10 @@ package final class FeatureCache: Sendable {
     let weightDigest = try digest(of: parameters, names)
     let source = "\(key(ofLayer: network.featureLayerIndex, in: network)) \(images.digest) \(weightDigest)"
     return state.withLock { state in
-      let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
-      state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 2 : 0) + [entry]
+      let entry = state.entries[source] ?? Entry(source: source)
+      // The features of random weights are in memory, and no later trial can use them.
+      if !isShared { state.entries.removeAll() }
+      state.entries.use(entry, forKey: source)
       return entry
     }
   }
@@ -295,12 +303,10 @@ package final class FeatureCache: Sendable {
   private func digest(of parameters: Parameters, _ names: [String]) throws -> String {
     let buffers = names.map { parameters[$0].buffer }
     let cached = state.withLock { state in
-      state.digests.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
+      state.digests.values.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
     }
     let digest = try cached ?? checkingDevice { parameters.digest(of: names) }
-    // Five digests are kept, with the latest last: for the features, the input of a localizer, and the inputs of
-    // several heads.
-    state.withLock { $0.digests = $0.digests.filter { $0.digest != digest }.suffix(4) + [(buffers, digest)] }
+    state.withLock { $0.digests.use((buffers, digest), forKey: digest) }
     return digest
   }
 

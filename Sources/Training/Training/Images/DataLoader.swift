@@ -19,7 +19,9 @@ package struct DataLoader {
   package struct Batch {
     package let input: ModelInput.Values
     let classes: [Int]
-    let subgroups: [Int]
+
+    /// The indices of the training images.
+    let indices: [Int]
 
     /// The mitigations' offsets to the logits, image by image; empty if there are none.
     let logitOffsets: [Float]
@@ -35,7 +37,9 @@ package struct DataLoader {
   private let batchSize: Int
   private let imageShape: Shape
   private let augmentation: Augmentation
-  private let balancesSubgroups: Bool
+
+  /// `nil` if the images are shuffled, and the arm has its own loss.
+  let reweighting: (any Reweighting)?
 
   /// The mitigations' offsets to the logits of each training image; empty if there are none.
   private let logitOffsets: [[Float]]
@@ -48,7 +52,7 @@ package struct DataLoader {
     batchSize = arm.batchSize
     imageShape = network.inputShape
     augmentation = arm.augmentation
-    balancesSubgroups = arm.mitigations.subgroupStepSize != nil
+    reweighting = arm.mitigations.compactMap { $0.implementation.reweighting(of: input.images) }.first
     mitigations = arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     logitOffsets = arm.mitigations.logitOffsets(of: images.training)
   }
@@ -60,22 +64,8 @@ package struct DataLoader {
 
   /// Returns the indices of the images of each batch of an epoch.
   package func shuffledIndices(using random: inout RandomGenerator) -> [[Int]] {
-    let order = balancesSubgroups ? balancedOrder(using: &random) : random.permutation(of: trainingImages.count)
+    let order = reweighting?.order(using: &random) ?? random.permutation(of: trainingImages.count)
     return ImageBatch.ranges(order.count, size: batchSize).map { Array(order[$0]) }
-  }
-
-  /// Returns as many images as there are, for which the subgroups take turns. Each is shuffled whenever it is used up.
-  private func balancedOrder(using random: inout RandomGenerator) -> [Int] {
-    let subgroups = trainingImages.imagesBySubgroup
-    var remaining = subgroups.map { _ in [Int]() }
-    var order: [Int] = []
-    while order.count < trainingImages.count {
-      for subgroup in random.permutation(of: subgroups.count) {
-        if remaining[subgroup].isEmpty { remaining[subgroup] = random.permutation(of: subgroups[subgroup].count) }
-        order.append(subgroups[subgroup][remaining[subgroup].removeLast()])
-      }
-    }
-    return Array(order.prefix(trainingImages.count))
   }
 
   /// Calls `body` with the position and the contents of each of some batches, while the next ones are loaded.
@@ -85,12 +75,12 @@ package struct DataLoader {
   package func forEachBatch(_ batches: ArraySlice<[Int]>, epoch: Int, _ body: (Int, Batch) throws -> Void) throws {
     try prefetcher.forEach(Array(batches.indices)) { position in
       // An image that is drawn several times in an epoch gets another augmentation in each batch.
-      try load(batches[position], epoch: epoch, draw: balancesSubgroups ? epoch * batchCount + position : epoch)
+      try load(batches[position], epoch: epoch, draw: reweighting != nil ? epoch * batchCount + position : epoch)
     } body: { position, loaded in
       let indices = batches[position]
       let batch = Batch(
         input: try input.values(loaded.input), classes: trainingImages.classIndices(indices),
-        subgroups: indices.map(trainingImages.subgroup),
+        indices: indices,
         logitOffsets: logitOffsets.isEmpty ? [] : indices.flatMap { logitOffsets[$0] }, mitigations: loaded.mitigations)
       try body(position, batch)
     }
@@ -105,7 +95,7 @@ package struct DataLoader {
   private func load(_ batch: [Int], epoch: Int, draw: Int) throws -> (
     input: PendingTensor, mitigations: [MaskedMitigation]
   ) {
-    let active = masked(mitigations.filter { epoch >= $0.delayEpochs }, for: batch, draw: draw)
+    let active = masked(mitigations.filter { epoch >= $0.settings.delayEpochs }, for: batch, draw: draw)
     if let features = input.features {
       // There may be several versions of all images, one after the other.
       let first = epoch % input.versionCount * trainingImages.count
@@ -136,7 +126,7 @@ package struct DataLoader {
     let channels = imageShape[2]
     var pixels = augmentation.pixels(
       of: index, in: trainingImages, channels: channels, seed: augmentationSeed(of: index, draw: draw))
-    for (applied, masks) in active where applied.mitigation.input == .changedImages {
+    for (applied, masks) in active where applied.settings.input == .changedImages {
       let image = BatchImage(at: position, of: masks, epoch: epoch, trialSeed: seed, channels: channels) {
         [pixels] in pixels
       }
@@ -154,7 +144,7 @@ package struct DataLoader {
 package struct AppliedMitigation {
   let mitigation: any Mitigation
   let masks: MitigationMasks
-  let delayEpochs: Int
+  let settings: MitigationSettings
 
   /// The term of the mitigation in the loss; `nil` if there is none or its weight is 0.
   let lossTerm: Objective.WeightedLoss?
@@ -162,9 +152,8 @@ package struct AppliedMitigation {
   /// - Parameter seed: the seed of the experiment's images.
   init(_ settings: MitigationSettings, to images: TrialImages, _ network: Network, seed: UInt64) {
     mitigation = settings.implementation
-    masks = MitigationMasks(
-      settings.mask, of: images, fraction: settings.maskFraction, negatives: mitigation.negativeMask, seed: seed)
-    delayEpochs = settings.delayEpochs
+    masks = images.masks(for: settings, seed: seed)
+    self.settings = settings
     let term = mitigation.lossTerm(for: network, masks: masks)
     lossTerm = term?.weight == 0 ? nil : term
   }

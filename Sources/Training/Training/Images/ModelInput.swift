@@ -15,6 +15,20 @@ package struct ModelInput {
     self.features = features
   }
 
+  /// Computes the inputs of a network's head for a few images, and keeps them in memory.
+  init(headInputsOf batches: BatchedImages, in fitted: FittedNetwork) throws {
+    let shape = fitted.network.headInputShape
+    let count = batches.images.count
+    var values: [Float] = []
+    try batches.forEachBatch { batch, _ in
+      values += try batch.output(of: fitted.network.headInputIndex, in: fitted).array
+    }
+    let buffers = ImageBatch.ranges(values.count, size: FeatureExtractor.batchSize * shape.count).map {
+      Buffer(Array(values[$0]))
+    }
+    self.init(batches.images, features: FeatureSet(.memory(buffers), count: count, shape: shape, areHeadInputs: true))
+  }
+
   /// The input of a network for a batch, at the layer where its forward pass begins.
   package enum Values {
     case pixels(Tensor)

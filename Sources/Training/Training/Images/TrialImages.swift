@@ -60,6 +60,15 @@ package struct TrialImages: Sendable {
     return images
   }
 
+  /// Returns the masks that a mitigation uses for the training images.
+  /// - Parameter seed: the seed of the experiment's images.
+  package func masks(for mitigation: MitigationSettings, seed: UInt64) -> MitigationMasks {
+    MitigationMasks(
+      mitigation.mask, ofTrainingImagesIn: sets, fraction: mitigation.maskFraction,
+      negatives: mitigation.type.negativeMask, predicted: predictedRegions[mitigation.maskFraction], seed: seed,
+      cache: maskCache)
+  }
+
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 }
 
@@ -79,18 +88,5 @@ extension ImageDataset {
 
   func classIndices(_ indices: some Collection<Int>) -> [Int] {
     indices.map { classIndices[$0] }
-  }
-}
-
-extension MitigationMasks {
-  /// Creates the masks of the training images.
-  package init(
-    _ kind: MaskKind, of images: TrialImages, fraction: Double = 1, negatives: NegativeMask = .missing, seed: UInt64
-  ) {
-    self.init(
-      kind, ofTrainingImagesIn: images.sets, fraction: fraction, negatives: negatives,
-      predicted: images.predictedRegions[fraction],
-      seed: seed,
-      cache: images.maskCache)
   }
 }

@@ -97,12 +97,12 @@ extension CustomDataset {
 extension Arm {
   fileprivate var usesGroups: Bool {
     alternatives.flatMap(\.mitigations).contains {
-      [.groups, .counterexamples].contains($0.implementation.requirement)
+      [.groups, .counterexamples].contains($0.requirement)
     }
   }
 
   fileprivate var usesMasks: Bool {
-    alternatives.flatMap(\.mitigations).contains { $0.implementation.requirement == .masks || $0.fill != nil }
+    alternatives.flatMap(\.mitigations).contains { $0.requirement == .masks || $0.fill != nil }
   }
 }
 

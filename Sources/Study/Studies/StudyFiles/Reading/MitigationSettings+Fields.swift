@@ -3,14 +3,18 @@ import Documents
 import Mitigations
 
 extension MitigationSettings {
+  private typealias Field = MitigationField
+
   init(_ field: DocumentField) throws {
     // The formula is read first, since YAML splits an unquoted one at commas into what look like unknown fields.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
-    for option in Field.allCases {
-      guard let value = fields[option.rawValue], let reason = option.reasonForNoEffect(on: type) else { continue }
-      throw value.error("does not apply to `\(type.name)`, which \(reason); remove it")
+    for option in Field.allCases where !type.fields.contains(option) {
+      guard let value = fields[option.rawValue] else { continue }
+      let names = Field.allCases.filter(type.fields.contains).map { "`\($0.rawValue)`" }
+      let accepted = names.isEmpty ? "has no settings" : "takes only \(names.list("and"))"
+      throw value.error("does not apply to `\(type.name)`, which \(accepted); remove it")
     }
     self.init(type)
     try fields.read(Self.settings, into: &self)
@@ -52,7 +56,7 @@ extension MitigationSettings {
     Setting(Field.weight.rawValue, "The loss factor or, for `background_exchange`, the fraction of edited images.") {
       settings, value in
       settings.weight = try value.number(in: StudyLimits.mitigationWeight)
-      guard settings.type.weightMeaning != .fractionOfImages || settings.weight <= 1 else {
+      guard settings.type.input != .changedImages || settings.weight <= 1 else {
         throw value.error(expected: "a fraction of the images from 0 to 1", found: "\(settings.weight)")
       }
     },
@@ -87,45 +91,4 @@ extension MitigationSettings {
       $0.delayEpochs = try $1.integer(in: StudyLimits.delayEpochs)
     },
   ]
-
-  /// A field of a mitigation besides `type` and `formula`.
-  enum Field: String, CaseIterable {
-    case method
-    case targetLayers = "target_layers"
-    case targetClass = "target_class"
-    case fill, mask, weight
-    case maskFraction = "mask_fraction"
-    case delayEpochs = "delay_epochs"
-    case scale
-    case stepSize = "step_size"
-
-    /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
-    func reasonForNoEffect(on kind: MitigationKind) -> String? {
-      let correctsOnlyHead = if case .headCorrection = kind.mechanism { true } else { false }
-      if correctsOnlyHead || kind == .groupDRO, [.mask, .maskFraction, .weight, .delayEpochs].contains(self) {
-        return "uses no masks and adds no term to the loss"
-      }
-      switch self {
-      case .method, .targetLayers, .targetClass:
-        if self == .targetClass, kind.explainsContrast { return "compares the maps of all classes" }
-        return kind.usesActivationMaps ? nil : "uses no class activation map"
-      case .fill:
-        guard case .imageEdit = kind.mechanism else { return "changes no images" }
-        let isUserDefinedEdit = kind.defaultFill == nil
-        return isUserDefinedEdit ? "is not built in" : nil
-      case .scale:
-        let isUserDefinedLoss = kind.function != nil
-        if isUserDefinedLoss { return "is not built in" }
-        return kind.penalizesInputGradients ? nil : "penalizes no input gradients"
-      case .mask, .delayEpochs:
-        return kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
-      case .weight:
-        return kind.weightMeaning == .unused ? "adds no loss" : nil
-      case .stepSize:
-        return kind == .groupDRO ? nil : "has no weights of groups"
-      case .maskFraction:
-        return nil
-      }
-    }
-  }
 }
