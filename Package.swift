@@ -276,7 +276,7 @@ let tests: [Target] = [
     name: "StudyTestKit",
     dependencies: [
       "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks",
-      "Randomness", "Search", "Studies",
+      "Randomness", "Search", "Studies", "TrialResults",
     ],
     path: "Tests/StudyTestKit"),
   .target(
@@ -407,8 +407,8 @@ let package = Package(
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
 // since they loop over pixels, tensors, rows or simulated events. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Coordination", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
-  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics", "TrialResults",
+  "Attribution", "Autodiff", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
+  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

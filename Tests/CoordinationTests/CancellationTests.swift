@@ -1,4 +1,5 @@
 import Coordination
+import Foundation
 import TestKit
 import Testing
 
@@ -86,6 +87,37 @@ struct CancellationTests {
     #expect(dismissed() == ["b", "c", "d"])
     _ = lab.machine.step(.workerExited(PeerIdentity("a"), crash: nil), at: lab.now)
     #expect(lab.attempt("e")?.trialNumber == 0)
+  }
+
+  @Test func `study waits for its upcoming trials, and assigns them when they are added`() throws {
+    var lab = CoordinatorLab(trials: 1) {
+      $0.upcomingCount = 3
+      $0.dismissesIdleWorkers = true
+    }
+    for name in ["a", "b", "c"] {
+      lab.join(name)
+    }
+    _ = lab.wait(2, heartbeats: ["a", "b", "c"])
+    #expect(try !lab.finish("a").events.contains(.complete))
+    let addition = TrialAddition(trials: (1...3).map { PlannedTrial(number: $0, id: "t\($0)", payload: Data()) })
+    #expect(lab.machine.step(.add(addition), at: lab.now).changes.first == .added(addition))
+    for name in ["a", "b", "c"] {
+      #expect(!lab.machine.isComplete)
+      try lab.finish(name)
+    }
+    #expect(lab.machine.isComplete)
+  }
+
+  @Test func `no trial is added after the time limit of the study`() {
+    var lab = CoordinatorLab(trials: 1) {
+      $0.upcomingCount = 1
+      $0.timeLimits.study = .seconds(2)
+    }
+    lab.join("a")
+    _ = lab.wait(3, heartbeats: ["a"])
+    let addition = TrialAddition(trials: [PlannedTrial(number: 1, id: "t1", payload: Data())])
+    #expect(lab.machine.step(.add(addition), at: lab.now).changes == [.added(TrialAddition())])
+    #expect(lab.machine.isComplete)
   }
 
   @Test func `trials are assigned in the given order`() throws {

@@ -69,12 +69,6 @@ import Testing
       let file = try PNGWriter.encode(pixels, width: AnnotatedFolder.columns, height: AnnotatedFolder.rows, as: .rgb)
       try folder.write(file, to: "masks/image3.png")
       #expect(try folder.prepare("masks: masks").mask("image3") == expected)
-
-      // A study of 1.0 is resumed only if it gets the masks with which it began.
-      var earlier = try settings("table: images.csv\nmasks: masks", in: url)
-      earlier.followsVersion1 = true
-      let thresholded: [UInt8] = expected.indices.map { pixels[3 * $0] < 128 ? 0 : 255 }
-      #expect(try earlier.prepare(seed: 1).mask("image3") == thresholded)
     }
   }
 

@@ -296,18 +296,6 @@ private func expectLesions(
       #expect(try DatasetSurvey(folder: set.url.path).notes.contains { $0.contains("from the column `Edema`") })
     }
   }
-
-  @Test func `single label is trained against its absence`() throws {
-    try LesionFolder.with { set in
-      try set.write(images: "N.png")
-      try set.writeTable(header: "image,label", row: "N.png,Mass | C", more: ["100.png,malignant"], to: "images.csv")
-      let prepared = try set.folder.prepare("table: images.csv\nsingle_label: malignant")
-      #expect(prepared.training.format.classes == ["no malignant", "malignant"])
-      #expect(
-        ["100.png", "101.png", "102.png"].map { prepared.labels[$0] } == ["malignant", "malignant", "no malignant"])
-      #expect(set.folder.message("table: images.csv\nsingle_label: x")?.contains("no image has the label `x`") == true)
-    }
-  }
 }
 
 /// External test sets in the same layouts.

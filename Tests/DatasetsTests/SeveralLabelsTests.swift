@@ -94,10 +94,9 @@ extension ImageFolder {
     }
   }
 
-  @Test func `single label has only its own boxes, which must not center the crop`() throws {
+  @Test func `boxes of a label must not center the crop`() throws {
     try ImageFolder.withNoise(Self.names) { folder in
       try write(.rowPerBox, to: folder)
-      expectMasks(of: "Infiltration", area: 64, in: try folder.prepare("table: boxes.csv\nsingle_label: Infiltration"))
       let message = folder.message("table: boxes.csv\nlabels: all\ncrop: {size: [30, 30], center: mask}")
       #expect(message?.contains("would reveal it") == true)
     }

@@ -42,16 +42,6 @@ final class ConfinedDirectoryTests {
     try ConfinedDirectory(root).check("a/b/file")
   }
 
-  @Test func `ignored link cannot be reached through another one`() throws {
-    let directory = ConfinedDirectory(root) { $0 == ["c", "exit"] }
-    try link("c/exit", to: "../../outside")
-    try link("a/link", to: "../c")
-    try directory.check("c")
-    for path in ["a", "a/link", "c/exit", "c/../../outside"] {
-      #expect(throws: HeatsweepError.self) { try directory.check(path) }
-    }
-  }
-
   @Test func `sibling may be a link only into the folder of its linked file, as in the cache of Hugging Face`() throws {
     try Data().write(to: root.appending(path: "c/blob"))
     try link("a/model", to: "../c/file")

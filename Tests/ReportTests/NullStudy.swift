@@ -56,14 +56,10 @@ struct NullStudy {
     if kind == .tunedArms { study.experiments[0].finalTrials = 5 }
     var seen: [Int: [Image]] = [:]
     let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
-    for planned in study.trials(takingLearningRatesInTurn: rates) {
-      var trial = planned
-      if trial.isFinal,
-        let winner = Ranking(records.filter { $0.trial.armID == trial.armID }, in: study.experiments[0]).configurations
-          .first?.trials[0].trial
-      {
-        trial = study.applying(winner.sampledValues, to: planned, winnerRound: winner.round) ?? planned
-      }
+    var queue = study.trials(takingLearningRatesInTurn: rates)
+    while !queue.isEmpty {
+      var trial = queue.removeFirst()
+      trial.number = records.count
       let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
       if trial.replicate == 0 { seen = [:] }
       let hasEffect =
@@ -71,6 +67,10 @@ struct NullStudy {
       seen[network] = seen[network] ?? imagesOfAnotherNetwork(effect: hasEffect ? effect ?? 0 : 0)
       let result = train(trial, on: seen[network] ?? [])
       records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
+      guard !trial.isFinal, queue.first?.armID != trial.armID,
+        let winner = study.winnerToRepeat(among: records.filter { $0.trial.armID == trial.armID })
+      else { continue }
+      queue = study.finalTrials(repeating: winner) + queue
     }
   }
 

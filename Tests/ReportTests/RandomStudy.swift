@@ -176,11 +176,9 @@ struct RandomStudy {
     records = planned.map {
       TrialRecord(trial: $0, state: .pending, result: nil, failure: nil, worker: nil, attempts: 0)
     }
-    let directory = FileManager.default.temporaryDirectory.appending(path: "search-\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: directory) }
     for number in records.indices {
-      let trial = try assigned(planned[number], among: planned, in: directory)
+      let trial = try assigned(planned[number])
+      records[number].trial = trial
       let isFragile = hasFragileRate && trial.arm.learningRate == Self.rates[2] && trial.fold == 0
       if random.uniform() < (isFragile ? 0.8 : lossRate) {
         records[number].state = isFragile ? .failed : random.element(of: [.failed, .diverged, .cancelled])
@@ -193,9 +191,12 @@ struct RandomStudy {
     }
   }
 
-  private func assigned(_ trial: Trial, among planned: [Trial], in directory: URL) throws -> Trial {
-    let service = try SearchService(study, trials: planned, directory: directory) { [records] in records }
-    let answer = try service?.answer(to: SearchQuery.trial.text(trialID: trial.id), for: trial.id)
+  private func assigned(_ trial: Trial) throws -> Trial {
+    var service = SearchService(study)
+    for record in records {
+      service.append(record)
+    }
+    let answer = try service.answer(to: SearchQuery.trial.text(trialID: trial.id), ofTrial: trial.number)?.json
     return try answer.map { try JSONDecoder().decode(Trial.self, from: $0) } ?? trial
   }
 

@@ -66,7 +66,8 @@ import Testing
     for index in 0..<500 {
       let values = random.point(index).prefix(1 + index % 14).map { ($0 * 8).rounded() }
       let limit = values.sorted(by: >)[max(values.count / 3 - 1, 0)]
-      #expect(SuccessiveHalving.promotes(values[0], among: Array(values.dropFirst())) == (values[0] >= limit))
+      let rung = values.dropFirst().reduce(into: SuccessiveHalving.Rung()) { $0.insert($1) }
+      #expect(rung.promotes(values[0]) == (values[0] >= limit))
     }
   }
 }

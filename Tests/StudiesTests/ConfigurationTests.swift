@@ -101,7 +101,7 @@ import TrialTestKit
     let study = try folder.study("trials_per_arm: 48\nsampler: bayesian\nlearning_rate: {low: 1e-5, high: 1e-2}")
     let sweep = try SimulatedSweep(study)
     let records = try sweep.trials.indices.map { number in
-      try sweep.run(number, sweep.service()) { trial, _ in
+      try sweep.run(number) { trial, _ in
         let distance = log10(trial.arm.learningRate) + 3
         return 0.7 - 0.05 * distance * distance + (trial.fold == 0 ? -0.15 : 0.05) * distance
       }

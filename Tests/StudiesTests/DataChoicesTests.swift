@@ -43,7 +43,7 @@ import TrialTestKit
     ]
     #expect(DataChoices(of: experiment)?.lines == expected)
     let images = try #require(experiment.source.customDataset).load(from: DatasetStore()).sets.training
-    #expect(experiment.evaluates(.swapAccuracy) && !experiment.skipsSwapTestAsInVersion1(training: images))
+    #expect(experiment.evaluates(.swapAccuracy))
   }
 
   @Test func `writing the guesses changes nothing`() throws {
@@ -60,19 +60,5 @@ import TrialTestKit
     #expect(trials[0].identity == trials[1].identity)
     let store = DatasetStore()
     #expect(try trials.map { try ImageSets(.init(of: $0), from: store).test.format.positiveClass } == [0, 1])
-  }
-
-  @Test(arguments: [0, 1]) func `dataset of version 1 keeps its digest and its guesses`(positiveClass: Int) throws {
-    var experiment = try study().experiments[0]
-    let settings = try #require(experiment.source.customDataset).settings
-    var hashed = settings
-    hashed.hashedPositiveClass = positiveClass
-    let digest = try DatasetStore().dataset(hashed, seed: 1) { _ in }.sets.digest
-    var format = experiment.source.format
-    format.positiveClass = positiveClass
-    let stored = CustomDataset(settings: settings, seed: 1, format: format, counts: experiment.images, digest: digest)
-    experiment.source = .custom(stored)
-    let images = try stored.load(from: DatasetStore()).sets.training
-    #expect(images.format == format && experiment.skipsSwapTestAsInVersion1(training: images))
   }
 }

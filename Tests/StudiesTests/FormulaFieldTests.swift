@@ -67,9 +67,9 @@ import TrialTestKit
   @Test(arguments: [
     ("{formula: ratio(sum(map), max(map))}", "found the end; put the formula in quotes"),
     ("{formula: 'sum(map)', type: energy}", "type: cannot be combined with `formula`; remove one of them"),
-    ("{formula: 'sum(contrast^2)', target_class: true}", "which compares the maps of all classes; remove it"),
-    ("{formula: 'sum(gradient^2)', method: gradcam}", "which uses no class activation map; remove it"),
-    ("{formula: 'sum(gradient^2)', scale: none}", "which is not built in; remove it"),
+    ("{formula: 'sum(contrast^2)', target_class: true}", "target_class: does not apply to"),
+    ("{formula: 'sum(gradient^2)', method: gradcam}", "method: does not apply to"),
+    ("{formula: 'sum(gradient^2)', scale: none}", "scale: does not apply to"),
     ("[{formula: 'sum(map)'}, {formula: 'sum( map )'}]", "to compare its settings, add an arm for each"),
   ])
   func `other fields that do not fit a formula are rejected`(mitigation: String, ending: String) throws {

@@ -11,9 +11,8 @@ import TrialTestKit
 
   /// Returns the numbers of epochs of trials that run one after the other, and each have one accuracy throughout.
   private func epochCounts(_ sweep: SimulatedSweep, accuracies: [Double]) throws -> [Int?] {
-    let service = try sweep.service()
     return try accuracies.indices.map { number in
-      try sweep.run(number, service) { _, _ in accuracies[number] }.result?.epochs.count
+      try sweep.run(number) { _, _ in accuracies[number] }.result?.epochs.count
     }
   }
 
@@ -38,30 +37,27 @@ import TrialTestKit
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {
     let mitigation = "mitigation: {type: energy, delay_epochs: {choice: [0, 3]}}"
     let sweep = try SimulatedSweep("\(Self.search)\nsampler: sobol\n\(mitigation)")
-    let service = try sweep.service()
     let late = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 3 })
     let early = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 0 })
-    try sweep.run(late.number, service) { _, _ in 0.9 }
-    #expect(try sweep.run(early.number, service) { _, _ in 0.1 }.state == .done)
+    try sweep.run(late.number) { _, _ in 0.9 }
+    #expect(try sweep.run(early.number) { _, _ in 0.1 }.state == .done)
   }
 
   @Test func `trials of different searches are not compared`() throws {
     let sweep = try SimulatedSweep(Self.search, experiments: "{name: e, scenario: size}, {name: f, scenario: size}")
-    let service = try sweep.service()
-    try sweep.run(0, service) { _, _ in 0.9 }
-    #expect(try [6, 1].map { try sweep.run($0, service) { _, _ in 0.1 }.state } == [.done, .pruned])
+    try sweep.run(0) { _, _ in 0.9 }
+    #expect(try [6, 1].map { try sweep.run($0) { _, _ in 0.1 }.state } == [.done, .pruned])
   }
 
   @Test func `result must agree with the decision`() throws {
     let sweep = try SimulatedSweep(Self.search)
-    let service = try sweep.service()
-    try sweep.run(0, service) { _, _ in 0.9 }
-    var result = try #require(try sweep.run(1, service) { _, _ in 0.1 }.result)
-    #expect(service.rejectionReason(of: result, for: "e-a-01") == nil)
+    try sweep.run(0) { _, _ in 0.9 }
+    var result = try #require(try sweep.run(1) { _, _ in 0.1 }.result)
+    #expect(sweep.service.rejectionReason(of: result, ofTrial: 1) == nil)
     #expect(result.rejectionReason(for: sweep.trials[1], files: []) == nil)
-    #expect(service.rejectionReason(of: result, for: "e-a-02") == "the trial was not pruned")
+    #expect(sweep.service.rejectionReason(of: result, ofTrial: 2) == "the trial was not pruned")
     result.epochs += result.epochs
-    #expect(service.rejectionReason(of: result, for: "e-a-01") == "the trial was pruned after epoch 1")
+    #expect(sweep.service.rejectionReason(of: result, ofTrial: 1) == "the trial was pruned after epoch 1")
   }
 
   /// Three workers train folds in a random order. They are killed and repeat epochs, and the coordinator is restarted.
@@ -72,16 +68,15 @@ import TrialTestKit
     let sweep = try SimulatedSweep(folder.study(fields + "\nsampler: \(seed % 2 == 0 ? "random" : "bayesian")"))
     var random = RandomGenerator(seed: seed)
     let curves = sweep.trials.map { _ in (0..<9).map { _ in random.uniform() } }
-    var service = try sweep.service()
     var waiting = Array(sweep.trials.indices)
     var running: [(trial: Trial, epochs: Int)] = []
     var answers: [[Int]: Bool] = [:]
     while !waiting.isEmpty || !running.isEmpty {
-      if running.count < 3, !waiting.isEmpty { running.append((try sweep.begin(waiting.removeFirst(), service), 0)) }
-      if random.uniform() < 0.05 { service = try sweep.service() }
+      if running.count < 3, !waiting.isEmpty { running.append((try sweep.begin(waiting.removeFirst()), 0)) }
+      if random.uniform() < 0.05 { sweep.restart() }
       let (trial, completed) = running.remove(at: random.uniform(below: running.count))
       let accuracies = Array(curves[trial.number].prefix(completed + 1))
-      let isPruned = try sweep.shouldPrune(trial, after: accuracies, service)
+      let isPruned = try sweep.shouldPrune(trial, after: accuracies)
       #expect(answers.updateValue(isPruned, forKey: [trial.number, accuracies.count]) ?? isPruned == isPruned)
       if random.uniform() < 0.1 {
         running.append((trial, random.uniform(below: accuracies.count)))
@@ -91,7 +86,7 @@ import TrialTestKit
         running.append((trial, accuracies.count))
       }
     }
-    let states = Dictionary(grouping: sweep.records.withLock { $0 }, by: \.trial.round).values.map {
+    let states = Dictionary(grouping: sweep.records, by: \.trial.round).values.map {
       Set($0.map(\.state))
     }
     #expect(Set(states) == [[.done], [.pruned]])

@@ -1,5 +1,5 @@
-import Files
 import Foundation
+import Randomness
 import Search
 import Studies
 import StudyTestKit
@@ -19,27 +19,26 @@ import TrialTestKit
   @Test func `answers do not change after a restart`() throws {
     let sweep = try SimulatedSweep(
       Self.search + "\nmitigation: {choice: [none, {type: paper, weight: {low: 1, high: 9}}]}")
-    let service = try sweep.service()
-    let trials = try (0..<12).map { try sweep.run($0, service) { trial, _ in 50 * trial.arm.learningRate }.trial }
+    let trials = try (0..<12).map { try sweep.run($0) { trial, _ in 50 * trial.arm.learningRate }.trial }
     #expect(trials.allSatisfy { !$0.hasUnsampledValues && $0.rejectionReason == nil })
     #expect(trials.allSatisfy { $0.arm.mitigationWeight == $0.sampledValues["mitigation.weight"]?.number })
-    let running = try sweep.begin(12, service)
-    try sweep.run(13, service) { _, _ in 1 }
-    #expect(try (0...12).map { try sweep.begin($0, sweep.service()) } == trials + [running])
-    #expect(try sweep.service().assigned(sweep.trials[12]) == running)
+    let running = try sweep.begin(12)
+    try sweep.run(13) { _, _ in 1 }
+    sweep.restart()
+    #expect(try (0...12).map { try sweep.begin($0) } == trials + [running])
+    #expect(sweep.service.records[12].trial == running)
   }
 
   /// The accuracy has its maximum at 1e-3, with SGD.
   @Test(arguments: ["none", "asha"]) func `search converges to the best settings`(pruner: String) throws {
     let fields = "optimizer: {choice: [adam, sgd]}\nepochs: 9\npruner: \(pruner)"
     let sweep = try SimulatedSweep(Self.search.replacing("epochs: 1", with: fields))
-    let service = try sweep.service()
 
     func distance(_ trial: Trial) -> Double {
       abs(log10(trial.arm.learningRate) + 3) + (trial.arm.optimizer == .sgd ? 0 : 0.5)
     }
 
-    let records = try (0..<20).map { try sweep.run($0, service) { 0.9 + 0.01 * Double($1) - distance($0) / 2 } }
+    let records = try (0..<20).map { try sweep.run($0) { 0.9 + 0.01 * Double($1) - distance($0) / 2 } }
     let distances = records.map { distance($0.trial) }
     let early: Double = distances.prefix(8).reduce(0, +)
     let late: Double = distances.suffix(8).reduce(0, +)
@@ -51,12 +50,11 @@ import TrialTestKit
   @Test func `pruned trial informs the sampler with its last value`() throws {
     func suggestion(afterPrunedTrialsWith accuracy: Double) throws -> SettingValues {
       let sweep = try SimulatedSweep(Self.search.replacing("epochs: 1", with: "epochs: 9\npruner: asha"))
-      let service = try sweep.service()
       for number in 0..<4 {
         let accuracies = [number == 0 ? 0.9 : number == 1 ? accuracy : 0.5]
-        sweep.finish(try sweep.begin(number, service), accuracies: accuracies, isPruned: number > 0)
+        sweep.finish(try sweep.begin(number), accuracies: accuracies, isPruned: number > 0)
       }
-      return try sweep.begin(4, service).sampledValues
+      return try sweep.begin(4).sampledValues
     }
 
     #expect(try suggestion(afterPrunedTrialsWith: 0.3) != suggestion(afterPrunedTrialsWith: 0.85))
@@ -68,33 +66,45 @@ import TrialTestKit
   ])
   func `malformed query, or that of another trial, has no answer`(query: String) throws {
     let sweep = try SimulatedSweep(Self.search + "\npruner: asha")
-    #expect(try sweep.service().answer(to: query, for: "e-a-00") == nil)
-    #expect(try sweep.service().answer(to: "should-prune e-a-00 1 0.5 false", for: "e-a-00") != nil)
+    var service = sweep.service
+    let answers = try [query, "should-prune e-a-00 1 0.5 false"].map { try service.answer(to: $0, ofTrial: 0)?.json }
+    #expect(answers[0] == nil && answers[1] != nil)
   }
 
-  /// A full disk must not look like an unknown query, and the repeated query must not get an answer that is not stored.
-  @Test func `decision that cannot be stored is not made`() throws {
-    let sweep = try SimulatedSweep(Self.search)
-    let service = try sweep.service()
-    try FileManager.default.removeItem(at: sweep.directory)
-    for _ in 0..<2 {
-      #expect(throws: FileError.self) { try service.answer(to: "trial e-a-00", for: "e-a-00") }
+  @Test(arguments: 0..<UInt64(8))
+  func `final trials are added once, when the last trial of their search ends`(seed: UInt64) throws {
+    let sweep = try SimulatedSweep(Self.search.replacing("20", with: "6\nfinal_trials: 2"))
+    var random = RandomGenerator(seed: seed)
+    let accuracies = sweep.trials.map { _ in random.uniform() }
+    for number in random.permutation(of: 6) {
+      if random.uniform() < 0.3 { sweep.restart() }
+      #expect(sweep.records.count == 6 && sweep.service.upcomingTrialCount == 2)
+      try sweep.run(number) { _, _ in accuracies[number] }
     }
-    #expect(service.assigned(sweep.trials[0]).hasUnsampledValues)
+    let winner = try #require(zip(accuracies, sweep.records).max { $0.0 < $1.0 }).1.trial
+    let finals = sweep.records.dropFirst(6).map(\.trial)
+    #expect(finals.map(\.id) == ["\(winner.id).final00", "\(winner.id).final01"])
+    #expect(finals.allSatisfy { $0.arm == winner.arm && $0.rejectionReason == nil })
+    sweep.restart()
+    var service = sweep.service
+    let added = service.addFinalTrials(of: winner.armID)
+    #expect(added.isEmpty && service.upcomingTrialCount == 0)
   }
 
-  @Test func `study without adaptive trials has no search service`() throws {
-    let study = try StudyFile.parse(text: StudySamples.valid, name: "study.yaml")
-    #expect(
-      try SearchService(study, trials: study.trials(), directory: FileManager.default.temporaryDirectory) { [] } == nil)
-  }
-
-  @Test func `damaged file of decisions is an error`() throws {
-    let sweep = try SimulatedSweep(Self.search)
-    try Data("{".utf8).write(to: sweep.directory.appending(path: SearchState.fileName))
-    let error = #expect(throws: HeatsweepError.self) {
-      try SearchService(sweep.study, trials: sweep.trials, directory: sweep.directory) { [] }
+  @Test func `no name of an arm gives the ID of another arm's final trial`() throws {
+    let names = ["a", "a-final", "a-00", "a-final00"]
+    for searches in 0..<16 {
+      let arms = names.enumerated().map { index, name in
+        let rate = searches >> index & 1 == 1 ? "{low: 1e-5, high: 1}" : "0.1"
+        return "{name: \(name), epochs: \(index + 1), learning_rate: \(rate)}"
+      }
+      let text = """
+        {name: s, trials_per_arm: 1, final_trials: 1, experiments: [{name: e, scenario: size}],
+         arms: [\(arms.joined(separator: ", "))]}
+        """
+      let study = try StudyFile.parse(text: text, name: "s.yaml")
+      let trials = study.trials() + study.trials().flatMap(study.finalTrials)
+      #expect(Set(trials.map(\.id)).count == study.fullTrialCount)
     }
-    #expect(error?.description.hasSuffix("search.json: the file is damaged; delete it to restart the search") == true)
   }
 }

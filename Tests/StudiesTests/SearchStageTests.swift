@@ -49,8 +49,9 @@ import TrialResults
       let trial = try #require(study.applying(record.trial.sampledValues, to: sweep.trials[record.trial.number]))
       #expect(trial.arm == record.trial.arm && trial.identity == record.trial.identity)
       record.trial = trial
-      sweep.records.withLock { [record] in $0[trial.number] = record }
+      sweep.records[trial.number] = record
     }
+    sweep.restart()
     return sweep
   }
 
@@ -64,14 +65,13 @@ import TrialResults
       let current = try revision(fields, trials: count, after: previous, finished: finished)
       #expect(current.study.searchSpaceError == nil)
       let sweep = try sweep(of: current.study, keeping: finished)
-      let service = try sweep.service()
       for fresh in try revision(fields, trials: count).study.trials()
       where !finished.contains(where: { $0.trial.id == fresh.id }) {
         #expect(sweep.trials[fresh.number].identity == fresh.identity)
         guard finished.isEmpty || random.uniform() < 0.7 else { continue }
-        finished.append(try sweep.run(fresh.number, service) { trial, _ in trial.number == 0 ? 1 : 0.5 })
+        finished.append(try sweep.run(fresh.number) { trial, _ in trial.number == 0 ? 1 : 0.5 })
       }
-      let leaderboard = current.study.leaderboards(of: sweep.records.withLock { $0 })[0]
+      let leaderboard = current.study.leaderboards(of: sweep.records)[0]
       #expect(leaderboard.ranking.configurations.first?.trials.first?.trial.number == 0)
       #expect(try revision(fields, trials: count, after: current, finished: finished).study == current.study)
       previous = current
@@ -83,14 +83,14 @@ import TrialResults
     let old = try revision("sampler: sobol\nlearning_rate: {choice: [3e-4, 8e-4, 1.2e-2, 3e-2]}", trials: 8)
     let first = try SimulatedSweep(old.study)
     let finished = try first.trials.indices.map { number in
-      try first.run(number, first.service()) { trial, _ in
+      try first.run(number) { trial, _ in
         0.5 + (prefersHighRates ? 0.2 : -0.2) * log10(trial.arm.learningRate / 3e-3)
       }
     }
     let new = try revision(
       "sampler: bayesian\nlearning_rate: {low: 1e-3, high: 1e-2}", trials: 9, after: old, finished: finished)
     let second = try sweep(of: new.study, keeping: finished)
-    let rate = try second.begin(8, second.service()).arm.learningRate
+    let rate = try second.begin(8).arm.learningRate
     #expect((prefersHighRates ? 5e-3...1e-2 : 1e-3...2e-3).contains(rate), "\(rate)")
   }
 
@@ -103,7 +103,7 @@ import TrialResults
   func `only an edit of what is sampled begins a stage`(mitigation: String, beginsStage: Bool) throws {
     let fields = "learning_rate: {low: 1e-4, high: 1}\nmitigation: "
     let old = try revision(fields + "{type: energy, weight: {low: 1, high: 9}}", trials: 1)
-    let finished = try SimulatedSweep(old.study).records.withLock { $0 }
+    let finished = try SimulatedSweep(old.study).records
     let new = try revision(fields + mitigation, trials: 2, after: old, finished: finished)
     #expect(new.study.experiments[0].arms[0].stages.count == (beginsStage ? 2 : 1))
   }
@@ -112,7 +112,7 @@ import TrialResults
     let item = "{type: energy, weight: {low: 1, high: 9}}"
     let fields = "learning_rate: {low: 1e-4, high: 1}\nmitigation: "
     let old = try revision(fields + "energy", trials: 1)
-    let finished = try SimulatedSweep(old.study).records.withLock { $0 }
+    let finished = try SimulatedSweep(old.study).records
     #expect(
       try revision(fields + item, trials: 2, after: old, finished: finished).study.trials().map(\.searchStage) == [
         0, 1,
@@ -124,7 +124,7 @@ import TrialResults
 
   @Test func `refined search returns after it was left out`() throws {
     let old = try revision(Self.spaces[0][0], trials: 1)
-    let finished = try SimulatedSweep(old.study).records.withLock { $0 }
+    let finished = try SimulatedSweep(old.study).records
     let refined = try revision(Self.spaces[0][1], trials: 2, after: old, finished: finished)
     var other = old
     other.study.experiments[0].name = "other"

@@ -72,7 +72,7 @@ import TrialTestKit
     for text in texts {
       let study = try StudyFile.parse(text: text, name: "study.yaml")
       for arm in study.experiments.flatMap(\.arms) {
-        let type = arm.mitigations.first.map { $0.type.function == nil ? $0.type.name : "formula" } ?? "baseline"
+        let type = arm.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
         #expect(arm.name.hasPrefix(type) || (arm.recommendation != nil && arm.name == "recommended"), "\(study.name)")
       }
     }

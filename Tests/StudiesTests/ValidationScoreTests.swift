@@ -51,7 +51,7 @@ import TrialResults
       epochs[index].score = score((0..<40).map { $0 < correctCount }, classes, robust: robust)
     }
     #expect(experiment.arms[0].keptEpoch(of: epochs) == 1)
-    #expect(epochs.map { $0.pruningValue(in: experiment) } == [0, 0.5])
+    #expect(epochs.map { $0.score.pruningValue } == [0, 0.5])
   }
 
   @Test func `epoch whose weights have hardly moved is not kept, and prunes nothing`() throws {
@@ -62,7 +62,7 @@ import TrialResults
       epochs[0].score = score((0..<80).map { $0 < 72 }, classes, robust: 0.7, confidence: confidence)
       epochs[1].score = score(classes.map { _ in true }, classes, robust: 0, confidence: 2)
       #expect(experiment.arms[0].keptEpoch(of: epochs) == (isTrained ? 0 : 1))
-      #expect((epochs[0].pruningValue(in: experiment) > 0) == isTrained)
+      #expect((epochs[0].score.pruningValue > 0) == isTrained)
     }
   }
 }

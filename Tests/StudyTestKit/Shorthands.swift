@@ -5,6 +5,7 @@ import Foundation
 import Images
 import Mitigations
 import Studies
+import TrialResults
 
 // Shorter forms of what many tests of studies write.
 
@@ -91,4 +92,18 @@ extension Metric {
 
 extension ModelKind {
   package static let vgg16 = ModelKind.named("vgg16")
+}
+
+extension EpochResult {
+  /// Creates a made-up epoch of a trained model, whose score is the mean of its accuracy and its robust accuracy.
+  package init(
+    trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
+    robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil
+  ) {
+    let value = (validationAccuracy + (robustAccuracy ?? validationAccuracy)) / 2
+    self.init(
+      trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: validationLoss,
+      validationAccuracy: validationAccuracy, robustAccuracy: robustAccuracy,
+      score: ValidationScore(value: value, mayBeGuessing: false, explainedLoss: 0.5), gradientNorms: gradientNorms)
+  }
 }

@@ -315,10 +315,10 @@ import TrialTestKit
   @Test(arguments: [
     (
       "{type: cdep, method: gradcam}",
-      "method: does not apply to `cdep`, which uses no class activation map; remove it"
+      "method: does not apply to `cdep`, which takes only `mask`"
     ),
-    ("{type: energy, fill: noise}", "fill: does not apply to `energy`, which changes no images; remove it"),
-    ("{type: energy, scale: none}", "scale: does not apply to `energy`, which penalizes no input gradients; remove it"),
+    ("{type: energy, fill: noise}", "fill: does not apply to `energy`, which takes only `method`"),
+    ("{type: energy, scale: none}", "scale: does not apply to `energy`, which takes only `method`"),
     ("best", ": expected `recommended`, `none`, or the name or the fields of a mitigation, found `best`"),
   ])
   func `inapplicable field is rejected`(text: String, line: String) {

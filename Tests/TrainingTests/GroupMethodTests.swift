@@ -99,7 +99,7 @@ import TrialTestKit
   ) throws {
     let results = [try train(nil), try train(kind)]
     let worst = results.compactMap { $0.robustness?.accuracyByGroup.values.min() }
-    let scores = results.compactMap { $0.selectedEpoch?.score?.value }
+    let scores = results.compactMap { $0.selectedEpoch?.score.value }
     #expect(worst[1] > worst[0] + 0.2 && scores[1] > scores[0] + 0.2, "\(worst) \(scores)")
   }
 

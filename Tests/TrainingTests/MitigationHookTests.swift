@@ -85,10 +85,6 @@ import TrialTestKit
       self.retrains = retrains
     }
 
-    var input: MitigationInput { .changedImages }
-
-    var requirement: MitigationRequirement? { nil }
-
     func replacingHead(of network: Network, for format: ImageFormat) -> Network {
       (try? network.replacingClassifier(classCount: 5)) ?? network
     }
@@ -106,14 +102,13 @@ import TrialTestKit
       guard retrains else { return }
       let images = TrainingSamples.images
       let sets = ImageSets(training: images.validation, validation: images.validation, test: images.test)
-      try model.retrainHead(on: sets, with: HeadTraining(learningRate: 0.01, weightDecay: 0, steps: 2))
+      try model.retrainHead(on: sets, steps: 2, learningRate: 0.01, weightDecay: 0)
     }
   }
 
   @Test func `trainer calls the hooks of an unknown mitigation`() throws {
     func train(_ probe: Probe) throws -> Parameters {
-      let kind = MitigationKind(name: "probe", title: "probe", mechanism: .headCorrection, definition: "") { _ in probe
-      }
+      let kind = MitigationKind(imageEdit: "probe", title: "probe", definition: "", needsMasks: false) { _ in probe }
       var arm = TrainingSamples.arm()
       arm.mitigations = [MitigationSettings(kind)]
       let trial = TrainingSamples.trial(arm)

@@ -156,6 +156,26 @@ import TrialTestKit
     #expect(labels.map { $0.predictedClass == $0.trueClass } == [true, true, false, true, true, false])
   }
 
+  /// A loss with the weight 0 does nothing, except that regions are predicted for it.
+  @Test(arguments: [(maskCount: 8, fraction: 1.0), (48, 0.25)], [[], [Augmentation.Flip.horizontal]])
+  func `localizer learns only from its own masks, whatever is predicted for another mitigation`(
+    masks: (maskCount: Int, fraction: Double), flips: [Augmentation.Flip]
+  ) throws {
+    let sets = ObjectScenes.sets { $0 < masks.maskCount ? .outline : .none }
+    let results = try [[.regionPooling], [.regionPooling, .variance]].map { (types: [MitigationKind]) in
+      var trial = try Self.trial(types, on: sets)
+      trial.arm.trainableLayers = .all
+      trial.arm.epochs = 2
+      trial.arm.augmentation.flips = flips
+      for index in types.indices {
+        trial.arm.mitigations[index].maskFraction = masks.fraction
+        trial.arm.mitigations[index].weight = index == 0 ? 1 : 0
+      }
+      return try Self.train(trial, on: sets).result
+    }
+    #expect(results[0].epochs.map(\.trainingLoss) == results[1].epochs.map(\.trainingLoss))
+  }
+
   @Test func `predicted regions are flipped with their images`() throws {
     let sets = ObjectScenes.sets()
     var trial = try Self.trial([try #require(MitigationKind(rawValue: "contrastive"))], on: sets)

@@ -221,7 +221,7 @@ import TrialTestKit
   @Test(arguments: [
     ("second_pass", "`second_pass` finds the region with a pretrained network; set `weights`"),
     ("{type: region_pooling, mask: other_image}", "mask: does not apply to `region_pooling`"),
-    ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which adds no loss"),
+    ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which takes only `mask_fraction`"),
     ("[recommended, background_exchange]", "`recommended` means `background_exchange`"),
     ("[region_pooling, cdep]", "with the region-pooling head, `cdep` does not support"),
   ])

@@ -241,3 +241,16 @@ extension [String] {
   /// The names as errors list them: `a`, `b` or `c`.
   package var alternatives: String { dropLast().map { "`\($0)`" }.joined(separator: ", ") + " or `\(last ?? "")`" }
 }
+
+extension MitigationMasks {
+  /// Creates the masks that a loss with some settings gets for the training images.
+  package init(
+    _ kind: MaskKind, of images: TrialImages, fraction: Double = 1, negatives: NegativeMask = .missing, seed: UInt64
+  ) {
+    var settings = MitigationSettings(.variance)
+    settings.mask = kind
+    settings.maskFraction = fraction
+    settings.type.negativeMask = negatives
+    self = images.masks(for: settings, seed: seed)
+  }
+}

@@ -73,12 +73,10 @@ extension EndToEndTests {
       }
     }
 
-    @Test func `linked directory resumes with old links to the cache, links of its user, and links within it`() throws {
+    @Test func `linked directory resumes with links of its user and links within it`() throws {
       let weights = "models/size-a-00/weights.safetensors"
-      try sandbox.file("data").makeDirectory()
       try #require(rename(sandbox.file(weights).path, sandbox.file("best").path) == 0)
-      let oldLink = "data/\(String(repeating: "a", count: 64))"
-      let links = [weights: "../../best", oldLink: "../../outside/thesis", "mine": "../outside", "../alias": "output"]
+      let links = [weights: "../../best", "mine": "../outside", "../alias": "output"]
       for (path, target) in links {
         try #require(symlink(target, "\(sandbox.output.path)/\(path)") == 0)
       }
@@ -87,7 +85,6 @@ extension EndToEndTests {
         FileManager.default.contentsEqual(
           atPath: "\(sandbox.root.path)/merged/\(weights)", andPath: sandbox.file("best").path))
       try expectOutsideIsUntouched(by: sandbox.succeed("run", "alias", "--retry", "0"))
-      #expect(throws: HeatsweepError.self) { try OutputDirectory(sandbox.output).file(oldLink) }
     }
 
     @Test func `log that becomes a link while the study runs is neither written nor served`() throws {

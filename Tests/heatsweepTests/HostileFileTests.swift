@@ -94,6 +94,7 @@ extension EndToEndTests {
     private func fuzzResult() throws {
       var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
       try StudyRun(resuming: sandbox.output).configure(&options)
+      _ = try options.workload.begin()
       let datasets = try JSONDecoder().decode(
         [DatasetRecord].self, from: Data(contentsOf: sandbox.file("datasets.json")))
       let metrics = results.study.dashboardMetrics(of: regions.trial.experiment)
@@ -105,7 +106,7 @@ extension EndToEndTests {
         report.attempt.trialNumber = stored.number
         if let reason = options.workload.rejectionReason(of: report, files: nil) { throw HeatsweepError(reason) }
         stored.result = json
-        let record = results.record(of: stored)
+        let record = try #require(results.record(of: stored))
         // An error here would let the study fail without a report.
         #expect(throws: Never.self, "\(String(decoding: json, as: UTF8.self))") {
           _ = record.dashboardRow(stored, metrics: metrics)

@@ -17,7 +17,7 @@ extension EndToEndTests {
       }
     }
 
-    @Test func `reports of a study, of its stored form of 2.0, and of a model file name no patient`() throws {
+    @Test func `reports of a study and of a model file name no patient`() throws {
       let sandbox = try StudySandbox()
       let scans = GeneratedScans(contrast: 0)
       var rows = try scans.write(0..<30, to: sandbox.root.appending(path: "scans"), hasMasks: false)
@@ -49,12 +49,6 @@ extension EndToEndTests {
         sandbox.text("output/summary.json").firstMatch(of: /They are \[names.csv, row (\d+)\]/))
       let names = try #require(try sandbox.rows("output/names.csv").first { $0["row"] == String(reference.1) }?["name"])
       #expect(run.errors.contains("They are \(names)."))
-
-      for file in ["output/datasets.json", "output/external.json"] {
-        try sandbox.write(sandbox.text(file).replacing("nameRanges", with: "unknownKey"), to: file)
-      }
-      try sandbox.succeed("report", "output")
-      try expectNoNames(in: "output", of: sandbox)
 
       try sandbox.succeed("export", "output", "--output", "model.heatsweep")
       try sandbox.succeed("test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--swap-test", "never")

@@ -186,7 +186,7 @@ extension EndToEndTests {
       return run.output
     }
 
-    @Test func `study of version 1_0 is read`() throws {
+    @Test func `study of a release is read`() throws {
       let fixture = try Fixture.masks.sandbox()
       let output = try runWithProgram(
         """

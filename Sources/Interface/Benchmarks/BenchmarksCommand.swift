@@ -13,7 +13,7 @@ package struct BenchmarksCommand: ParsableCommand {
     commandName: "heatsweep bench", abstract: "Run benchmarks. They print JSON.",
     subcommands: [
       BenchStepCommand.self, BenchPassCommand.self, BenchSweepCommand.self, BenchReportCommand.self,
-      BenchSamplerCommand.self, BenchLoaderCommand.self, NoOpWorkerCommand.self,
+      BenchSearchCommand.self, BenchSamplerCommand.self, BenchLoaderCommand.self, NoOpWorkerCommand.self,
     ])
 
   package init() {}

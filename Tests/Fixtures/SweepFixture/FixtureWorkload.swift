@@ -10,8 +10,8 @@ struct FixtureWorkload: Workload {
     name == "images" ? (Data("pixels".utf8), "/cache/images") : nil
   }
 
-  func answer(to query: String, ofTrial id: String) throws -> Data? {
-    throw HeatsweepError("cannot store the result of the query '\(query)' of \(id): no space left")
+  func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {
+    throw HeatsweepError("cannot store the result of the query '\(query)' of t\(number): no space left")
   }
 
   func rejectionReason(of report: ResultReport, files: URL?) -> String? {

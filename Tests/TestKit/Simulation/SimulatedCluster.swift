@@ -52,7 +52,7 @@ package struct SimulatedCluster {
 
   var timeLimits = TimeLimits()
   var isOnSlurm = false
-  var order: [Int]?
+  var order: [Int] = []
 
   /// Whether messages are encoded and decoded. Slower.
   package var usesCodec = false

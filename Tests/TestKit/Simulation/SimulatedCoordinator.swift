@@ -220,7 +220,7 @@ extension SimulatedCluster {
     switch change {
     case .leased(let attempt, _):
       recordLease(of: attempt, events)
-    case .closed: break
+    case .closed, .added, .decided: break
     case .epochsFinished(_, let trial):
       let stored = store.trials[trial].epochs
       if stored != stored.indices.map(ReportedEpoch.simulated) {

@@ -47,6 +47,7 @@ struct SimulatedStore: Sendable {
       }
     case .closed(let attempt): trials[attempt.trialNumber].openAttempts.removeAll { $0 == attempt.number }
     case .epochsFinished(let epochs, let trial): trials[trial].epochs += epochs
+    case .added, .decided: preconditionFailure("simulated sweeps have no searches")
     case .requeued(let trial): trials[trial].state = .pending
     case .failed(let attempt, let failures, _, let domains, let state):
       trials[attempt.trialNumber].domainsWithFailures = domains

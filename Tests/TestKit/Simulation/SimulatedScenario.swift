@@ -23,7 +23,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
   package var cancellations: [Int: Double] = [:]
 
   /// See `CoordinatorStateMachine.Configuration.order`.
-  package var order: [Int]?
+  package var order: [Int] = []
 
   /// Up to 8 trials on up to 4 workers, with all kinds of faults.
   package init(seed: UInt64) {

@@ -29,26 +29,23 @@ extension EndToEndTests {
     // MARK: Output directories and models are read
 
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
-    private func expectSameTables(as release: Release, in sandbox: StudySandbox, at directory: String = "output") throws
-    {
-      let files = Self.tables.map { sandbox.root.appending(path: "\(directory)/\($0)") }
-      let hasSearch = try StudyDirectory(sandbox.root.appending(path: directory)).study.experiments.flatMap(\.arms)
-        .contains(where: \.samplesTunedHyperparameters)
-      let promised = try files.map { try release.promises(in: $0, hasSearch: hasSearch) }
+    private func expectSameTables(in sandbox: StudySandbox) throws {
+      let files = Self.tables.map(sandbox.file)
+      let promised = try files.map { try PromisedOutput($0) }
       for file in files {
         try FileManager.default.removeItem(at: file)
       }
-      try sandbox.succeed("report", directory, "--format", "json")
+      try sandbox.succeed("report", "output", "--format", "json")
       for (file, old) in zip(files, promised) {
         let broken = try old.brokenPromises(in: PromisedOutput(file))
-        #expect(broken == [], "\(directory)/\(file.lastPathComponent)")
+        #expect(broken == [], "\(file.lastPathComponent)")
       }
     }
 
-    private func expect(_ later: PromisedOutput, toKeep name: String, of release: Release, in sandbox: StudySandbox)
+    private func expect(_ later: PromisedOutput, toKeep name: String, in sandbox: StudySandbox)
       throws
     {
-      let promised = try release.promises(in: sandbox.root.appending(path: "expected/\(name)"))
+      let promised = try PromisedOutput(sandbox.root.appending(path: "expected/\(name)"))
       // Networks round differently on other CPUs.
       #expect(promised.brokenPromises(in: later, tolerance: 1e-3) == [], "\(name)")
     }
@@ -58,8 +55,8 @@ extension EndToEndTests {
       let sandbox = try fixture.sandbox(of: release)
       let store = try Data(contentsOf: sandbox.file(StudyStore.fileName))
       let status = try sandbox.run("status", "output", "--json")
-      try expect(PromisedOutput(json: Data(status.output.utf8)), toKeep: "status.json", of: release, in: sandbox)
-      try expectSameTables(as: release, in: sandbox)
+      try expect(PromisedOutput(json: Data(status.output.utf8)), toKeep: "status.json", in: sandbox)
+      try expectSameTables(in: sandbox)
       let report = try sandbox.succeed("report", "output")
       #expect(!report.errors.contains("warning"), "\(report.errors)")
       #expect(try Data(contentsOf: sandbox.file(StudyStore.fileName)) == store)
@@ -70,7 +67,7 @@ extension EndToEndTests {
       let path = name == "arms.json" ? "output" : "output/results.csv"
       let sandbox = try Fixture.comparison.sandbox(of: release)
       let run = try sandbox.succeed("compare", path, "--value", "hirescam_inside", "--json")
-      try expect(PromisedOutput(json: Data(run.output.utf8)), toKeep: name, of: release, in: sandbox)
+      try expect(PromisedOutput(json: Data(run.output.utf8)), toKeep: name, in: sandbox)
     }
 
     @Test(arguments: Release.allCases, ["heatsweep", "onnx"])
@@ -86,22 +83,7 @@ extension EndToEndTests {
         let run = try sandbox.start(["predict"] + model + ["external/images.csv", "--output", "predicted.csv"])
         try #require(try run.waitForExit() == 0, "\(run.errors)")
         try expect(
-          PromisedOutput(sandbox.root.appending(path: "predicted.csv")), toKeep: name, of: release, in: sandbox)
-      }
-    }
-
-    @Test func `predict says that 1.0 chose another model, also after the report was written again`() throws {
-      let sandbox = try Fixture.masks.sandbox()
-      let summary = sandbox.text("output/summary.json")
-      let predict = ["predict", "output", "external/images.csv"]
-      for isOther in [false, true] {
-        let text = isOther ? summary.replacing("recommended", with: "baseline") : summary
-        try Data(text.utf8).write(to: sandbox.file("summary.json"))
-        try sandbox.succeed("status", "output")
-        try sandbox.succeed("report", "output", "--format", "json")
-        let run = try sandbox.start(predict)
-        try #require(try run.waitForExit() == 0, "\(run.errors)")
-        #expect(run.errors.contains(/chose another model; to keep .*baseline/) == isOther, "\(run.errors)")
+          PromisedOutput(sandbox.root.appending(path: "predicted.csv")), toKeep: name, in: sandbox)
       }
     }
 
@@ -115,23 +97,11 @@ extension EndToEndTests {
       #expect(try promised.brokenPromises(in: PromisedOutput(sandbox.file("images.csv")), tolerance: 1e-3) == [])
     }
 
-    @Test func `random studies are read, and their trials keep their identities`() throws {
-      let sandbox = try Fixture.random.sandbox()
-      let names = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.appending(path: "random").path)
-      try #require(names.count > 10)
-      for name in names {
-        let folder = sandbox.root.appending(path: "random/\(name)")
-        _ = try Pipeline(contentsOf: folder.appending(path: "exported.heatsweep"))
-        try expectSameIdentities(in: folder.appending(path: "output"))
-        try expectSameTables(as: .version1, in: sandbox, at: "random/\(name)/output")
-      }
-    }
-
-    @Test(arguments: Release.allCases.dropFirst())
+    @Test(arguments: Release.allCases)
     func `study with many settings is read, and its trials keep their identities`(release: Release) throws {
       let sandbox = try Fixture.settings.sandbox(of: release)
       try expectSameIdentities(in: sandbox.output)
-      try expectSameTables(as: release, in: sandbox)
+      try expectSameTables(in: sandbox)
     }
 
     /// With other identities, a study file would conflict with its own results, and checkpoints would be refused.
@@ -176,13 +146,13 @@ extension EndToEndTests {
     }
 
     @Test(arguments: Release.allCases)
-    func `host files are accepted, and study files with the lines of the changelog`(release: Release) throws {
+    func `study files and host files are accepted`(release: Release) throws {
       let sandbox = try Fixture.interface.sandbox(of: release)
       let studies = sandbox.root.appending(path: "studies")
       let names = try FileManager.default.contentsOfDirectory(atPath: studies.path)
       try #require(names.count > 10)
       for name in names {
-        let text = release.upgradedStudyFile(sandbox.text("studies/\(name)"))
+        let text = sandbox.text("studies/\(name)")
         _ = try StudyFile(text: text, name: name).unresolved
       }
       #expect(try HostFile.parse(text: sandbox.text("hosts.yaml"), name: "hosts.yaml").count == 6)
@@ -211,18 +181,6 @@ extension EndToEndTests {
       try expectResumption(of: release, in: Fixture.search.sandbox(of: release), by: arguments)
     }
 
-    @Test func `guess that 1.0 did not store is no reason to evaluate a model again`() throws {
-      let sandbox = try Fixture.masks.sandbox()
-      var old = try StudyDirectory(sandbox.output).records[0].trial
-      var dataset = try #require(old.experiment.source.customDataset)
-      dataset.format.channels = 3
-      old.experiment.source = .custom(dataset)
-      var new = old
-      dataset.subject = .photographs
-      new.experiment.source = .custom(dataset)
-      #expect(new.hasSameEvaluation(as: old))
-    }
-
     /// Makes up an earlier version, whose stored types had another key.
     @Test func `migrated directory is reported and resumed like the original`() throws {
       func renaming(_ old: String, to new: String) -> String {
@@ -241,8 +199,8 @@ extension EndToEndTests {
       let migration: StoreFormat.Migration = { try $0.execute(statements) }
       let format = StoreFormat(firstVersion: current.firstVersion - 1, migrations: current.migrations + [migration])
       _ = try StudyStore(StoredStudy(directory: sandbox.output, format: format))
-      try expectSameTables(as: .version1, in: sandbox)
-      try expectResumption(of: .version1, in: sandbox, by: ["output"])
+      try expectSameTables(in: sandbox)
+      try expectResumption(of: .version3, in: sandbox, by: ["output"])
     }
   }
 }

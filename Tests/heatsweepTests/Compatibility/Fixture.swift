@@ -17,18 +17,14 @@ enum Fixture: String {
   /// A cross-validation on scans with masks and patients, with an external test and exported models.
   case masks
 
-  /// A folder for each of some random studies, without images. Together, they have all keys that 499 studies stored.
-  /// Only 1.0 has it.
-  case random
-
-  /// A study with sites, groups, a finished search and many settings of arms, without images and models. Since 2.0.
+  /// A study with sites, groups, a finished search and many settings of arms, without images and models.
   case settings
 
   /// The reference of the manual, the shipped study files and a host file.
   case interface
 
   /// Returns a sandbox with the files.
-  func sandbox(of release: Release = .version1) throws -> StudySandbox {
+  func sandbox(of release: Release = .version3) throws -> StudySandbox {
     let archive = release.folder.appending(path: "\(rawValue).tar.gz")
     let sandbox = try StudySandbox()
     let tar = try ProgramRun(["tar", "xzf", archive.path], in: sandbox.root, program: URL(filePath: "/usr/bin/env"))

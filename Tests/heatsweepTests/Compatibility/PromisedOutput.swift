@@ -8,9 +8,6 @@ struct PromisedOutput {
 
   private var values: [String: String] = [:]
 
-  /// The paths that a later output must have, with any value.
-  private var pathsOfAnyValue: Set<String> = []
-
   init(csv file: URL) throws {
     let table = try CSVTable(path: file.path)
     for (index, row) in table.rows.enumerated() {
@@ -44,43 +41,6 @@ struct PromisedOutput {
     }
   }
 
-  /// Returns the promises of an output without those that the changelog of 2.0 has withdrawn. The chosen
-  /// models and the means remain, except in a search, which its winner now represents.
-  func withoutCorrectedStatistics(hasSearch: Bool) -> PromisedOutput {
-    let kept = [".experiment", ".reference"] + (hasSearch ? [] : [".choice.arm", ".choice.trials"])
-    let corrected = ["lower", "upper", ".p", ".p_holm", "_variance"]
-    var output = self
-    for path in values.keys {
-      let list = path.prefix { $0 != "[" }
-      let field = path.drop { $0 != "]" }.dropFirst()
-      let isConclusion = list == ".caveats" || (list == ".conclusions" && !kept.contains(where: field.hasPrefix))
-      let isStatistic = [".arms", ".comparisons", ".verdicts"].contains(list) && !field.hasPrefix(".trials")
-      let isCorrected = field.hasPrefix(".confusion_matrix") || corrected.contains(where: field.hasSuffix)
-      // A winner may be a single model, which has no interval over models.
-      if isConclusion || (isStatistic && isCorrected && hasSearch) {
-        output.values[path] = nil
-      } else if list == ".rankings" || (isStatistic && (isCorrected || hasSearch)) {
-        output.pathsOfAnyValue.insert(path)
-      } else if list == "worst_class_accuracy", values["fold\(path.dropFirst(list.count))"]?.isEmpty == false {
-        // The folds now share their worst class.
-        output.pathsOfAnyValue.insert(path)
-      }
-    }
-    return output
-  }
-
-  /// Returns the promises without what 2.1 has corrected: intervals are narrower, so that less data is needed, and the
-  /// advice to check the images may name the learning rate instead.
-  var withoutCorrectedAdvice: PromisedOutput {
-    var output = self
-    output.values = values.filter { !$0.key.hasSuffix(".next_steps[0].check_images") }
-    let corrected = ["lower", "upper", ".p", ".p_holm", ".patient_variance"]
-    for path in values.keys where path.hasPrefix(".") {
-      if corrected.contains(where: path.hasSuffix) || path.contains(".need.") { output.pathsOfAnyValue.insert(path) }
-    }
-    return output
-  }
-
   /// Returns a line for each value that a later output lacks or has changed.
   /// - Parameter tolerance: the largest difference of numbers, relative to their size or to 1.
   func brokenPromises(in later: PromisedOutput, tolerance: Double = 1e-6) -> [String] {
@@ -89,7 +49,7 @@ struct PromisedOutput {
       guard let new = later.values[path] else { return "\(path) is missing" }
       if let a = Double(old), let b = Double(new), abs(a - b) <= tolerance * max(abs(a), 1) { return nil }
       let isSentence = old.contains(" ") && new.contains(" ")
-      return old == new || isSentence || pathsOfAnyValue.contains(path) ? nil : "\(path) was \(old), and is \(new)"
+      return old == new || isSentence ? nil : "\(path) was \(old), and is \(new)"
     }
     return lines.sorted()
   }

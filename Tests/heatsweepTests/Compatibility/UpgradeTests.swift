@@ -119,6 +119,26 @@ extension EndToEndTests {
       try sandbox.succeed("run", "output")
     }
 
+    @Test func `directory of an unpublished version is refused by its name, and left untouched`() throws {
+      try sandbox.write(Self.study, to: "tiny.yaml")
+      try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 104")
+      func contents() throws -> [String: Data] {
+        // SQLite creates these two files for any reader.
+        try FileManager.default.subpathsOfDirectory(atPath: sandbox.output.path).filter { !$0.contains(/-(wal|shm)$/) }
+          .reduce(into: [:]) { $0[$1] = try? Data(contentsOf: sandbox.file($1)) }
+      }
+
+      let before = try contents()
+      let commands = [
+        "run output", "run tiny.yaml --output output", "run output --retry 0", "status output", "report output",
+        "cancel output 0", "export output --output a.onnx", "predict output .", "merge output output --output both",
+      ]
+      for command in commands {
+        try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), ["is from heatsweep 2.1,"])
+        #expect(try contents() == before, "\(command)")
+      }
+    }
+
     @Test func `launch options of a newer version are not taken for damage`() throws {
       try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 999")
       try sandbox.write(#"{"settings": "of a newer kind"}"#, to: "output/launch-options.json")

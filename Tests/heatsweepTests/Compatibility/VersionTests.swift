@@ -89,7 +89,7 @@ extension EndToEndTests {
     }
 
     @Test(arguments: ["heatsweep", "onnx"])
-    func `model of a newer format is refused`(fileExtension: String) throws {
+    func `model of an unknown format is refused`(fileExtension: String) throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let name = "model.\(fileExtension)"
       try sandbox.succeed("export", "output", "--trial", "0", "--output", name)
@@ -98,11 +98,12 @@ extension EndToEndTests {
       var bytes = try Data(contentsOf: file)
       let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
       let version = try #require(bytes[key.upperBound...].firstRange(of: Data("\(ModelFormat.version)".utf8)))
-      bytes.replaceSubrange(version, with: String(repeating: "9", count: version.count).utf8)
-      try bytes.write(to: file)
-      try expectSingleLineError(
-        try sandbox.start(["predict", name, "."]),
-        ["\(name): is from a newer heatsweep (model format 999)", "upgrade heatsweep"])
+      let messages = [999: "a newer heatsweep (model format 999)", 100: "heatsweep 1.0,", 101: "heatsweep 2.0 or 2.1,"]
+      for (number, message) in messages {
+        bytes.replaceSubrange(version, with: "\(number)".utf8)
+        try bytes.write(to: file)
+        try expectSingleLineError(try sandbox.start(["predict", name, "."]), ["\(name): is from \(message)"])
+      }
     }
 
     /// Returns the numbers in some columns of a table, by the key of their row and their column.

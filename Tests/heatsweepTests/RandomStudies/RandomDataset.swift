@@ -33,7 +33,7 @@ struct RandomDataset {
 
   /// What the column of labels contains.
   enum Labels {
-    case names, numbers, lists
+    case names, numbers
 
     /// Each class is a label of its own, and some images have a rare one too.
     case findings
@@ -138,9 +138,8 @@ struct RandomDataset {
     masks = draw.one(of: [.none, .binary, .binary, .codes, .partial, .soft, .marker])
     draw.some(of: ["group": ["scanner"]], 0.6, into: &data)
     draw.some(of: ["not_shortcuts": ["[age]"]], 0.2, into: &data)
-    if classCount == 2 { labels = draw.one(of: [.names, .names, .numbers, .lists, .findings, .findings]) }
+    if classCount == 2 { labels = draw.one(of: [.names, .names, .numbers, .names, .findings, .findings]) }
     if labels == .numbers { data["label_threshold"] = "0.5" }
-    if labels == .lists { data["single_label"] = "Effusion" }
     guard labels == .findings else { return }
     data["labels"] = draw.one(of: ["all", "[kind1, kind0]", "kind1"])
     draw.some(of: ["blank_labels": ["ignore"], "uncertain_labels": ["negative", "positive"]], 0.5, into: &data)

@@ -66,7 +66,7 @@ import Testing
     // The default fill would also exchange the brightness of the discs.
     if kind.fields.contains(.fill) { mitigation["fill"] = draw.one(of: ["exchange", "noise"]) }
     var arm: YAMLFields = ["name": "arm", "mitigation": "\(mitigation)"]
-    let isProbe = kind == .camVariance || kind == .regionEnsemble || (kind.loss == nil && draw.chance(0.3))
+    let isProbe = kind == .camVariance || kind == .regionEnsemble || (!kind.addsLossTerm && draw.chance(0.3))
     arm["trainable_layers"] = isProbe ? "head" : draw.one(of: ["all", "all", "conv2"])
     let descent = "epochs: 8\nbatch_size: 12\nlearning_rate: 0.01\nlast_layer_init: uniform"
     return """

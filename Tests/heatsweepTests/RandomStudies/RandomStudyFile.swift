@@ -204,7 +204,7 @@ struct RandomStudyFile {
       // Losses are no settings of a linear probe, unless they are quadratic in its weights.
       let suitable = MitigationKind.allCases.filter { kind in
         let needsOtherData = ["group_adjustment", "group_dro", "last_layer_retraining"].contains(kind.name)
-        return !needsOtherData && (!isProbe || kind.loss == nil || kind.hasQuadraticLoss)
+        return !needsOtherData && (!isProbe || !kind.addsLossTerm || kind.effects.contains(.penalizesVariance))
       }
       kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
     }

@@ -314,9 +314,7 @@ final class RandomStudyRun {
     )
     let endpoint = try wait(for: /listening on (\S+)\n/, in: coordinator)
     let key = "keys/workers/attic.key"
-    let earlierTrials = draw.one(of: [
-      0, 1 % records.count, records.count { !$0.trial.isFinal || $0.state != .pruned } - 1,
-    ])
+    let earlierTrials = draw.one(of: [0, 1 % records.count, records.count - 1])
     let first = try ProgramRun(
       [endpoint, key, "first", try CurrentExecutable.buildID(of: ProgramRun.program.path), "\(earlierTrials)"]
         + ["\(draw.fraction())"],

@@ -60,12 +60,13 @@ extension EndToEndTests {
       #expect(try run().log.contains("add `final_trials: 5`"))
       try write(arms: arms)
       let first = try sandbox.start(SmallStudy.run)
-      try eventually("a final trial ends; it wrote: \(first.errors)") { first.errors.contains("final-00 done") }
+      try eventually("a final trial ends; it wrote: \(first.errors)") { first.errors.contains(".final00 done") }
       first.signal(SIGKILL)
       try first.waitForExit()
       let (finals, log) = try run()
       #expect(
-        finals.map(\.trial.arm.name) == ["a", "a", "a", "probe", "b", "b", "b"] && finals.allSatisfy(\.isIncluded))
+        finals.map(\.trial.arm.name).sorted() == ["a", "a", "a", "b", "b", "b", "probe"]
+          && finals.allSatisfy(\.isIncluded))
       #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains("3 seeds"), "\(log)")
     }
 
@@ -73,17 +74,44 @@ extension EndToEndTests {
       try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}")
       let first = try run().finals
       try write(arms: "{name: a, learning_rate: {low: 1e-8, high: 1e-7}}", trials: 4, "final_trials: 4")
-      #expect(try run().finals.prefix(3).map(\.result?.modelDigest) == first.map(\.result?.modelDigest))
-      #expect(sandbox.text("output/logs/trials/e-a-final-00.log").contains("continuing from"))
+      let grown = try run().finals
+      #expect(grown.count == 4 && grown.prefix(3).map(\.result) == first.map(\.result))
       try write(arms: "{name: a, learning_rate: {low: 0.03, high: 0.1}}", trials: 5, "final_trials: 4")
       let last = try run().finals
       #expect(last.allSatisfy { $0.trial.winnerRound == 4 } && last[0].result?.epochs != first[0].result?.epochs)
       #expect(try run().finals == last)
+      #expect(try sandbox.results().values.count { $0["final"] == "true" } == 4)
+    }
+
+    @Test func `final models follow their winner through edits`() throws {
+      let search = "learning_rate: {low: 1e-4, high: 1e-3}"
+      try write(arms: "{name: a, \(search)}", trials: 2, "final_trials: 2")
+      let first = try run().finals.map(\.result)
+      // The final trials of `b` are inserted before the trials of `a`, which are left out.
+      try write(arms: "{name: b, optimizer: sgd, \(search)}", trials: 2, "final_trials: 1")
+      #expect(try run().finals.map(\.trial.arm.name) == ["b"])
+      try write(arms: "{name: renamed, \(search)}", trials: 2, "final_trials: 2")
+      #expect(try run().finals.map(\.result) == first)
+      try write(arms: "{name: renamed, \(search)}", trials: 2, "final_trials: 2\nevaluation: {methods: [gradcam]}")
+      let evaluated = try run().finals
+      #expect(evaluated.map(\.result?.epochs) == first.map(\.?.epochs) && evaluated.allSatisfy { $0.attempts == 2 })
+    }
+
+    @Test func `cancelled arm trains no final trials`() throws {
+      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 60)
+      let first = try sandbox.start(SmallStudy.run)
+      try eventually("a trial ends; it wrote: \(first.errors)") { first.errors.contains(" done in ") }
+      first.signal(SIGKILL)
+      try first.waitForExit()
+      #expect(try StudyDirectory.status(of: sandbox.output).trials.planned == 63)
+      try sandbox.succeed("cancel", "output", "--arm", "a")
+      #expect(try StudyDirectory.status(of: sandbox.output).trials.pending == 0)
     }
 
     @Test func `winner without randomness is trained once`() throws {
       try write(arms: "{name: a, trainable_layers: head, learning_rate: 1e-8, optimizer: {choice: [adamw, lbfgs]}}")
-      #expect(try run().finals.map(\.state) == [.done, .pruned, .pruned])
+      #expect(try run().finals.map(\.state) == [.done])
+      #expect(try sandbox.succeed("status", "output").output.contains("complete, 4/4 trials finished"))
     }
   }
 }

@@ -1,4 +1,7 @@
+import Cluster
+import Coordination
 import Foundation
+import Randomness
 import Studies
 import StudyRuns
 import TestKit
@@ -26,6 +29,46 @@ extension EndToEndTests {
       experiments: [{name: size, scenario: size}]
       \(TinyStudy.lightModel)
       """
+
+    /// Returns the states of the trials about which something was decided, by ID.
+    private func searchStates(in sandbox: StudySandbox) throws -> [String: SearchState] {
+      guard StudyDirectory.containsStudy(sandbox.output) else { return [:] }
+      let decided = try StoredStudy(directory: sandbox.output).trials.filter { $0.searchState != nil }
+      return Dictionary(uniqueKeysWithValues: decided.map { ($0.id, SearchState(of: $0)) })
+    }
+
+    /// With one worker, the trials end in one order, so that all decisions can be repeated.
+    @Test func `search with final trials that is killed at random points ends like an undisturbed one`() throws {
+      let text = Self.text.replacing("trials_per_arm: 12", with: "trials_per_arm: 7\nfinal_trials: 2")
+      let arguments = ["run", "small.yaml", "--output", "output", "--workers", "1"]
+      let undisturbed = try StudySandbox(study: text)
+      try undisturbed.succeed(arguments)
+      let expected = try StudyDirectory(undisturbed.output).records
+      try #require(expected.count == 9 && expected.contains { $0.state == .pruned })
+
+      for seed in 0..<UInt64(isThorough ? 10 : 1) {
+        let sandbox = try StudySandbox(study: text)
+        var random = RandomGenerator(seed: seed)
+        for number in expected.indices where random.uniform() < 0.6 || expected[number].trial.isFinal {
+          let epochCount = random.uniform(below: 7)
+          let run = try sandbox.start(arguments)
+          try eventually("trial \(number) has \(epochCount) epochs; it wrote: \(run.errors)") {
+            guard let trial = (try? StoredStudy(directory: sandbox.output))?.trials.dropFirst(number).first else {
+              return false
+            }
+            return trial.state == .done || (trial.attempts > 0 && trial.epochs.count >= epochCount)
+          }
+          run.signal(SIGKILL)
+          try run.waitForExit()
+          let trials = try StoredStudy(directory: sandbox.output).trials
+          #expect(trials.count == (trials[6].state == .done ? 9 : 7))
+        }
+        try sandbox.succeed(arguments)
+        let records = try StudyDirectory(sandbox.output).records
+        #expect(records.map(\.trial) == expected.map(\.trial))
+        #expect(records.map(\.result?.reproduciblePart) == expected.map(\.result?.reproduciblePart))
+      }
+    }
 
     @Test func `checkpoint that a kill has left beside a result is removed`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
@@ -56,7 +99,7 @@ extension EndToEndTests {
       try #require(Set(rows.map { $0[setting] }).count == 2)
       for record in try StudyDirectory(sandbox.output).records {
         let epoch = try #require(record.result?.selectedEpoch)
-        #expect(record.selectionValue == epoch.score?.value && epoch.robustAccuracy == nil)
+        #expect(record.selectionValue == epoch.score.value && epoch.robustAccuracy == nil)
       }
       let plan = try sandbox.succeed("check", SmallStudy.run[1]).output
       #expect(plan.contains("The search of marker maximizes the validation balanced accuracy."), "\(plan)")
@@ -66,21 +109,21 @@ extension EndToEndTests {
       let sandbox = try StudySandbox(study: Self.text)
       let first = try sandbox.start(SmallStudy.run)
       try eventually("a trial is pruned; it wrote: \(first.errors)") {
-        try SearchState(in: sandbox.output).trials.values.contains { $0.ending != nil && $0.ending != .completed }
+        try searchStates(in: sandbox).values.contains { $0.ending != nil && $0.ending != .completed }
       }
       first.signal(SIGKILL)
       try first.waitForExit()
-      let before = try SearchState(in: sandbox.output)
+      let before = try searchStates(in: sandbox)
       let second = try sandbox.succeed(SmallStudy.run)
 
-      let after = try SearchState(in: sandbox.output)
-      for (id, entry) in before.trials {
-        #expect(after.trials[id]?.values == entry.values)
-        #expect(entry.ending == nil || after.trials[id]?.ending == entry.ending)
+      let after = try searchStates(in: sandbox)
+      for (id, entry) in before {
+        #expect(after[id]?.values == entry.values)
+        #expect(entry.ending == nil || after[id]?.ending == entry.ending)
       }
       let results = try sandbox.results()
       for (id, row) in results {
-        let entry = try #require(after.trials[id])
+        let entry = try #require(after[id])
         #expect(row["learning_rate"].flatMap(Double.init) == entry.values?["learning_rate"]?.number)
         #expect(row["optimizer"] == entry.values?["optimizer"]?.description)
         guard case .pruned(let epoch) = entry.ending else {

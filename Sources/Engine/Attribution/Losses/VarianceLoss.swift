@@ -22,7 +22,6 @@ package struct VarianceLoss: ExplanationLoss {
 
   package var needsInputGradients: Bool { false }
 
-
   package init(method: any ClassActivationMap, layers: [String]) {
     self.method = method
     self.layers = layers
