@@ -126,12 +126,7 @@ let sweep = group(
         logging,
       ]),
     .target(name: "Terminal", dependencies: ["Cluster", "Coordination", "Documents", logging]),
-    .target(
-      name: "Dashboard",
-      dependencies: [
-        "Cluster", "DashboardPage", "Files", .product(name: "NIOCore", package: "swift-nio"),
-        .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-      ]),
+    .target(name: "Dashboard", dependencies: ["CMicroHTTPD", "Cluster", "DashboardPage", "Files", "Processes"]),
     // On its own, since the compiler takes seconds for embedded files.
     .target(
       name: "DashboardPage",
@@ -202,6 +197,7 @@ let system = group(
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
+    .systemLibrary(name: "CMicroHTTPD", providers: [.apt(["libmicrohttpd-dev"])]),
     // Debian: libnifti2-dev.
     .target(
       name: "CNIfTI", cSettings: [.unsafeFlags(["-isystem", "/usr/include/nifti"])],
@@ -396,7 +392,6 @@ let package = Package(
   dependencies: [
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
-    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
     .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
   ],
   targets: images + study + engine + training + sweep + results + support + system + interface + programs + tests,

@@ -98,7 +98,9 @@ import Testing
     let client = try RawHTTPClient(port: server.port)
     client.send(text)
     let answer = try client.read { $0.hasSuffix("\n") }
-    #expect(answer == "" || answer.hasPrefix("HTTP/1.1 4"), "\(answer.prefix(60))")
+    // Other versions of HTTP have a status of their own.
+    let status = text.contains(/HTTP\/[2-9]/) ? "505" : "4"
+    #expect(answer == "" || answer.hasPrefix("HTTP/1.1 \(status)"), "\(answer.prefix(60))")
     try expectWorkingServer()
   }
 
@@ -124,7 +126,8 @@ import Testing
       break
     }
     let answer = try client.read()
-    #expect(answer == "" || answer.hasPrefix("HTTP/1.1 431"), "\(answer.prefix(60))")
+    let status = start == "GET /" ? 414 : 431
+    #expect(answer == "" || answer.hasPrefix("HTTP/1.1 \(status)"), "\(answer.prefix(60))")
     try expectWorkingServer()
   }
 
@@ -136,6 +139,15 @@ import Testing
     client.send([UInt8](repeating: 0x61, count: 8 << 20))
     #expect(try client.read().hasPrefix("HTTP/1.1 404 "))
     try expectWorkingServer()
+  }
+
+  @Test func `input after a request does not reset the connection`() throws {
+    defer { server.close() }
+    let client = try RawHTTPClient(port: server.port)
+    let request = "GET \(authorized("/")) HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
+    let isSent = client.send(request + String(repeating: "a", count: 8 << 20))
+    #expect(isSent)
+    #expect(try client.read().hasSuffix(get("/").body))
   }
 
   @Test func `child process does not keep the port in use`() throws {

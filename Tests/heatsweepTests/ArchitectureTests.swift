@@ -100,7 +100,7 @@ struct ArchitectureTests {
     for name in try ["heatsweep"] + Self.modules().keys {
       #expect(sizes[name, default: 0] > 0, "\(name)")
     }
-    // The program does not use this module of SwiftNIO, so that the progress would never reach 100 %.
-    #expect(sizes["NIOWebSocket"] == nil)
+    // The program does not use this module of SwiftProtobuf, so that the progress would never reach 100 %.
+    #expect(sizes["SwiftProtobufPluginLibrary"] == nil)
   }
 }

@@ -114,6 +114,7 @@ yaml.h libyaml-dev
 expat.h libexpat1-dev
 nifti/nifti1.h libnifti2-dev
 curl/curl.h libcurl4-openssl-dev
+microhttpd.h libmicrohttpd-dev
 LIBRARIES
   )
   [[ -n $missing ]] || return 0

@@ -2,7 +2,6 @@ import Cluster
 import DashboardPage
 import Files
 import Foundation
-import NIOCore
 import Synchronization
 
 /// A page that the server shows instead of the dashboard, and that sends changes back.
@@ -46,7 +45,6 @@ final class DashboardHub {
   /// The maximum number of bytes of a log that are sent. It is small enough to be read on the event loop.
   private static let maxLogBytes = 64 << 10
 
-  private let eventLoop: any EventLoop
   private let viewerCount: ViewerCount
 
   /// The state of the study; `nil` until a study is opened.
@@ -56,20 +54,22 @@ final class DashboardHub {
   var reportStyle = ""
   var logs: StudyLogs?
   var page: EditablePage?
-  private var connections: [ClientConnection] = []
+  private(set) var connections: [ClientConnection] = []
 
   /// The number of updates that were sent, from 1: clients with a lower number get the state again.
   private(set) var updateNumber = 1
 
-  private var lastUpdate = NIODeadline.now()
-  private var isUpdateScheduled = false
-  private var encodedState = (updateNumber: 0, event: ByteBuffer())
+  private var lastUpdate = SuspendingClock.now
 
-  /// A promise that is fulfilled when the final state is sent; `nil` before `finish`.
-  private var completion: EventLoopPromise<Void>?
+  /// The time at which changes are sent; `nil` if there are none.
+  private var nextUpdate: SuspendingClock.Instant?
 
-  init(on eventLoop: any EventLoop, viewerCount: ViewerCount) {
-    self.eventLoop = eventLoop
+  private var encodedState = (updateNumber: 0, event: Data())
+
+  /// The time limit for sending the final state; `nil` before `finish`.
+  private(set) var finishDeadline: SuspendingClock.Instant?
+
+  init(viewerCount: ViewerCount) {
     self.viewerCount = viewerCount
   }
 
@@ -77,64 +77,64 @@ final class DashboardHub {
     // An update without changes shows that a running study is alive. One that has ended would resend its report.
     if case .trials([]) = update, state?.runState != .running { return }
     state?.apply(update)
-    guard !isUpdateScheduled else { return }
-    isUpdateScheduled = true
-    eventLoop.assumeIsolated().scheduleTask(deadline: lastUpdate + updateInterval) {
-      // `finish` may have sent it.
-      if self.isUpdateScheduled { self.sendUpdate() }
-    }
+    nextUpdate = lastUpdate + updateInterval
   }
 
   /// The minimum time between updates. States of several megabytes are sent less often.
-  private var updateInterval: TimeAmount {
-    let megabytes = encodedState.event.readableBytes >> 20
-    return .milliseconds(Int64(250 * max(1, megabytes)))
+  private var updateInterval: Duration {
+    let megabytes = encodedState.event.count >> 20
+    return .milliseconds(250 * max(1, megabytes))
   }
 
-  private func sendUpdate() {
-    isUpdateScheduled = false
-    lastUpdate = .now()
-    updateNumber += 1
+  /// The time at which `advance` is due even without input; `nil` if there is none.
+  var nextDeadline: SuspendingClock.Instant? {
+    (connections.map(\.deadline) + [nextUpdate, finishDeadline].compactMap(\.self)).min()
+  }
+
+  /// Starts to send an update that is due, and enforces the time limits of clients.
+  func advance() {
+    if let time = nextUpdate, time <= .now {
+      nextUpdate = nil
+      lastUpdate = .now
+      updateNumber += 1
+    }
     for connection in connections {
-      connection.sendState()
+      connection.advance()
     }
   }
 
   /// The state as a server-sent event, encoded only if a client needs it.
-  func event() -> ByteBuffer {
+  func event() -> Data {
     if encodedState.updateNumber != updateNumber, let json = try? state?.json() {
-      var event = ByteBuffer(string: "data: ")
-      event.writeBytes(json)
-      event.writeString("\n\n")
-      encodedState = (updateNumber, event)
+      encodedState = (updateNumber, Data("data: ".utf8) + json + Data("\n\n".utf8))
     }
     return encodedState.event
   }
 
   /// Sends the final state to all clients, for at most a few seconds.
-  func finish() -> EventLoopFuture<Void> {
-    sendUpdate()
-    let completion = eventLoop.makePromise(of: Void.self)
-    self.completion = completion
-    eventLoop.scheduleTask(in: .seconds(5)) { completion.succeed() }
-    finishIfAllIsSent()
-    return completion.futureResult
+  func finish() {
+    nextUpdate = .now
+    advance()
+    finishDeadline = .now + .seconds(5)
   }
 
-  func finishIfAllIsSent() {
-    if !connections.contains(where: \.isWriting) { completion?.succeed() }
+  var isFinished: Bool {
+    guard let finishDeadline else { return false }
+    return finishDeadline <= .now || !connections.contains(where: \.isWriting)
   }
 
-  func accept(_ channel: any Channel) throws {
+  /// Adds a new connection of libmicrohttpd.
+  func accept(_ handle: OpaquePointer) -> ClientConnection {
     let pending = connections.filter { !$0.hasAccess }
     if pending.count >= Self.maxPendingConnections { pending.first?.close() }
-    connections.append(try ClientConnection(channel, hub: self))
+    let connection = ClientConnection(handle, hub: self)
+    connections.append(connection)
+    return connection
   }
 
   func remove(_ connection: ClientConnection) {
     connections.removeAll { $0 === connection }
     viewersChanged()
-    finishIfAllIsSent()
   }
 
   var hasRoom: Bool { connections.count(where: \.hasAccess) < Self.maxClients }

@@ -1,5 +1,4 @@
 import Foundation
-import NIOHTTP1
 
 package struct HTTPRequest {
   var method: String
@@ -16,16 +15,7 @@ package struct HTTPRequest {
     self.headers = headers
   }
 
-  /// Rejects requests with a body, since the page never sends any.
-  init(_ head: HTTPRequestHead) throws(HTTPError) {
-    self.init(method: head.method.rawValue, target: head.uri)
-    for (name, value) in head.headers {
-      headers[name.lowercased(), default: []].append(value)
-    }
-    guard headers["transfer-encoding"] == nil, headers["content-length", default: ["0"]] == ["0"] else {
-      throw HTTPError(status: 413, reason: "request bodies are not supported")
-    }
-  }
+  var hasBody: Bool { headers["transfer-encoding"] != nil || headers["content-length", default: ["0"]] != ["0"] }
 }
 
 /// The reason why a request is rejected, sent as an error status and one line of text.
@@ -55,17 +45,14 @@ struct HTTPResponse {
 
   static let notReady = plainText(503, "the study is loading; try again in a moment")
 
-  var head: HTTPResponseHead {
+  /// The fields except for the date, the length and `Connection: close`, which libmicrohttpd adds.
+  var allHeaders: [(key: String, value: String)] {
     // These headers forbid caching, MIME sniffing, referrers, and embedding by other sites.
-    var fields = [
+    let fields = [
       "content-type": contentType, "cache-control": "no-store", "x-content-type-options": "nosniff",
       "referrer-policy": "no-referrer", "cross-origin-resource-policy": "same-origin",
-      "content-security-policy": "default-src 'none'", "connection": "close",
+      "content-security-policy": "default-src 'none'",
     ]
-    fields["content-length"] = body.map { "\($0.count)" }
-    fields.merge(headers) { $1 }
-    let sortedFields = fields.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    return HTTPResponseHead(
-      version: .http1_1, status: HTTPResponseStatus(statusCode: status), headers: HTTPHeaders(sortedFields))
+    return fields.merging(headers) { $1 }.sorted { $0.key < $1.key }
   }
 }
