@@ -108,7 +108,7 @@ extension InputNormalization {
 
   package var metadata: [String: String] {
     var metadata = ["mean": "\(mean)", "std": "\(standardDeviation)"]
-    metadata["channels"] = order?.rawValue
+    if channelOrder != .rgb { metadata["channels"] = channelOrder.rawValue }
     return metadata
   }
 

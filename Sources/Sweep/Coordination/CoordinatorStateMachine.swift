@@ -1,3 +1,5 @@
+import Foundation
+
 /// The coordinator's protocol logic as a pure state machine, without socket, clock and disk.
 ///
 /// A trial is pending, leased (assigned to a worker), running (confirmed by the worker), then done.

@@ -132,7 +132,7 @@ package struct ArmContext {
 }
 
 /// The order in which training images are drawn, and a loss that adapts their weights from step to step.
-package protocol Reweighting {
+package protocol Reweighting: Sendable {
   /// Returns the indices of the images of an epoch: as many as there are training images, perhaps with repetitions.
   func order(using random: inout RandomGenerator) -> [Int]
 

@@ -141,6 +141,7 @@ extension RandomDataset {
       case .numbers: columns[1].1 = ["0.2", "0.9"][scan.classIndex]
       case .findings:
         columns[1].1 = scan.patient < 2 ? ["", "n/a"][scan.patient] : columns[1].1 + (scan.patient < 6 ? "|rare" : "")
+      }
       let round = scan.patient / classCount
       let scanner = (scan.classIndex == 0) != (round % 4 == 3) ? "old" : "new"
       if data["split"] == "{folds: round}" { columns.append(("round", "\(round % 3)")) }

@@ -1,5 +1,6 @@
 import Autodiff
 import Images
+import Kernels
 import Models
 import Networks
 

@@ -35,7 +35,7 @@ struct SampledValue: SweepValue {
   private static func removingUnusedFields(of mitigation: Expansion<Self>, at path: String) -> Expansion<Self> {
     let typeName = mitigation.field.node[entry: "type"]?.text
     guard let type = typeName.flatMap(MitigationKind.init(rawValue:)) else { return mitigation }
-    let unused = MitigationSettings.Field.allCases.filter { $0.reasonForNoEffect(on: type) != nil }.map(\.rawValue)
+    let unused = MitigationField.allCases.filter { !type.fields.contains($0) }.map(\.rawValue)
     let unusedPaths = unused.map { "\(path).\($0)" }
     return Expansion(
       field: mitigation.field.removingEntries(named: unused),
