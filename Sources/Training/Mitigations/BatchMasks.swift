@@ -77,9 +77,8 @@ package struct BatchMasks {
     case .regionFractions(let geometry):
       let regions = MaskRegions(masks.images.format)
       let downsampling = AreaDownsampling(geometry)
-      let fractions = indices.enumerated().flatMap { position, image in
-        regions.fractions(of: augmented?.mask(of: position) ?? masks.images.mask(of: image), downsampling)
-      }
+      let masked = augmented ?? masks.maskedImages(masks.sources(of: indices))
+      let fractions = indices.indices.flatMap { regions.fractions(of: masked.mask(of: $0), downsampling) }
       return Value(
         [indices.count, geometry.rows.cellCount, geometry.columns.cellCount, 1 + regions.count], Buffer(fractions))
     }

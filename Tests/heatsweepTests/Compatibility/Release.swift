@@ -11,7 +11,7 @@ enum Release: String, CaseIterable {
 
   var trainingVersion: Int {
     switch self {
-    case .version3: 3
+    case .version3: 4
     }
   }
 }

@@ -90,8 +90,9 @@ package struct PatientFinder: Sendable {
     for field in fields where field.distinctValues.count >= minPatients && !field.hasOtherMeaning {
       let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
         .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
+      let matchedCount = field.values.count { $0 != nil }
       // A value that a third of the images have is a prefix such as `IMG`.
-      guard groups.allSatisfy({ 3 * $0.count < field.values.count { $0 != nil } }) else { continue }
+      guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { continue }
       if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
       if field.hasIdentifiers, areCounted(groups) { return (field, .counter) }
     }

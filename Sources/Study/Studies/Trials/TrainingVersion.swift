@@ -3,5 +3,5 @@
 /// Results of different versions are not comparable. This version is independent of the `StoreFormat`.
 package enum TrainingVersion {
   /// Incremented whenever a change alters a study's results, apart from rounding. `VersionTests` notices most cases.
-  package static let current = 3
+  package static let current = 4
 }

@@ -63,10 +63,11 @@ package struct TrialImages: Sendable {
   /// Returns the masks that a mitigation uses for the training images.
   /// - Parameter seed: the seed of the experiment's images.
   package func masks(for mitigation: MitigationSettings, seed: UInt64) -> MitigationMasks {
-    MitigationMasks(
+    // Regions may have been predicted for another mitigation of the arm, which must not change the masks of this one.
+    let predicted = mitigation.takesPredictedRegions ? predictedRegions[mitigation.maskFraction] : nil
+    return MitigationMasks(
       mitigation.mask, ofTrainingImagesIn: sets, fraction: mitigation.maskFraction,
-      negatives: mitigation.type.negativeMask, predicted: predictedRegions[mitigation.maskFraction], seed: seed,
-      cache: maskCache)
+      negatives: mitigation.type.negativeMask, predicted: predicted, seed: seed, cache: maskCache)
   }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
