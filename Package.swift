@@ -400,9 +400,9 @@ let package = Package(
 )
 
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
-// since they loop over pixels, tensors, rows or simulated events. Such loops do not belong in other modules.
+// since they loop over pixels, tensors, observations or trials. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
+  "Attribution", "Autodiff", "Coordination", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
   "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",

@@ -42,10 +42,6 @@ import TrialTestKit
     #expect(StudySamples.failure(search)?.contains("pruner: applies to no arm") == true)
   }
 
-  @Test func `earlier name of a scenario is refused with the new one`() {
-    #expect(StudySamples.failure(text("").replacing("corner", with: "marker"))?.contains("`scenario: tag`") == true)
-  }
-
   @Test(arguments: ["", "optimizer: lbfgs"])
   func `linear probe ignores a grid that is meant for other arms`(optimizer: String) throws {
     let study = try study("{name: sgd, optimizer: sgd}", settings: "\(Self.frozen)\n\(optimizer)\nepochs: [1, 2]")

@@ -42,7 +42,6 @@ import TrialTestKit
       "mitigation: `recommended` is background_exchange",
     ]
     #expect(DataChoices(of: experiment)?.lines == expected)
-    let images = try #require(experiment.source.customDataset).load(from: DatasetStore()).sets.training
     #expect(experiment.evaluates(.swapAccuracy))
   }
 

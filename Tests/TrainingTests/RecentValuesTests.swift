@@ -6,7 +6,7 @@ import Training
   @Test(arguments: 0..<UInt64(20))
   func `values of the last two trials are kept, and at most twice as many as one has used`(seed: UInt64) {
     var random = RandomGenerator(seed: seed)
-    var cache = RecentValues<Int>()
+    var cache = RecentValues<Int>(trialCount: 2)
     var previous: [Int] = []
     var maxCount = 0
     for _ in 0..<30 {

@@ -200,7 +200,7 @@ extension EndToEndTests {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n", tinyStudy: TinyStudy.text)
       try FileManager.default.createDirectory(at: sandbox.output, withIntermediateDirectories: true)
       let sweep = String(UUID().uuidString.lowercased().prefix(13))
-      try Data(#"{"sweepID":"\#(sweep)"}"#.utf8).write(to: sandbox.file("launch.json"))
+      try Data(#"{"studyID":"\#(sweep)"}"#.utf8).write(to: sandbox.file("launch.json"))
       var status = stat()
       stat(sandbox.file("launch.json").path, &status)
       // A non-empty directory cannot be replaced by a file.

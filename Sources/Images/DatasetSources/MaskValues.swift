@@ -35,12 +35,6 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to infer it from the masks.
   package var areSoft: Bool?
 
-  private enum CodingKeys: String, CodingKey {
-    case relevant, valuesByRegionName, marksIrrelevantRegion, labels, colors, areSoft
-    case irrelevant = "marker"
-    case irrelevantBoxValue = "ignoredValue"
-  }
-
   /// Creates the default: every value except 0 stands for the relevant region.
   package init() {}
 

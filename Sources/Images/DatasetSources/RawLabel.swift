@@ -25,11 +25,6 @@ package struct RawLabel: Codable, Sendable, Equatable {
 
   package let outcome: Outcome
 
-  private enum CodingKeys: String, CodingKey {
-    case text, count
-    case outcome = "fate"  // The key in stored studies.
-  }
-
   /// Counts the values in the label column.
   /// - Parameter missing: the labels that stand for missing values.
   static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [RawLabel] {

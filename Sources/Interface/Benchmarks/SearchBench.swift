@@ -12,7 +12,8 @@ struct BenchSearchCommand: ParsableCommand {
     commandName: "search", abstract: "Measure the decisions of a search with 100 and with 10,000 trials.",
     discussion: """
       Prints the median time of a decision, including its durable storage. The pruner decides about the last trials, \
-      after all others have reported their values. The Bayesian sampler chooses the values of the first trials.
+      after all others have reported their values. The Bayesian sampler chooses the values of the first trials, \
+      before there are any results.
       """)
 
   private static let measuredCount = 40
@@ -41,6 +42,7 @@ struct BenchSearchCommand: ParsableCommand {
     defer { withExtendedLifetime(directory) {} }
     let text = """
       name: search
+      images: {training: 32, validation: 8, test: 8}
       epochs: 9
       lr_schedule: constant
       learning_rate: {low: 1e-5, high: 1e-2}

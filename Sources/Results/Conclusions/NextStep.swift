@@ -119,7 +119,7 @@ extension Evidence {
   }
 
   var hasMitigation: Bool {
-    experiment.settings.alternatives.contains { !$0.mitigationsExceptGroupAdjustment.isEmpty }
+    experiment.settings.alternatives.contains { !$0.mitigationsExceptLogitOffsets.isEmpty }
   }
 
   private func isAboveChance(_ arm: ArmAnalysis) -> Bool {

@@ -179,3 +179,19 @@ extension ClassifierPredictions {
       logits: decisions.flatMap(\.logits))
   }
 }
+
+extension ClassifierPredictions {
+  /// Returns the accuracy on all observations or on those of one class; `nil` if there are none.
+  package func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
+    let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
+      if let onlyClass, trueClass != onlyClass { return nil }
+      return trueClass == predicted ? 1 : 0
+    }
+    return LinearizedMetric(meanOf: outcomes, strata: strata)
+  }
+
+  /// Returns consecutive numbers for the observations, which stand for their patients if those are unknown.
+  package func observationNumbers(from first: Int) -> [Int] {
+    Array(first..<first + trueClasses.count)
+  }
+}

@@ -254,7 +254,11 @@ package struct CoordinatorStateMachine: Sendable {
   private mutating func add(_ addition: TrialAddition) {
     var addition = addition
     // The next run continues the trials that the time limit has cancelled, and their results may call for other trials.
-    if exceededStudyLimit != nil { addition.trials = [] }
+    if let reason = exceededStudyLimit.map(CancellationCause.studyTimeLimit)?.description,
+      trials.contains(where: { $0.stored.failureReason == reason })
+    {
+      addition.trials = []
+    }
     for plan in addition.trials {
       precondition(plan.number == trials.count, "trials are numbered 0, 1, 2, ...")
       var trial = ScheduledTrial(stored: StoredTrial(plan))
@@ -266,6 +270,7 @@ package struct CoordinatorStateMachine: Sendable {
     upcomingCount = addition.upcomingCount
     actions.changes.append(.added(addition))
     emit(.added(addition))
+    checkStudyTime()
   }
 
   /// Stops waiting for a worker of the previous coordinator to reconnect.

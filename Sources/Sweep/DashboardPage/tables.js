@@ -191,8 +191,9 @@ const drawTrials = () => {
     setText(row.time, isNumber(trial.seconds) ? formatDuration(trial.seconds) : "");
   }
   trialRows.arrange(sortedTrialNumbers(trials, workerOf));
+  // The list has a limit, and lacks the final trials of searches that have not ended.
   const planned = status?.trials.planned ?? trials.length;
-  setText(byID("trial-count"), String(planned) + (planned > trials.length ? `, the first ${trials.length} listed` : ""));
+  setText(byID("trial-count"), String(planned) + (planned > trials.length ? `, ${trials.length} listed` : ""));
   failureRows.keep(failures.map((trial) => trial.number));
   for (const trial of failures) {
     const row = failureRows.get(trial.number);

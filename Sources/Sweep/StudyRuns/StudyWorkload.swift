@@ -13,7 +13,7 @@ final class StudyWorkload: Workload {
   /// Computing the leaderboard of a search is throttled if it takes longer than this, since it blocks the coordinator.
   private static let throttleThreshold = Duration.milliseconds(250)
 
-  /// What the scheduler needs to know about the trials. It is apart from the search, whose sampler may take long.
+  /// What the scheduler needs to know about the trials to choose their workers.
   private struct Placement {
     /// The experiment and the replicate of each trial, by number.
     var pairKeys: [String] = []
@@ -81,12 +81,14 @@ final class StudyWorkload: Workload {
   }
 
   func didEnd(_ ended: StoredTrial) throws -> TrialAddition? {
-    let previous = search.withLock { $0.records[ended.number] }
-    // A retried trial that ends without a result keeps its earlier one, which the coordinator has not loaded.
-    let keepsResult = ended.result == nil && previous.result != nil && !ended.needsEvaluation
-    let record = keepsResult ? previous : record(of: previous.trial, ended)
-    guard search.withLock({ $0.end(record) }), record.trial.experiment.finalTrials != nil else { return nil }
-    return try addFinalTrials(of: [record.trial.armID])
+    let isLastOfSearch = search.withLock { search in
+      let previous = search.records[ended.number]
+      // A retried trial that ends without a result keeps its earlier one, which the coordinator has not loaded.
+      let keepsResult = ended.result == nil && previous.result != nil && !ended.needsEvaluation
+      return search.end(keepsResult ? previous : record(of: previous.trial, ended))
+    }
+    let trial = trial(ended.number)
+    return isLastOfSearch && trial.experiment.finalTrials != nil ? try addFinalTrials(of: [trial.armID]) : nil
   }
 
   /// Returns the record of a trial as a search needs it.

@@ -7,6 +7,11 @@ import Studies
 /// The conversion between the trials of a study and their serialized form, which is opaque to the coordinator.
 extension Sweep {
   init(_ study: Study, text: String, trials: [Trial]) throws {
+    // The IDs of final trials are checked now, and not after their search.
+    let lastFinals = trials.uniqued(by: \.armID).compactMap { study.finalTrials(repeating: $0).last }
+    if let trial = lastFinals.first(where: { !$0.id.isSafeFileName }) {
+      throw HeatsweepError("trial ID '\(trial.id)' is too long for a file name; shorten the name of its experiment")
+    }
     let planned = try parallelMap(trials.count) { try PlannedTrial(trials[$0]) }
     try self.init(
       name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),

@@ -8,14 +8,6 @@ struct GroupAdjustment: Mitigation {
   /// is added to each combination would do so too, but would make every rare group speak for the smallest class.
   private static let smoothing = 0.01
 
-  func conflict(with arm: ArmContext) -> String? {
-    guard arm.classificationLoss == "mse" else { return nil }
-    return """
-      `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: mse`; \
-      set `classification_loss: cross_entropy`
-      """
-  }
-
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of
   /// the classes, and so suit any class weights.
   func logitOffsets(of images: ImageDataset) -> [[Float]]? {
@@ -34,6 +26,14 @@ struct GroupAdjustment: Mitigation {
       return frequencies.map { Float(log((1 - Self.smoothing) * ($0 ?? mean) / mean + Self.smoothing)) }
     }
     return images.groupIndices.map { byGroup[$0] }
+  }
+}
+
+extension [MitigationSettings] {
+  /// Returns what is added to the logits of held-out images in the calibration, images x classes; empty for nothing.
+  /// Without these offsets, the threshold of a model that ignores the groups would favor the frequent subgroups.
+  package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
+    usesGroups(of: images.format) ? GroupAdjustment().logitOffsets(of: images) ?? [] : []
   }
 }
 

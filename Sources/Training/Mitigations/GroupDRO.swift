@@ -18,7 +18,7 @@ struct GroupDRO: Mitigation {
       return "`group_dro` and `\(other.type.name)` would correct the groups twice; remove one"
     }
     if arm.listsClassWeights { return "`group_dro` weights the classes itself; remove `class_weights`" }
-    return arm.classificationLoss == "cross_entropy" ? nil : "`group_dro` needs `classification_loss: cross_entropy`"
+    return arm.hasCrossEntropy ? nil : "`group_dro` needs `classification_loss: cross_entropy`"
   }
 
   func reweighting(of images: ImageDataset) -> (any Reweighting)? {

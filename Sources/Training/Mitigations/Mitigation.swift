@@ -98,12 +98,6 @@ extension [MitigationSettings] {
     contains { $0.type.requirement == .groups || ($0.type.requirement == .counterexamples && format.hasGroupColumn) }
   }
 
-  /// Returns what is added to the logits of held-out images in the calibration, images x classes; empty for nothing.
-  /// Without these offsets, the threshold of a model that ignores the groups would favor the frequent subgroups.
-  package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
-    usesGroups(of: images.format) ? GroupAdjustment().logitOffsets(of: images) ?? [] : []
-  }
-
   /// Returns the sum of the mitigations' `logitOffsets`, images x classes; empty if none has any.
   package func logitOffsets(of images: ImageDataset) -> [[Float]] {
     let all = compactMap { $0.implementation.logitOffsets(of: images) }
@@ -119,8 +113,8 @@ package struct ArmContext {
   package var isPretrained = false
   package var isLinearProbe = false
 
-  /// The value of the field `classification_loss`, such as `cross_entropy`.
-  package var classificationLoss = ""
+  /// Whether the `classification_loss` is the softmax cross-entropy.
+  package var hasCrossEntropy = true
 
   /// Whether the field `class_weights` lists a weight for each class.
   package var listsClassWeights = false
@@ -254,8 +248,8 @@ package protocol RetrainableModel {
   /// validation patients; `nil` if it has neither.
   var counterexamples: ImageSets? { get }
 
-  /// Replaces the head by one that is trained from random weights, while all other layers are frozen. Each step of AdamW
-  /// sees all images, with balanced class weights.
+  /// Replaces the head by one that is trained from random weights, while all other layers are frozen. Each step of
+  /// AdamW sees all images, with balanced class weights.
   /// - Parameter images: a selection from the dataset, such as `counterexamples`.
   mutating func retrainHead(on images: ImageSets, steps: Int, learningRate: Double, weightDecay: Double) throws
 

@@ -3,8 +3,8 @@ import Registry
 
 /// A type of mitigation: all that study files, the trainer and reports know about it, and how its hooks are created.
 ///
-/// Each type is declared in the file of its `Mitigation`, and listed in `builtIn`. Other code asks for its properties,
-/// and never for its name.
+/// Each type is declared in the file of its `Mitigation`, and listed in `builtIn`. The trainer and the analysis ask
+/// for its properties, and never compare it with a particular type.
 package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The types that the program adds.
   package static let registry = Registry<MitigationKind>()

@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Files
 import Foundation
 import Networks
 import SQLite
@@ -137,6 +138,9 @@ extension EndToEndTests {
         try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), ["is from heatsweep 2.1,"])
         #expect(try contents() == before, "\(command)")
       }
+      try sandbox.file("data").makeDirectory()
+      try #require(symlink("/usr", sandbox.file("data/cached").path) == 0)
+      try expectSingleLineError(try sandbox.start(["run", "output"]), ["is from heatsweep 2.1,"])
     }
 
     @Test func `launch options of a newer version are not taken for damage`() throws {

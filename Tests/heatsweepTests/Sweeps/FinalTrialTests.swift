@@ -97,6 +97,20 @@ extension EndToEndTests {
       #expect(evaluated.map(\.result?.epochs) == first.map(\.?.epochs) && evaluated.allSatisfy { $0.attempts == 2 })
     }
 
+    @Test func `final trials without a result are dropped if their search continues`() throws {
+      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 2, "final_trials: 1")
+      _ = try run()
+      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 2, "final_trials: 2")
+      let (finals, log) = try run()
+      #expect(log.contains("4 trials, 1 new"), "\(log)")
+      let number = try #require(finals.last).trial.number
+      try sandbox.rewriteStore(
+        "DELETE FROM result WHERE trial = \(number); UPDATE trial SET state = 'pending' WHERE number = \(number)")
+      try sandbox.succeed("cancel", "output", "\(number)")
+      try write(arms: "{name: a, learning_rate: {low: 0.03, high: 0.1}}", trials: 3, "final_trials: 2")
+      #expect(try run().finals.map(\.state) == [.done, .done])
+    }
+
     @Test func `cancelled arm trains no final trials`() throws {
       try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 60)
       let first = try sandbox.start(SmallStudy.run)

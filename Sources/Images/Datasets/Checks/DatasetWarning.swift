@@ -10,7 +10,8 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   package private(set) var details: String?
 
   /// The `SensitiveText.nameRanges` of `problem` and of `details`.
-  private var nameRanges: [[Range<Int>]]
+  private var problemNames: [Range<Int>]
+  private var detailNames: [Range<Int>]
 
   package var text: String { details.map { "\(problem) \($0)" } ?? problem }
 
@@ -35,27 +36,25 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   ) {
     self.problem = problem.text
     self.details = details?.text
-    nameRanges = [problem.nameRanges, details?.nameRanges ?? []]
+    problemNames = problem.nameRanges
+    detailNames = details?.nameRanges ?? []
     self.canOverturnConclusion = canOverturnConclusion
     self.testSetBias = testSetBias
   }
 
   /// The `text` with its names marked.
   package var message: SensitiveText {
-    let start = marked(problem, nameRanges.first)
-    return details.map { "\(start) \(marked($0, nameRanges.last))" } ?? start
+    let start = SensitiveText(problem, nameRanges: problemNames)
+    return details.map { "\(start) \(SensitiveText($0, nameRanges: detailNames))" } ?? start
   }
 
   /// Returns the warning with another text in place of each name or list of names of patients and files.
   package func replacingNames(with replacement: (String) -> String) -> DatasetWarning {
     var warning = self
-    warning.problem = marked(problem, nameRanges.first).replacingNames(with: replacement)
-    warning.details = details.map { marked($0, nameRanges.last).replacingNames(with: replacement) }
-    warning.nameRanges = [[], []]
+    warning.problem = SensitiveText(problem, nameRanges: problemNames).replacingNames(with: replacement)
+    warning.details = details.map { SensitiveText($0, nameRanges: detailNames).replacingNames(with: replacement) }
+    warning.problemNames = []
+    warning.detailNames = []
     return warning
-  }
-
-  private func marked(_ text: String, _ ranges: [Range<Int>]?) -> SensitiveText {
-    SensitiveText(text, nameRanges: ranges ?? [])
   }
 }

@@ -8,7 +8,7 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   case size
 
   /// The paper's experiment 2: bodies of one size, and a white tag in the corner of each male's image.
-  /// Output directories store it under its name in version 1.0.
+  /// Its raw value seeds the images, so that another one would change all results.
   case tag = "marker"
 
   /// An extreme shortcut: a white box in a different corner for each class.

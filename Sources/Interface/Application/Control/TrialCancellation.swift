@@ -23,7 +23,7 @@ package enum TrialCancellation {
     let study = try StudyDirectory.readShowingProgress(at: directory)
     try cancel(selectedTrials(of: study), of: study, through: control)
     // If that has ended a search, its winner now has final trials.
-    guard case .arm(let arm) = self, study.study.experiments.contains(where: { $0.finalTrials != nil }) else { return }
+    guard case .arm(let arm) = self, study.hasFinalTrials else { return }
     let finals = try StudyDirectory(directory).unfinishedTrials(of: arm)
     if !finals.isEmpty { try cancel(finals, of: study, through: control) }
   }
@@ -37,6 +37,7 @@ package enum TrialCancellation {
       try withExtendedLifetime(StudyStore.lock(directory)) {
         let store = try StudyStore(directory: directory, sweep: study.stored.sweep)
         try store.cancel(selected.map(\.number))
+        guard study.hasFinalTrials else { return }
         try StudyRun(storedIn: directory, datasets: DatasetStore()).addFinalTrials(to: store)
       }
     }
@@ -74,6 +75,8 @@ package enum TrialCancellation {
 }
 
 extension StudyDirectory {
+  fileprivate var hasFinalTrials: Bool { study.experiments.contains { $0.finalTrials != nil } }
+
   fileprivate func unfinishedTrials(of arm: String) -> [StoredTrial] {
     stored.trials.filter { !$0.state.isFinal && allRecords[$0.number].trial.arm.name == arm }
   }

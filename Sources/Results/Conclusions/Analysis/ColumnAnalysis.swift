@@ -193,7 +193,7 @@ extension ColumnAnalysis.Adjustment {
   /// Fails if no arm without an adjustment has models.
   fileprivate init?(_ arm: ArmAnalysis, for column: ScreenedColumn, in experiment: ExperimentAnalysis) {
     let others = experiment.arms.filter { !$0.settings.alwaysAdjustsForGroups && !$0.included.isEmpty }
-    let alike = others.filter { $0.settings.mitigations == arm.settings.mitigationsExceptGroupAdjustment }
+    let alike = others.filter { $0.settings.mitigations == arm.settings.mitigationsExceptLogitOffsets }
 
     func distance(to other: ArmAnalysis) -> Int {
       ArmSetting.all.count { !arm.settings.hasSame($0, as: other.settings) }

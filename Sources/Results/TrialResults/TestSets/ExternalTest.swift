@@ -7,12 +7,6 @@ import Studies
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
 /// decision.
 package struct ExternalTest: Codable, Sendable, Equatable {
-  private enum CodingKeys: String, CodingKey {
-    case name, dataset, imageCounts, metrics, predictions, regionOverlaps, regionExamples, modelDigests, unusableFiles
-    case choices
-    case warnings = "omissions"
-  }
-
   package var name: String
 
   /// The location of the images, on which later models are tested too.

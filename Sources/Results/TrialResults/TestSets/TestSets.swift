@@ -128,7 +128,7 @@ package struct TestSets: Sendable {
     else { return nil }
     let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
     let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
-    let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
+    let patients = images.patients.isEmpty ? predictions.observationNumbers(from: first) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
       patientPredictions: result.patientPredictions
@@ -274,13 +274,13 @@ extension TestSets {
     var scores = ModelScores(byReplicate: [:], foldCount: trial?.experiment.source.foldCount, patientCount: 0)
     scores.areDeterministic = trial?.arm.isDeterministic == true
     scores.areStable = trial?.isStable(in: metric) == true
-    var classes: [Int: [Int: Int]] = [:]
+    var patients = PatientCounts()
     for record in records {
       scores.byReplicate[record.trial.replicate] = Self.mean(
-        over: tested(record, scope: metric.scope).compactMap(select), addingPatientsTo: &classes
+        over: tested(record, scope: metric.scope).compactMap(select), addingPatientsTo: &patients
       ) { linearize(record, $0) }
     }
-    scores.describe(metric, patientsByClass: classes)
+    scores.describe(metric, measuredOn: patients)
     return scores
   }
 
@@ -289,28 +289,23 @@ extension TestSets {
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
     let sets = tested(meanOf: records, scope: metric.scope)
-    var classes: [Int: [Int: Int]] = [:]
-    scores.byReplicate[0] = Self.mean(over: sets, addingPatientsTo: &classes) {
+    var patients = PatientCounts()
+    scores.byReplicate[0] = Self.mean(over: sets, addingPatientsTo: &patients) {
       $0.predictions.linearized(metric.quantity)
     }
-    scores.describe(
-      metric, patientsByClass: classes)
+    scores.describe(metric, measuredOn: patients)
     return scores
   }
 
   /// Returns the mean of a metric over some test sets, with an influence per patient; `nil` unless all have a value.
   private static func mean(
-    over sets: [Tested], addingPatientsTo patientsByClass: inout [Int: [Int: Int]],
+    over sets: [Tested], addingPatientsTo patients: inout PatientCounts,
     linearize: (Tested) -> LinearizedMetric?
   ) -> LinearizedMetric? {
     let metrics = sets.compactMap(linearize)
     guard metrics.count == sets.count else { return nil }
     for (set, metric) in zip(sets, metrics) {
-      let counted = zip(set.patients.indices, metric.weights).filter { $1 > 0 }.map(\.0)
-      for (classIndex, images) in Dictionary(grouping: counted, by: { set.predictions.trueClasses[$0] }) {
-        let counts = Dictionary(images.map { (set.patients[$0], 1) }, uniquingKeysWith: +)
-        patientsByClass[classIndex, default: [:]].merge(counts, uniquingKeysWith: max)
-      }
+      patients.add(patients: set.patients, classes: set.predictions.trueClasses, weights: metric.weights)
     }
     return .mean(zip(sets, metrics).map { $1.clustered(by: $0.patients) })
   }
@@ -369,13 +364,12 @@ extension Trial {
 
 extension ModelScores {
   /// Sets the range of a metric, and the numbers of patients that limit its precision.
-  /// - Parameter patientsByClass: for each class, the number of images that count of each patient.
-  mutating func describe(_ metric: Metric, patientsByClass: [Int: [Int: Int]]) {
+  mutating func describe(_ metric: Metric, measuredOn patients: PatientCounts) {
     range = metric.quantity.range
     isExternal = metric.scope.contains(.external)
-    patientCount = Set(patientsByClass.values.flatMap(\.keys)).count
-    imagesPerPatient = Double(patientsByClass.values.flatMap(\.values).reduce(0, +)) / Double(max(patientCount, 1))
-    let counts = patientsByClass.values.map(\.count).sorted()
+    patientCount = patients.patientCount
+    imagesPerPatient = Double(patients.observationCount) / Double(max(patientCount, 1))
+    let counts = patients.classSizes
     strata =
       switch metric.quantity {
       case _ where metric.method != nil: []

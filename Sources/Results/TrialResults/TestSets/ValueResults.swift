@@ -63,7 +63,7 @@ package struct ValueResults: Sendable {
       Dictionary(members.map { ($0.1, 1) }, uniquingKeysWith: +).mapValues { max($0 / rounds.count, 1) }
     }
     var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
-    scores.describe(Metric(quantity), patientsByClass: patientsByClass)
+    scores.describe(Metric(quantity), measuredOn: PatientCounts(patientsByClass))
     return scores.mean()
   }
 }

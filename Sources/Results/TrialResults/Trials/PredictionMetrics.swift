@@ -62,15 +62,6 @@ extension ClassifierPredictions {
     }
   }
 
-  /// Returns the accuracy on all observations or on those of one class; `nil` if there are none.
-  func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
-    let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
-      if let onlyClass, trueClass != onlyClass { return nil }
-      return trueClass == predicted ? 1 : 0
-    }
-    return LinearizedMetric(meanOf: outcomes, strata: strata)
-  }
-
   /// AUROC and average precision are arguments, since they take long to compute, and the caller needs them too.
   fileprivate func estimates(auroc: Estimate?, averagePrecision: Estimate?) -> PredictionMetrics.Estimates {
     let confusion = self.confusion

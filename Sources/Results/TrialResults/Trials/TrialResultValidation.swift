@@ -155,9 +155,8 @@ extension EpochResult {
   /// The first value that no training can produce; `nil` if there is none.
   package var rejectionReason: String? {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
-    return fractionError(trainingAccuracy) ?? fractionError(validationAccuracy)
-      ?? balancedAccuracy.flatMap(fractionError) ?? robustAccuracy.flatMap(fractionError)
-      ?? fractionError(score.value)
+    let fractions: [Double?] = [trainingAccuracy, validationAccuracy, balancedAccuracy, robustAccuracy, score.value]
+    return fractions.compactMap(\.self).compactMap(fractionError).first
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first
   }
 }

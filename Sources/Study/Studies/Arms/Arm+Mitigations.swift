@@ -16,11 +16,10 @@ extension Arm {
   /// Whether a head that pools predicted regions replaces that of the network.
   package var poolsRegions: Bool { hasMitigation(that: .poolsRegions) }
 
-  /// Whether a mitigation is group logit adjustment, which offsets the logits by the class priors of an image's group
-  /// (its value in a metadata column, such as the scanner).
-  var usesGroupAdjustment: Bool { hasMitigation(that: .offsetsLogits) }
+  /// Whether a mitigation offsets the logits in the training, such as by the class priors of an image's group.
+  var offsetsLogits: Bool { hasMitigation(that: .offsetsLogits) }
 
-  package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
+  package var mitigationsExceptLogitOffsets: [MitigationSettings] {
     mitigations.filter { !$0.type.effects.contains(.offsetsLogits) }
   }
 
@@ -36,7 +35,7 @@ extension Arm {
   package var retrainsLastLayer: Bool { mitigations.contains { $0.requirement == .counterexamples } }
 
   /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
-  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
+  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.offsetsLogits) }
 
   /// Whether every configuration has the recommended mitigation, or only the one for a frozen network. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
@@ -44,7 +43,7 @@ extension Arm {
     let forFrozen = MitigationKind.recommended(masksMarkObjects: true, isPretrained: true, isBackboneFrozen: true)
     return alternatives.allSatisfy { arm in
       let hasRecommended = arm.recommendation != nil || arm.mitigations.map(\.type) == [forFrozen]
-      return hasRecommended && !arm.usesGroupAdjustment
+      return hasRecommended && !arm.offsetsLogits
     }
   }
 }

@@ -25,6 +25,13 @@ extension Arm {
     if labelSmoothing != 0, classificationLoss != .crossEntropy {
       return "`label_smoothing` applies to `classification_loss: cross_entropy`, found `\(loss)`; set it to 0"
     }
+    let offsetting = mitigations.map(\.type).first { $0.effects.contains(.offsetsLogits) }
+    if let offsetting, classificationLoss == .meanSquaredError {
+      return """
+        `\(offsetting.name)` needs a loss on the probabilities of all classes together, found `classification_loss: \
+        \(loss)`; set `classification_loss: cross_entropy`
+        """
+    }
     if let error = mitigationConflict() { return error }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
@@ -44,7 +51,7 @@ extension Arm {
     context.mitigations = mitigations
     context.isPretrained = isPretrained
     context.isLinearProbe = isLinearProbe
-    context.classificationLoss = classificationLoss.rawValue
+    context.hasCrossEntropy = classificationLoss == .crossEntropy
     if case .values = classWeights { context.listsClassWeights = true }
     context.model = model
     return mitigations.map { $0.implementation.conflict(with: context) }.firstError

@@ -9,16 +9,13 @@ extension Study {
   /// arms or trials do not change the existing ones.
   package func trials() -> [Trial] {
     var trials: [Trial] = []
-    for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
-      // Trials of a subset (the study reduced for a quick run) have the same IDs as in the full study.
-      let digits = max(2, "\(fullExperiment.trialsPerArm - 1)".count)
+    for experiment in experiments {
       for arm in experiment.arms {
         let stages = arm.stages
         let digests = stages.map(\.alternativesDigest)
         let useBFloat16 = stages.map { experiment.usesBFloat16 && experiment.gainsFromBFloat16($0) }
         for replicate in 0..<experiment.searchTrialCount(of: arm) {
-          let padding = String(repeating: "0", count: digits - "\(replicate)".count)
-          let id = "\(experiment.name)-\(arm.name)-\(padding)\(replicate)"
+          let id = trialID(replicate: replicate, of: arm, in: experiment)
           let stage = arm.stageIndex(ofRound: replicate / (experiment.source.foldCount ?? 1))
           let index = stage ?? 0
           var trial = trial(number: trials.count, id: id, replicate: replicate, of: stages[index], in: experiment)
@@ -78,13 +75,13 @@ extension Study {
 
   /// Returns the trials that train the winner of a search again with new seeds, numbered from 0.
   ///
-  /// Their IDs name the winner's round, as in `birds-baseline-07.final00`, since a search that is continued may get
-  /// another winner.
+  /// Their IDs begin with that of the winner's first fold, as in `birds-baseline-07.final00`, since a search that is
+  /// continued may get another winner.
   /// - Parameter winner: one of `trials()`, with its sampled values.
   package func finalTrials(repeating winner: Trial) -> [Trial] {
     guard let (experiment, arm) = arm(of: winner), arm.samplesTunedHyperparameters else { return [] }
     let stage = arm.stages[arm.stageIndex(ofRound: winner.round) ?? 0]
-    let prefix = "\(experiment.name)-\(arm.name)-\(String(format: "%02ld", winner.round))."
+    let prefix = trialID(replicate: winner.replicate - (winner.fold ?? 0), of: arm, in: experiment) + "."
     return (0..<experiment.finalTrialCount(of: winner.arm)).map { index in
       var trial = finalTrial(index, number: index, idPrefix: prefix, of: stage, in: experiment)
       trial.winnerRound = winner.round
@@ -102,13 +99,23 @@ extension Study {
     RandomGenerator.derive(seed, "experiment", experiment.name, "search")
   }
 
+  /// Returns `trials_per_arm` of the full study, so that the trials of a subset have the same IDs and replicates.
+  private func fullTrialsPerArm(in experiment: Experiment) -> Int {
+    (subset?.fullExperiments.first { $0.name == experiment.name } ?? experiment).trialsPerArm
+  }
+
+  private func trialID(replicate: Int, of arm: Arm, in experiment: Experiment) -> String {
+    let digits = max(2, "\(fullTrialsPerArm(in: experiment) - 1)".count)
+    return "\(experiment.name)-\(arm.name)-" + String(format: "%0\(digits)ld", replicate)
+  }
+
   private func finalTrial(_ index: Int, number: Int, idPrefix: String, of arm: Arm, in experiment: Experiment) -> Trial
   {
     // Other IDs have only digits after their last hyphen, so that no name of an arm can give the same ID.
     let id = idPrefix + String(format: "final%02ld", index)
     var trial = trial(number: number, id: id, replicate: index, of: arm, in: experiment)
     trial.isFinal = true
-    trial.replicate += (fullExperiments.first { $0.name == experiment.name } ?? experiment).trialsPerArm
+    trial.replicate += fullTrialsPerArm(in: experiment)
     trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
     trial.arm.pruner = .none
     trial.experiment.usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(arm)

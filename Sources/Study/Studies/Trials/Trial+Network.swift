@@ -44,7 +44,7 @@ extension Arm {
   /// Whether a mitigation protects the logits, while the features may still show the shortcut.
   package var mitigatesOnlyLogits: Bool {
     // Group logit adjustment does not count: `PatientClassifier` applies the same offsets itself.
-    mitigationsExceptGroupAdjustment.contains {
+    mitigationsExceptLogitOffsets.contains {
       [.groups, .counterexamples].contains($0.requirement) || ($0.input != .nothing && $0.weight > 0)
     }
   }

@@ -13,9 +13,19 @@ package struct OutputDirectory: Sendable {
     self.url = url
   }
 
+  /// Checks all entries. If the store is from a version with another layout, the error says that instead.
+  package func check() throws {
+    do {
+      try check(OutputEntry.allCases)
+    } catch {
+      if OutputEntry.store.url(in: url).fileStatus != nil { _ = try StoreHeader(directory: url) }
+      throw error
+    }
+  }
+
   /// Checks entries with all that lies below them.
   /// - Throws: `HeatsweepError` for a symbolic link that leads out, and for a pipe, socket or device.
-  package func check(_ entries: [OutputEntry] = OutputEntry.allCases) throws {
+  package func check(_ entries: [OutputEntry]) throws {
     for name in entries.flatMap(\.names) {
       try ConfinedDirectory(url).check(name)
     }

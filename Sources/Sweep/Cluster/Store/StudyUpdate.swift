@@ -74,7 +74,10 @@ extension StudyStore {
       }
       try database.renumber(from: matching.storedNumbers + matching.omittedNumbers.map(Optional.some))
       try write(matching.edited, isNew: matching.storedNumbers.map { $0 == nil })
-      if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint { try invalidateAttempts() }
+      // The fingerprint does not cover added trials, whose numbers may now belong to others.
+      let isSamePlan = try database.value("SELECT fingerprint FROM study") == sweep.fingerprint
+      let hadAddedTrials = try database.value("SELECT trials FROM study") != sweep.trials.count
+      if !isSamePlan || hadAddedTrials { try invalidateAttempts() }
       try database.writeRows(
         of: "study",
         "UPDATE study SET name = ?, fingerprint = ?, text = ?, resolved = ?, plan = ?, planned = ?, trials = ?",

@@ -17,10 +17,6 @@ struct HostContext {
   private struct Record: Codable {
     /// The first two groups of a UUID, such as `1b4e28ba-2fa1`. It is random, since many studies may share a host.
     var studyID = String(UUID().uuidString.lowercased().prefix(13))
-
-    enum CodingKeys: String, CodingKey {
-      case studyID = "sweepID"
-    }
   }
 
   let programBundle: ProgramBundle

@@ -48,7 +48,7 @@ extension StudyRun {
   }
 
   /// Returns whether this run leaves a trial as it is.
-  private func isSettled(_ trial: StoredTrial) -> Bool {
+  func isSettled(_ trial: StoredTrial) -> Bool {
     let lastingReasons: [String?] = timeLimits.lastingCauses.map(\.description)
     return trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
       || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))

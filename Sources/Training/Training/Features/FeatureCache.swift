@@ -25,6 +25,9 @@ package final class FeatureCache: Sendable {
   /// Smaller outputs of the last frozen layers take less time to compute than to store.
   private static let minStoredBytes = 4_000_000
 
+  /// The number of trials whose values stay in memory, since the trials of several arms and folds take turns.
+  private static let keptTrialCount = 3
+
   /// The data that the cache holds in memory for one combination of images and weights.
   private final class Entry: Sendable {
     /// Identifies the images and the weights.
@@ -47,16 +50,16 @@ package final class FeatureCache: Sendable {
   }
 
   private struct State {
-    var entries = RecentValues<Entry>()
+    var entries = RecentValues<Entry>(trialCount: keptTrialCount)
 
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
-    var digests = RecentValues<(buffers: [Buffer], digest: String)>()
+    var digests = RecentValues<(buffers: [Buffer], digest: String)>(trialCount: keptTrialCount)
 
     /// The digests of layers without their weights, which take milliseconds to compute.
     var layerDigests: [Network.Description: String] = [:]
 
     /// The latest results of `shared`.
-    var shared = RecentValues<any Sendable>()
+    var shared = RecentValues<any Sendable>(trialCount: keptTrialCount)
 
     var exchange: (any FileExchange)?
     var hasWarned = false

@@ -1,15 +1,19 @@
 /// The values that the latest trials of a worker have used, with a capacity that follows from what they need.
 ///
-/// It holds twice as many values as any one trial has used. A trial thus never loses a value of its own, and two kinds
-/// of trials can take turns. The least recently used values are removed first.
+/// It has room for a number of trials that each use as many values as the most demanding one so far. The least
+/// recently used values are removed first.
 package struct RecentValues<Value: Sendable>: Sendable {
   /// The values, the most recently used one last.
   private var entries: [(key: String, value: Value)] = []
 
+  private let trialCount: Int
   private var keysOfTrial: Set<String> = []
   private var capacity = 0
 
-  package init() {}
+  /// - Parameter trialCount: the number of trials whose values are kept at least, including the current one.
+  package init(trialCount: Int) {
+    self.trialCount = trialCount
+  }
 
   package var values: [Value] { entries.map(\.value) }
 
@@ -23,7 +27,7 @@ package struct RecentValues<Value: Sendable>: Sendable {
   /// Records that the current trial uses a value, which may be new.
   package mutating func use(_ value: Value, forKey key: String) {
     keysOfTrial.insert(key)
-    capacity = max(capacity, 2 * keysOfTrial.count)
+    capacity = max(capacity, trialCount * keysOfTrial.count)
     entries = entries.filter { $0.key != key }.suffix(capacity - 1) + [(key, value)]
   }
 

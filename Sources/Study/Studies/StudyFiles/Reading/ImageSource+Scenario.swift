@@ -67,7 +67,6 @@ extension ImageSource {
     guard let field = fields["scenario"] else {
       throw fields.mapping.error("missing field `scenario`, or `data` for your own images")
     }
-    if field.node.text == "marker" { throw field.error("`marker` has been renamed; set `scenario: tag`") }
     let scenario = try field.choice(Scenario.self)
     let strength = try fields["shortcut_strength"]?.number(in: StudyLimits.fraction)
     try scenario.checkFieldsApply(fields)
