@@ -90,7 +90,7 @@ import TrialResults
     for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2]).enumerated() {
       study.records[index].trial = trial
       for epoch in study.records[index].result?.epochs.indices ?? 0..<0 {
-        study.records[index].result?.epochs[epoch].validationAccuracy = (5..<15).contains(index) ? 0.6 : 0.9
+        study.records[index].result?.epochs[epoch].setValidationAccuracy((5..<15).contains(index) ? 0.6 : 0.9)
       }
     }
     let choice = study.report().conclusions[0].choice

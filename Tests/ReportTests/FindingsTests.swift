@@ -186,7 +186,7 @@ import Testing
     #expect(try text(study).contains("Dashed: accuracy threshold for inclusion."))
     for index in study.records.indices {
       for epoch in study.records[index].result?.epochs.indices ?? 0..<0 {
-        study.records[index].result?.epochs[epoch].validationAccuracy = 1
+        study.records[index].result?.epochs[epoch].setValidationAccuracy(1)
       }
     }
     #expect(try !text(study).contains("one line per model"))

@@ -77,7 +77,7 @@ import TrialResults
     }
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     // The lower of two.
-    study.records[2].result?.epochs[4].validationAccuracy = 0.1
+    study.records[2].result?.epochs[4].setValidationAccuracy(0.1)
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
     // NaN is ignored.
     study.records[1].result?.test?[.hirescam]?.inside = .nan

@@ -180,7 +180,7 @@ import TrialResults
     #expect(study.report().warnings == [])
     for index in study.records.indices {
       let isMitigated = study.records[index].trial.arm.name == "heatmap"
-      study.records[index].result?.epochs[4].validationAccuracy = isMitigated ? 0.93 : 0.96
+      study.records[index].result?.epochs[4].setValidationAccuracy(isMitigated ? 0.93 : 0.96)
       study.records[index].result?.test?.accuracy = isMitigated ? 0.78 : 0.41
     }
     let warning =

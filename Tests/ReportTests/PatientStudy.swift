@@ -168,7 +168,7 @@ struct PatientStudy {
       if !shape.hasMasks { result.test?.mapMetrics = [:] }
       result.test?.accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
       result.test?.imageCount = classes.count
-      result.epochs[0].validationAccuracy = NormalDistribution.upperTail(-shape.skills[arm] / 2)
+      result.epochs[0].setValidationAccuracy(NormalDistribution.upperTail(-shape.skills[arm] / 2))
       result.trueClasses = classes
       result.predictions = predictions
       result.logits = ClassLogits(values, classCount: 2)

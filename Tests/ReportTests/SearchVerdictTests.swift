@@ -141,7 +141,7 @@ struct SearchVerdictTests {
       study.records[index].trial = trial
       guard index < 5, let count = study.records[index].result?.predictions.count else { continue }
       study.records[index].result?.predictions = Array(repeating: 0, count: count)
-      study.records[index].result?.epochs[0].validationAccuracy = 0.5
+      study.records[index].result?.epochs[0].setValidationAccuracy(0.5)
     }
     let report = study.report()
     let text = try report.html().replacing("\u{A0}", with: " ")

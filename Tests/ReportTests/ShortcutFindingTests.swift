@@ -40,7 +40,7 @@ import TrialResults
       var result = SyntheticStudy.result(inside: 0.5 + 0.001 * Double(trial.replicate % 3))
       let noise = 0.0002 * Double(trial.replicate)
       result.test?.accuracy = models.test + noise
-      result.epochs[0].validationAccuracy = validation
+      result.epochs[0].setValidationAccuracy(validation)
       let measured = models.robust.map { Robustness.MisledAccuracy.measured($0 + noise * (1 + models.test)) }
       result.robustness = Robustness(models.unreliability.map { .unreliable($0) } ?? measured ?? .undefined)
       study.records.append(

@@ -109,7 +109,7 @@ import TrialResults
   {
     var study = PatientStudy(.init(skills: [0], trials: 1, hasMasks: false))
     var epoch = try #require(study.records[0].result?.epochs[0])
-    epoch.validationAccuracy = 0.5
+    epoch.setValidationAccuracy(0.5)
     study.records[0].result?.epochs = losses.map { loss in
       epoch.trainingLoss = loss
       return epoch
@@ -126,7 +126,7 @@ import TrialResults
   @Test(arguments: [(300, true), (8, false)])
   func `fall from validation to test is the headline, unless the test images are too few`(count: Int, isFound: Bool) {
     var study = PatientStudy(.init(skills: [0], trials: 1, patientCount: count, hasMasks: false))
-    study.records[0].result?.epochs[0].validationAccuracy = 0.87
+    study.records[0].result?.epochs[0].setValidationAccuracy(0.87)
     let report = study.report()
     #expect(report.title.hasPrefix("Balanced accuracy falls from 87 % on validation images to ") == isFound)
     #expect(report.conclusions[0].nextSteps == [isFound ? .compareSplits : .checkImages])

@@ -93,7 +93,7 @@ import Testing
       study.records[$0].isIncluded && study.records[$0].trial.arm.name == "cce"
     }
     study.records[included[0]].result?.test?[.hirescam]?.inside = nil
-    study.records[included[1]].result?.epochs[4].validationAccuracy = 0.5
+    study.records[included[1]].result?.epochs[4].setValidationAccuracy(0.5)
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
     #expect(comparisons[2]["metric"] as? String == "hirescam_inside")
     #expect((comparisons[2]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 2)

@@ -64,12 +64,14 @@ import TrialTestKit
     #expect(StudySamples.failure(text("{formula: '\(formula)'}")) == expected + problem)
   }
 
+  private static let lastFields = "`mask`, `weight`, `mask_fraction` and `delay_epochs`; remove it"
+
   @Test(arguments: [
     ("{formula: ratio(sum(map), max(map))}", "found the end; put the formula in quotes"),
     ("{formula: 'sum(map)', type: energy}", "type: cannot be combined with `formula`; remove one of them"),
-    ("{formula: 'sum(contrast^2)', target_class: true}", "target_class: does not apply to"),
-    ("{formula: 'sum(gradient^2)', method: gradcam}", "method: does not apply to"),
-    ("{formula: 'sum(gradient^2)', scale: none}", "scale: does not apply to"),
+    ("{formula: 'sum(contrast^2)', target_class: true}", "`target_layers`, \(lastFields)"),
+    ("{formula: 'sum(gradient^2)', method: gradcam}", "which takes only \(lastFields)"),
+    ("{formula: 'sum(gradient^2)', scale: none}", "which takes only \(lastFields)"),
     ("[{formula: 'sum(map)'}, {formula: 'sum( map )'}]", "to compare its settings, add an arm for each"),
   ])
   func `other fields that do not fit a formula are rejected`(mitigation: String, ending: String) throws {

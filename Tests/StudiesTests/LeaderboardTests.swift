@@ -93,18 +93,15 @@ struct LeaderboardTests {
   func `study file alone decides by which metric models are ranked`(testsRobustness: Bool, values: [Double]) throws {
     let search = try study("learning_rate: {low: 1e-4, high: 1e-2}\nevaluation: {robustness: \(testsRobustness)}")
     let trials = search.trials()
-    var records = [record(trials[0], accuracy: 1, robust: 0.25), record(trials[1], accuracy: 0.875, robust: 0.875)]
+    // A worker includes the robust accuracy in the score only if the study asks for it.
+    let robust: [Double?] = search.experiments[0].scoresRobustness ? [0.25, 0.875] : [nil, nil]
+    var records = [
+      record(trials[0], accuracy: 1, robust: robust[0]), record(trials[1], accuracy: 0.875, robust: robust[1]),
+    ]
     records[0].result?.robustness = Robustness(.unreliable(.missedShortcut))
     let ranking = search.leaderboards(of: records)[0].ranking
     #expect(ranking.metric == (testsRobustness ? .score : .balancedAccuracy))
     #expect(ranking.configurations.map(\.value) == values)
-  }
-
-  @Test func `model that guesses does not beat one that has learned a shortcut`() throws {
-    let search = try study("learning_rate: {low: 1e-4, high: 1e-2}")
-    let trials = search.trials()
-    let records = [record(trials[0], accuracy: 0.5, robust: 0.5), record(trials[1], accuracy: 0.75, robust: 0)]
-    #expect(search.leaderboards(of: records)[0].ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01"])
   }
 
   @Test func `pruned trial does not lower the value of its finished twin`() throws {

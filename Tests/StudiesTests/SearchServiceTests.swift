@@ -100,7 +100,7 @@ import TrialTestKit
       }
       let text = """
         {name: s, trials_per_arm: 1, final_trials: 1, experiments: [{name: e, scenario: size}],
-         arms: [\(arms.joined(separator: ", "))]}
+         images: {training: 32, validation: 8, test: 8}, arms: [\(arms.joined(separator: ", "))]}
         """
       let study = try StudyFile.parse(text: text, name: "s.yaml")
       let trials = study.trials() + study.trials().flatMap(study.finalTrials)

@@ -106,4 +106,11 @@ extension EpochResult {
       validationAccuracy: validationAccuracy, robustAccuracy: robustAccuracy,
       score: ValidationScore(value: value, mayBeGuessing: false, explainedLoss: 0.5), gradientNorms: gradientNorms)
   }
+
+  /// Changes the accuracy of a made-up epoch, and its score with it.
+  package mutating func setValidationAccuracy(_ accuracy: Double) {
+    self = EpochResult(
+      trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: validationLoss,
+      validationAccuracy: accuracy, robustAccuracy: robustAccuracy, gradientNorms: gradientNorms)
+  }
 }

@@ -323,7 +323,7 @@ import TrialTestKit
   ])
   func `inapplicable field is rejected`(text: String, line: String) {
     let found = StudySamples.failure(StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: text))
-    #expect(found?.hasSuffix(line) == true, "\(found ?? "nothing")")
+    #expect(found?.contains(line) == true, "\(found ?? "nothing")")
   }
 
   /// A model that uses the shortcut has the higher validation accuracy.

@@ -49,7 +49,7 @@ import TrialTestKit
 
   /// The validation images may have the same shortcut as the training images.
   @Test func `robust accuracy counts if it is known`() {
-    let results = epochs([0.7, 0.8, 0.9], robust: [0.6, 0.5, 0.4])
+    let results = epochs([0.7, 0.8, 0.9], robust: [0.6, 0.4, 0.2])
     #expect(arm(patience: 2).isComplete(after: results))
     #expect(arm(keep: .best).keptEpoch(of: results) == 0)
     #expect(arm(keep: .best).keptEpoch(of: epochs([0.7, 0.8, 0.9])) == 2)

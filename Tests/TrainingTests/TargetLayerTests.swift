@@ -24,7 +24,7 @@ import Training
     ("model: dinov2_small\ntarget_layers: encoder.layer.11", "{type: energy}", "HiResCAM maps of layer"),
     ("model: resnet18", "{type: contrastive, target_layers: [layer3, avgpool]}", "`avgpool` have the size 1 x 1"),
     ("", "{type: paper, delay_epochs: 2}", "would never start, since `delay_epochs` is 2 and `epochs` is 2"),
-    ("", "{type: contrastive, target_class: predicted}", "compares the maps of all classes"),
+    ("", "{type: contrastive, target_class: predicted}", "target_class: does not apply"),
   ])
   func `loss without an effect is refused`(fields: String, mitigation: String, reason: String) {
     let error = #expect(throws: DocumentError.self) { try experiment(fields, mitigation: mitigation) }

@@ -45,7 +45,8 @@ extension EndToEndTests {
     @Test func `version includes the build ID`() throws {
       let run = try sandbox.run("--version")
       #expect(try run.waitForExit() == 0)
-      #expect(run.output.wholeMatch(of: /heatsweep \d+\.\d+\.\d+, build [0-9a-f]{12}\n/) != nil, "\(run.output)")
+      #expect(
+        run.output.wholeMatch(of: /heatsweep \d+\.\d+\.\d+(\.dev0)?, build [0-9a-f]{12}\n/) != nil, "\(run.output)")
     }
 
     /// The bundle must not contain libraries of glibc.

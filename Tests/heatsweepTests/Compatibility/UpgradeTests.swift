@@ -132,7 +132,8 @@ extension EndToEndTests {
       let before = try contents()
       let commands = [
         "run output", "run tiny.yaml --output output", "run output --retry 0", "status output", "report output",
-        "cancel output 0", "export output --output a.onnx", "predict output .", "merge output output --output both",
+        "run output --retry 0 --queue-only", "cancel output 0", "export output --output a.onnx", "predict output .",
+        "merge output output --output both",
       ]
       for command in commands {
         try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), ["is from heatsweep 2.1,"])

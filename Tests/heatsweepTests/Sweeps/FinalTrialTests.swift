@@ -120,6 +120,10 @@ extension EndToEndTests {
       #expect(try StudyDirectory.status(of: sandbox.output).trials.planned == 63)
       try sandbox.succeed("cancel", "output", "--arm", "a")
       #expect(try StudyDirectory.status(of: sandbox.output).trials.pending == 0)
+      // The retried trial continues the search, whose winner then gets new final trials.
+      try sandbox.run("run", "output", "--retry", "59").waitForExit()
+      let finals = try StudyDirectory(sandbox.output).allRecords.filter(\.trial.isFinal)
+      #expect(finals.map(\.state) == [.done, .done, .done])
     }
 
     @Test func `winner without randomness is trained once`() throws {

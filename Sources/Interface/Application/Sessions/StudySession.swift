@@ -108,6 +108,8 @@ package struct StudySession {
   func applyStudyEdits() throws {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return }
+    // The lock would change a directory that this version cannot read.
+    _ = try StoreHeader(directory: directory)
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     try StoredLaunch.extendTrust(to: studyRun.sweep, in: directory)

@@ -49,6 +49,9 @@ extension Arm {
 }
 
 extension MitigationSettings {
+  /// Whether the weight is 0. A mitigation of several parts then stays active, since the weight scales only one.
+  var isSwitchedOff: Bool { weight == 0 && type.parts.isEmpty }
+
   /// Whether the mitigation trains several ensemble members, whose logits are averaged.
   var isEnsemble: Bool { type.effects.contains(.averagesParts) }
 }

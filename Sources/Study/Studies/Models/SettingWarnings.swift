@@ -68,9 +68,7 @@ extension Experiment {
         `last_layer_init: uniform` for all arms
         """, about: arm)
     }
-    // A mitigation of several parts stays active at weight 0, since the weight scales only one of them.
-    for mitigation in arm.mitigations
-    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type.parts.isEmpty) {
+    for mitigation in arm.mitigations where mitigation.maskFraction == 0 || mitigation.isSwitchedOff {
       let field = mitigation.maskFraction == 0 ? "mask_fraction" : "weight"
       warnings.add("`\(mitigation.type.name)` is switched off, since its `\(field)` is 0", about: arm)
     }

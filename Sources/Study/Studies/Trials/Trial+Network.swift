@@ -45,7 +45,7 @@ extension Arm {
   package var mitigatesOnlyLogits: Bool {
     // Group logit adjustment does not count: `PatientClassifier` applies the same offsets itself.
     mitigationsExceptLogitOffsets.contains {
-      [.groups, .counterexamples].contains($0.requirement) || ($0.input != .nothing && $0.weight > 0)
+      [.groups, .counterexamples].contains($0.requirement) || ($0.input != .nothing && !$0.isSwitchedOff)
     }
   }
 

@@ -14,9 +14,12 @@ extension StudyRun {
   ///   with results have changed.
   package func applyEdits() throws -> String? {
     // Read errors are ignored here, since the coordinator reports them when it opens the directory.
-    guard let header = try? StoreHeader(directory: directory), differs(from: header),
-      let stored = try? StoredStudy(directory: directory)
-    else { return nil }
+    guard let header = try? StoreHeader(directory: directory) else { return nil }
+    guard differs(from: header) else {
+      try updateFinalTrials()
+      return nil
+    }
+    guard let stored = try? StoredStudy(directory: directory) else { return nil }
     try requireSameImageLimit(as: try StudyDirectory.study(of: header, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()

@@ -21,8 +21,7 @@ extension StudyRun {
     return (trials + finals, TrialMatching(of: sweep, adding: try finals.map(PlannedTrial.init), in: stored))
   }
 
-  /// Returns the final trials of the winner if a search has ended. If it continues, returns only those that have a
-  /// result, since their winner may stay the best.
+  /// Returns the final trials of a search that have a result and, if the search has ended, all those of its winner.
   /// - Parameter trained: the stored final trials of all searches that have a result.
   private func finalTrials(
     ofSearch search: [Trial], in stored: StoredStudy, by matching: TrialMatching, trained: [Trial]
@@ -31,14 +30,22 @@ extension StudyRun {
       matching.storedNumbers[trial.number].map { (trial: trial, stored: stored.allTrials[$0]) }
     }
     let records = parallelMap(matches.count) { TrialRecord(matches[$0].trial, matches[$0].stored, in: study) }
-    let settledCount = try matches.count {
-      try isSettled($0.stored) && $0.trial.hasSameEvaluation(as: stored.decodedTrial($0.stored))
-    }
-    if settledCount == search.count { return study.winnerToRepeat(among: records).map(study.finalTrials) ?? [] }
+    let hasEnded = matches.count { isSettled($0.stored) } == search.count
+    let winner = hasEnded ? study.winnerToRepeat(among: records) : nil
     let rounds = Set(trained.map(\.winnerRound))
     let identities = Set(trained.map(\.identity))
-    return records.map(\.trial).filter { rounds.contains($0.round) }.flatMap(study.finalTrials)
-      .filter { identities.contains($0.identity) }.uniqued(by: \.id)
+    let kept = records.map(\.trial).filter { rounds.contains($0.round) }.flatMap(study.finalTrials)
+      .filter { identities.contains($0.identity) }
+    return (kept + (winner.map(study.finalTrials) ?? [])).uniqued(by: \.id)
+  }
+
+  /// Updates the final trials of an unchanged study, whose searches may continue since trials are retried.
+  func updateFinalTrials() throws {
+    guard study.experiments.contains(where: { $0.finalTrials != nil }) else { return }
+    let stored = try StoredStudy(directory: directory)
+    let matching = try matchTrials(in: stored).matching
+    guard Set(matching.storedNumbers) != Set(stored.trials.map(\.number)) else { return }
+    try StudyEdit(of: stored, to: self).apply()
   }
 
   /// Stores the final trials of the searches that have ended without a coordinator, since their last trials were
