@@ -51,13 +51,14 @@ import ZeroMQ
     first.signal(SIGINT)
     try client.leave()
     _ = try first.exitCode()
+    let second = try network.start()
+    defer { withExtendedLifetime(second) {} }
+    let resumed = try connect()
+    // A coordinator does not start if the links exist already.
     let forged = String(repeating: "a", count: 64)
     for name in [digest, forged] {
       try #require(symlink(key.path, "\(network.sweep.directory.path)/data/\(name)") == 0)
     }
-    let second = try network.start()
-    defer { withExtendedLifetime(second) {} }
-    let resumed = try connect()
     #expect(try download(digest, by: resumed) == Data("xels".utf8))
     #expect(try download(forged, by: resumed).isEmpty)
   }
