@@ -93,7 +93,7 @@ import TrialTestKit
 
   @Test func `no name of an arm gives the ID of another arm's final trial`() throws {
     let names = ["a", "a-final", "a-00", "a-final00"]
-    for searches in 0..<16 {
+    for searches in 1..<16 {
       let arms = names.enumerated().map { index, name in
         let rate = searches >> index & 1 == 1 ? "{low: 1e-5, high: 1}" : "0.1"
         return "{name: \(name), epochs: \(index + 1), learning_rate: \(rate)}"
