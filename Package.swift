@@ -152,8 +152,8 @@ let results = group(
     .target(
       name: "TrialResults",
       dependencies: [
-        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Models", "Search",
-        "Statistics", "Studies",
+        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
+        "Search", "Statistics", "Studies",
       ]),
     .target(
       name: "Conclusions",

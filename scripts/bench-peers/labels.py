@@ -46,7 +46,7 @@ def main(output, folder, rows, columns):
             probe = make_pipeline(StandardScaler(), LogisticRegression(C=0.01, class_weight="balanced", max_iter=1000))
             scores = probe.fit(x[~tested], y[~tested]).decision_function(x[tested])
             results.append([roc_auc_score(y[tested], scores), average_precision_score(y[tested], scores)])
-    own = json.loads((output / "summary.json").read_text())["conclusions"][0]["labels"]["means"][0]
+    own = next(row for row in json.loads((output / "summary.json").read_text())["labels"] if "label" not in row)
     print("heatsweep:    AUROC {:.1%}, AP {:.1%}".format(own["auroc"]["value"], own["average_precision"]["value"]))
     print("scikit-learn: AUROC {:.1%}, AP {:.1%}".format(*numpy.mean(results, 0)))
 

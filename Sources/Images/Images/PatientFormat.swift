@@ -14,7 +14,7 @@ package struct PatientFormat: Codable, Sendable, Equatable {
   package var views: [String] = []
 
   /// The number of patients from which a classifier of patients can learn.
-  private static let minPatientCount = 10
+  package static let minPatientCount = 10
 
   /// The number of views whose features a classifier of patients concatenates.
   package static let maxViewCount = 8

@@ -25,20 +25,19 @@ struct ComparisonTable {
   private var nameColumnCount = 3
 
   /// Lists comparisons of the arms of a study.
-  init(_ results: [ArmComparison], format: Format) {
+  init(_ results: [Difference], format: Format) {
     self.format = format
     header = [
       "experiment", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
-      "difference_upper", "p", "p_holm", "is_planned", "sample",
+      "difference_upper", "p", "p_holm", "role", "verdict",
     ]
     rows = results.map { result in
-      let difference = result.effect?.difference
       let numbers: [Double?] = [
-        result.referenceMean, result.armMean, difference?.value, difference?.interval?.lower,
-        difference?.interval?.upper, result.effect?.p, result.adjustedP,
+        result.referenceMean, result.armMean, result.difference, result.differenceLower, result.differenceUpper,
+        result.p, result.pHolm,
       ]
-      let names = [result.experiment.name, result.reference.name, result.arm.name]
-      return names + numbers.map(format.cell) + ["\(result.isPlanned)", result.sampleSizes]
+      let names = [result.experiment, result.reference, result.arm]
+      return names + numbers.map(format.cell) + [result.role.rawValue, result.verdict.word]
     }
     prependColumn("test_set", ifVarying: results.map { $0.testSet ?? "internal" })
     prependColumn("metric", ifVarying: results.map(\.metric.name))

@@ -13,7 +13,7 @@ struct StatusCommand: ParsableCommand {
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
       'heatsweep predict' uses; the ranking of a hyperparameter search; the dashboard's address; and at the end the \
-      report's conclusion, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
+      report's conclusion, its warnings and its path. If the study has ended on Kubernetes, its results are fetched \
       first; if they cannot be, it prints the reason.
 
       Examples: heatsweep status results --watch

@@ -16,7 +16,7 @@ package struct Audit: Sendable {
     case missedClasses([MissedClass])
 
     /// The result of the swap test.
-    case background(BackgroundGap)
+    case background(Drop)
 
     /// The accuracy of a model that is not shown to guess, and why the swap test has no result, if it has none.
     case accuracy(Estimate, obstacle: SwapResult.Obstacle?)
@@ -64,6 +64,12 @@ package struct Audit: Sendable {
     counted.confusion.balancedAccuracy ?? counted.confusion.accuracy ?? Estimate(value: .nan, interval: nil)
   }
 
+  /// The drop from backgrounds of an object's own class to those of another class; `nil` without a swap test.
+  package var backgroundGap: Drop? {
+    guard case .tested(let control, let swapped) = result.swap else { return nil }
+    return Drop(from: ModelScores(control.accuracy).mean(), to: ModelScores(swapped.accuracy).mean())
+  }
+
   /// The findings, the most important first. There is at least one.
   package var findings: [Finding] {
     let accuracy = accuracy
@@ -72,13 +78,14 @@ package struct Audit: Sendable {
     let missed = MissedClass.all(in: MeanConfusion(counted.confusion), classes: format.classes)
     let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
     // The swap test says nothing about a model that cannot classify the original images.
-    guard testedClassCount == 1 || accuracy.interval?.lower ?? accuracy.value > chance else {
+    guard testedClassCount == 1 || ModelScores(counted.accuracy(strata: counted.trueClasses)).isAboveChance(chance)
+    else {
       return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
     }
-    guard let gap = result.swap.flatMap(BackgroundGap.init) else {
+    guard let gap = backgroundGap else {
       return start + failures + [.accuracy(accuracy, obstacle: result.swap?.obstacle ?? .notRun)]
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
-    return start + failures + (gap.finding == .notDetected ? both.reversed() : both)
+    return start + failures + (gap.size > Drop.tolerance ? both : both.reversed())
   }
 }

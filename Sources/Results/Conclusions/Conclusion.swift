@@ -1,110 +1,73 @@
+import Statistics
 import Studies
 import TrialResults
 
-/// What an experiment has found, which model to use, and what to do next, as a value without prose.
-///
-/// It is decided here and nowhere else, and stored in `summary.json`. Every display words it, and every command that
-/// needs a model takes its `choice`.
-package struct Conclusion: Codable, Sendable, Equatable {
-  /// The mean of an arm's models on an external test set.
-  package struct ExternalResult: Codable, Sendable, Equatable {
-    package let testSet: String
-    package let metric: Metric
-    package let value: Double
-  }
-
+/// What an experiment has found and what to do next, as a value without prose.
+package struct Conclusion: Encodable, Sendable, Equatable {
+  /// The name of the experiment in the study file.
   package let experiment: String
 
-  /// The caveats that matter more than everything else, such as a failure on an external test set.
-  package let leadingCaveats: [Caveat]
+  /// All findings that apply; at least one. The first one leads the report.
+  package let findings: [Finding]
 
-  /// The shortcuts that models rely on, the most important first.
-  package let shortcuts: [Shortcut]
+  package let nextStep: NextStep
 
-  package let mainResult: MainResult
-
-  /// The caveats without which the main result would read like an all-clear, and which follow it at once.
-  package let qualifications: [Caveat]
-
-  /// The name of the external test set that the main result is about; `nil` for the study's own test images.
-  package let testSet: String?
-
-  package let metric: Metric
-  package let reference: String
-
-  /// Each other judged arm against the reference, by `metric` on `testSet`.
-  package let differences: [Difference]
-
-  /// The undecided arm that is furthest behind the reference, if by more than the margin.
-  package let possibleHarm: Difference?
-
-  /// The choice; `nil` if no arm has a model.
-  package let choice: ModelChoice?
-
-  /// The accuracies of the chosen model; `nil` without one, and while trials are pending.
-  package let accuracies: SplitAccuracies?
-
-  /// The results of the chosen arm on each external test set.
-  package let externalResults: [ExternalResult]
-
-  /// The other caveats, the most important first.
-  package let caveats: [Caveat]
-
-  package let nextSteps: [NextStep]
-
-  /// The results of all labels; `nil` except in the first conclusion of an experiment with several labels.
-  package internal(set) var labels: LabelResults?
-
-  init(_ evidence: Evidence, furtherCaveats: [Caveat]) {
-    let verdict = evidence.verdict
-    experiment = evidence.experiment.name
-    mainResult = MainResult(evidence)
-    shortcuts = evidence.shortcuts
-    testSet = verdict.testSet.name
-    metric = verdict.metric
-    reference = verdict.reference.name
-    differences = verdict.rows.map(Difference.init)
-    let open = differences.filter { !$0.outcome.isDecided && $0.outcome != .undecided(need: .externalTest) }
-    possibleHarm = open.filter { $0.gain < -verdict.margin }.min { $0.gain < $1.gain }
-    choice = evidence.choice
-    accuracies = evidence.accuracies
-    externalResults = evidence.verdicts.compactMap { verdict in
-      guard let name = verdict.testSet.name,
-        let value = verdict.results(of: evidence.chosenArm).mean(of: verdict.metric)
-      else { return nil }
-      return ExternalResult(testSet: name, metric: verdict.metric, value: value)
-    }
-    let all = evidence.caveats(for: mainResult)
-    let leading = evidence.leadingCaveats(among: all, before: mainResult)
-    leadingCaveats = leading
-    qualifications = evidence.qualifications(among: all, after: mainResult)
-    let shown = leading + qualifications
-    caveats = furtherCaveats + all.filter { !shown.contains($0) }
-    nextSteps = evidence.nextSteps(after: mainResult)
+  /// - Parameter counts: the numbers of trials in the whole study.
+  init(of task: TaskAnalysis, counts: TrialCounts) {
+    experiment = task.name
+    findings = counts.pending > 0 ? [.incomplete(trials: counts)] : task.findings
+    nextStep = counts.pending == 0 && counts.failed > 0 ? .retry : NextStep(after: findings[0], in: task)
   }
 }
 
-extension Conclusion {
-  /// Returns the trials whose mean `predict` and `export` load.
-  package func models(among records: [TrialRecord]) -> [TrialRecord] {
-    let chosen = Set(choice?.trials ?? [])
-    return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isIncluded }
+extension TaskAnalysis {
+  fileprivate var findings: [Finding] {
+    guard let summary = comparison ?? result else {
+      return [.noModels(trials: TrialCounts(experiments.flatMap(\.arms).flatMap(\.records)))]
+    }
+    let shortcuts = experiments.flatMap(\.shortcuts).map(Finding.shortcut)
+    let gaps = experiments.flatMap { GeneralizationGap.all(of: $0.chosenArm, in: $0) }.map(Finding.generalizationGap)
+    // Test images that were made to mislead are expected to bring a model with the shortcut below chance.
+    let isMisled = experiments[0].source.hasMisleadingTestImages && !shortcuts.isEmpty
+    let chance = [isMisled ? nil : chance].compactMap(\.self)
+    // An external test set shows better than any test for shortcuts whether a model holds up.
+    return testSet.name == nil ? chance + shortcuts + gaps + [summary] : chance + gaps + [summary] + shortcuts
   }
 
-  package var allCaveats: [Caveat] { leadingCaveats + qualifications + caveats }
+  private var chance: Finding? {
+    let scores = armNames.compactMap { self.scores(of: $0, by: testSet.overall) }
+    // A search in a cross-validation has tried each of its configurations on the test images.
+    let tried = experiments[0].leaderboard.ranking.triedCounts
+    let testCount = testSet.arms.reduce(0) { $0 + ($1.isOptimistic ? tried[$1.name, default: 1] : 1) }
+    guard !scores.contains(where: { $0.isAboveChance(testSet.chance, testCount: testCount) }),
+      let best = scores.compactMap({ $0.mean() }).max(by: { $0.value < $1.value })
+    else { return nil }
+    return .chance(
+      metric: testSet.overall, value: best.value, chance: testSet.chance,
+      isBelow: best.interval?.upper ?? 1 < testSet.chance)
+  }
 
-  /// The caveats that matter even if another experiment answers the study's question: harm, and doubtful results.
-  package var caveatsForStudy: [Caveat] {
-    let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
-    let doubts = allCaveats.filter { caveat in
-      switch caveat {
-      case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
-      case .inseparableProperties: true
-      case .initialWeights, .fallFromValidation, .undefinedFolds, .optimistic: true
-      case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions, .mixedObjectives: true
-      default: false
-      }
+  /// The comparison of the arm with the best value. An arm that is shown to be better comes before the others, and the
+  /// chosen one first, unless it has only beaten a reference with a bad value of a shared list.
+  package var leadingComparison: ArmComparison? {
+    let sign = testSet.metric.quantity.higherIsBetter ? 1.0 : -1
+    let toBeat = estimate(of: armNames[0], by: testSet.metric).map { sign * $0.value } ?? -.infinity
+    func rank(_ comparison: ArmComparison) -> (Int, Double) {
+      let value = sign * (comparison.armMean ?? 0)
+      guard comparison.verdict == .better, value > toBeat else { return (0, value) }
+      return (isChosen(comparison.arm.name) ? 2 : 1, value)
     }
-    return (worse.isEmpty ? [] : [.harm(differences: worse)]) + doubts
+    return verdicts.filter { $0.test != nil }.max { rank($0) < rank($1) }
+  }
+
+  /// Returns whether `predict` uses an arm for all labels.
+  package func isChosen(_ arm: String) -> Bool { experiments.allSatisfy { $0.choice?.arm == arm } }
+
+  private var comparison: Finding? { leadingComparison.map { .comparison(difference: Difference($0)) } }
+
+  private var result: Finding? {
+    ([experiments[0].chosenArm.name] + armNames).lazy.compactMap { arm in
+      estimate(of: arm, by: testSet.metric).map { .result(arm: arm, metric: testSet.metric, estimate: $0) }
+    }.first
   }
 }

@@ -18,7 +18,7 @@ package struct MissedClass: Codable, Sendable, Equatable {
   /// classes is missed by chance.
   package static func all(in confusion: MeanConfusion, classes: [String]) -> [MissedClass] {
     let sensitivities = classes.indices.map { confusion.fraction(of: $0, predictedAs: $0) }
-    let confidence = 1 - GroupComparison.significanceLevel / Double(classes.count)
+    let confidence = 1 - significanceLevel / Double(classes.count)
     return classes.enumerated().compactMap { index, name in
       let count = confusion.observationCount(of: index)
       guard count >= minCount, let sensitivity = sensitivities[index], sensitivity <= maxSensitivity else { return nil }

@@ -1,147 +1,78 @@
+import Datasets
 import Foundation
 import Studies
 import TrialResults
 
-/// An action that a conclusion recommends.
-package enum NextStep: Codable, Sendable, Equatable {
+/// The action that follows from the leading finding.
+package enum NextStep: Encodable, Sendable, Equatable {
   case resume
   case retry
-  case trainMoreModels(perArm: Int)
-
-  /// The training of the winners of searches with several seeds.
-  case addFinalTrials
-  case runFullStudy
-  case testExternally
-
-  /// A test on images in which a property that reveals a class in the study's own does not.
-  case testWithout(property: String)
-
-  /// A search for what tells the test images from the training and validation images.
-  case compareSplits
-
   case checkImages
 
   /// A search for the learning rate, since the training loss has not fallen at this one.
   case changeLearningRate(from: Double)
 
-  /// The training or pretraining of an arm's frozen layers.
-  case replaceRandomLayers(arm: String)
-
-  case useOwnImages
-
-  /// The use of the chosen model.
-  case predict, export
-
-  /// The use of the arm that is better on an external test set.
-  case predictInstead(arm: String)
-
-  /// The use of the arm that relies on something, for readers who know that it is a true sign of the class.
-  case keep(arm: String, despite: ShortcutTest)
-
   /// The training of an arm that is adjusted for a column.
   case adjust(column: String, isGroup: Bool)
 
-  /// The training of an arm against the background.
+  /// The training of an arm against a region.
   case addMitigation
 
-  /// A look at the regions, which may miss the objects.
-  case correctRegions
-
-  /// The marking of objects that are too small to be found, so that the swap test can paste them.
-  case markObjects
-
-  /// Training with images in which the shortcut misleads.
+  /// Training with images in which the shortcut misleads, or from the source on which the model fails.
   case addCounterexamples
 
-  /// Training with images like those of an external test set, on which the model fails.
-  case trainOnExternalImages
-}
+  /// More seeds, by the field `trials_per_arm` or `final_trials`.
+  case trainMoreModels(field: String, count: Int)
 
-extension Evidence {
-  /// Returns the main step, and at most one about a shortcut or the winner of a search.
-  package func nextSteps(after mainResult: MainResult) -> [NextStep] {
-    let main = mainStep(after: mainResult)
-    switch (main, stepAboutShortcut(after: mainResult)) {
-    // The column explains the errors, so that the labels need no check.
-    case (.checkImages, let step?) where followedColumn != nil: return [step]
-    case (_, let step?): return [main, step]
-    case (.changeLearningRate, _), (.replaceRandomLayers, _): return [main]
-    case (.checkImages, _), (.compareSplits, _), (.resume, _), (.trainOnExternalImages, _), (.predictInstead, _):
-      return [main]
-    case _ where !experiment.settings.isSearch || choice == nil: return [main]
-    case (.retry, _): return [main, .export]
-    default: return Set(experiment.arms.map(\.settings.baseName)).count > 1 ? [main, .export] : [.export, main]
+  case useOwnImages
+  case testExternally
+
+  /// The use of a model. `arm` is `nil` for the chosen one.
+  case predict(arm: String?)
+
+  init(after finding: Finding, in task: TaskAnalysis) {
+    switch finding {
+    case .incomplete: self = .resume
+    case .noModels, .chance:
+      let trained = task.experiments.flatMap(\.chosenArm.records).filter { $0.state == .done }
+      let stalled = trained.filter(\.hasStalled)
+      self =
+        2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : .checkImages
+    case .shortcut(let shortcut): self = Self.step(against: shortcut, in: task) ?? Self.usualStep(in: task)
+    case .generalizationGap(let gap):
+      let isRemedied = task.leadingComparison.map { $0.verdict == .better && $0.arm.name != gap.arm } ?? false
+      self = gap.testSet == nil ? .checkImages : isRemedied ? Self.usualStep(in: task) : .addCounterexamples
+    case .comparison, .result: self = Self.usualStep(in: task)
     }
   }
 
-  private func mainStep(after mainResult: MainResult) -> NextStep {
-    let modelCounts = verdict.rows.compactMap { row -> Int? in
-      switch row.outcome {
-      case .undecided(.modelsPerArm(let count)), .undecided(.allFolds(let count)): row.comparison.isAhead ? count : nil
-      default: nil
-      }
+  /// Returns the mitigation to try; `nil` if an arm has it already, or if there is none.
+  private static func step(against shortcut: Shortcut, in task: TaskAnalysis) -> NextStep? {
+    guard let experiment = task.experiments.first(where: { $0.name == shortcut.experiment }) else { return nil }
+    let arms = experiment.settings.alternatives
+    guard let column = experiment.screening.columns.first(where: { $0.name == shortcut.column }) else {
+      return arms.allSatisfy(\.mitigationsExceptLogitOffsets.isEmpty) ? .addMitigation : nil
     }
-    let neededModelCount = modelCounts.min() ?? 0
-    let needsMoreModels = neededModelCount > experiment.settings.comparedTrials.count
-    let bestArm = contradiction.flatMap { experiment.arms[named: $0.arm] } ?? chosenArm
-    return switch mainResult {
-    case .unfinished: .resume
-    case _ where counts.failed > 0: .retry
-    case _ where !externalLosses(of: bestArm).isEmpty: .trainOnExternalImages
-    case _ where accuracies?.hasFallen == true: .compareSplits
-    case .allExcluded, .guessing: stepAboutTraining ?? .checkImages
-    case .noValues, .worseThanGuessing: .checkImages
-    case .notCompared where verdict.reference.included.isEmpty: .checkImages
-    case _ where verdict.isExternal && !isAboveChance(bestArm): .checkImages
-    case .contradicted(let better): .predictInstead(arm: better.arm)
-    case .unmitigated where hasMitigation: experiment.source.hasMasks ? .addCounterexamples : .correctRegions
-    case .possibleImprovement where needsMoreModels, .unproven where needsMoreModels:
-      study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
-    case _ where needsFinalTrials && !verdict.isExternal: .addFinalTrials
-    case _ where experiment.source.customDataset == nil: .useOwnImages
-    case _ where verdict.isExternal: .predict
-    default: revealingProperty.map { .testWithout(property: $0.property) } ?? .testExternally
+    // Only the user knows whether a property, such as color, is a true sign.
+    guard column.canBeAdjustedFor, column.kind != .property,
+      !arms.contains(where: { $0.alwaysUsesGroups(of: experiment.source.format) })
+    else { return nil }
+    return .adjust(column: column.name, isGroup: shortcut.metric != nil)
+  }
+
+  private static func usualStep(in task: TaskAnalysis) -> NextStep {
+    let experiment = task.experiments[0]
+    let leading = task.leadingComparison
+    // Repeating a fold does not make it count twice, so that more seeds would hardly help a cross-validation.
+    if leading?.verdict == .undecided(.fewModels), experiment.source.foldCount == nil {
+      let (field, count) = experiment.settings.comparedTrials
+      let lacksFinalTrials = experiment.settings.finalTrials == nil && experiment.arms.contains { $0.winner != nil }
+      return lacksFinalTrials
+        ? .trainMoreModels(field: "final_trials", count: 10) : .trainMoreModels(field: field, count: max(2 * count, 10))
     }
-  }
-
-  /// The step if the models have failed because of their settings; `nil` if the images may be the cause.
-  private var stepAboutTraining: NextStep? {
-    if experiment.settings.freezesRandomWeights(chosenArm.settings) { return .replaceRandomLayers(arm: chosenArm.name) }
-    let trained = chosenArm.records.filter { $0.state == .done }
-    let stalled = trained.filter(\.hasStalled)
-    return 2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : nil
-  }
-
-  /// Whether a winner may owe its result to its seed. In a cross-validation, further seeds would be as optimistic.
-  private var needsFinalTrials: Bool {
-    experiment.settings.finalTrials == nil && experiment.source.foldCount == nil
-      && experiment.arms.contains { $0.winner?.members.first?.trial.arm.isDeterministic == false }
-  }
-
-  var hasMitigation: Bool {
-    experiment.settings.alternatives.contains { !$0.mitigationsExceptLogitOffsets.isEmpty }
-  }
-
-  private func isAboveChance(_ arm: ArmAnalysis) -> Bool {
-    guard let (measure, chance) = verdict.chanceLevel else { return true }
-    return verdict.results(of: arm).mean(of: measure) ?? 1 > chance
-  }
-
-  private func stepAboutShortcut(after mainResult: MainResult) -> NextStep? {
-    // An external test set shows by itself whether the mitigation was right.
-    if let won = choice?.wonComparison, let test = won.decidingTest, test == .swap || test == shortcuts.first?.test {
-      return verdict.isExternal ? nil : .keep(arm: won.defaultArm.arm, despite: test)
-    }
-    if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
-      !experiment.arms.contains(where: { $0.settings.alwaysUsesGroups(of: experiment.source.format) }),
-      !hasCounterexamples
-    {
-      return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
-    }
-    if isDecidedBySwap, !hasMitigation { return .addMitigation }
-    if swapObstacle == .noObjects, !verdict.isExternal, revealingProperty == nil { return .markObjects }
-    guard case .unmitigated = mainResult, !experiment.source.hasMasks else { return nil }
-    return .addCounterexamples
+    guard experiment.source.customDataset != nil else { return .useOwnImages }
+    guard task.testSet.name != nil else { return .testExternally }
+    return .predict(arm: leading.flatMap { $0.verdict == .better && !task.isChosen($0.arm.name) ? $0.arm.name : nil })
   }
 }
 

@@ -1,73 +1,46 @@
+import Datasets
 import Studies
 
-/// A shortcut that is found in the models of an experiment. It is a study's most important finding.
-package enum Shortcut: Codable, Sendable, Equatable {
-  /// A column, and the arms that follow it, the strongest first. The gap is that of the first arm.
-  case column(name: String, arms: [String], gap: Gap?)
+/// Something that the reference or the default arm is shown to rely on, and that may not be a true sign of the class.
+package struct Shortcut: Encodable, Sendable, Equatable {
+  package enum Evidence: Encodable, Sendable, Equatable {
+    /// The predictions follow a column, or a property of the images. The two cells are of the same class.
+    case column(name: String, high: ColumnAnalysis.Cell, low: ColumnAnalysis.Cell)
 
-  /// The background of the objects in photographs, on which the reference relies.
-  case background(arm: String, gap: BackgroundGap)
-
-  /// The region that the masks mark as irrelevant, on which the reference relies.
-  case region(reliance: ShortcutReliance)
-
-  /// Two groups of one class on which the accuracy differs.
-  package struct Gap: Codable, Sendable, Equatable {
-    package struct Group: Codable, Sendable, Equatable {
-      package let value: String
-      package let accuracy: Double
-      package let imageCount: Int
-    }
-
-    package let className: String
-    package let high: Group
-    package let low: Group
-
-    /// Whether `low` is the worst group of all classes.
-    package let isWorst: Bool
+    /// The accuracy falls if a region, such as the background, indicates a wrong class.
+    case region(reliance: Reliance)
   }
 
-  /// Returns the shortcuts, beginning with the one that the chosen arm mitigates.
-  static func all(in evidence: Evidence) -> [Shortcut] {
-    let experiment = evidence.experiment
-    var all = evidence.columns.filter(\.isFollowed).map { analysis in
-      Shortcut.column(name: analysis.column.name, arms: analysis.followers.map(\.name), gap: Gap(in: analysis))
+  package let experiment: String
+
+  /// The arms that rely on the shortcut; at least one. The evidence is about the first.
+  package let arms: [String]
+
+  package let evidence: Evidence
+
+  /// The metric that shows whether an arm resists the shortcut; `nil` for a column that is not the study's `group`.
+  package let metric: Metric?
+
+  /// Returns the shortcuts of some arms. Those that the study file declares come first, and properties come last.
+  static func all(of arms: [ArmAnalysis], in experiment: ExperimentAnalysis) -> [Shortcut] {
+    let columns = experiment.columns.sorted { $0.column.kind != .property && $1.column.kind == .property }
+    let ofColumns = columns.compactMap { analysis -> Shortcut? in
+      let followers = analysis.effects.filter(\.isSignificant).map(\.arm)
+      guard let (high, low) = followers.first.flatMap(analysis.gap) else { return nil }
+      let name = analysis.column.name
+      return Shortcut(
+        experiment: experiment.name, arms: followers, evidence: .column(name: name, high: high, low: low),
+        metric: name == experiment.screening.group ? Metric(.worstGroupAccuracy) : nil)
     }
-    if let (arm, gap) = evidence.swapTests.first {
-      if gap.finding == .relies { all.append(.background(arm: arm.name, gap: gap)) }
-    } else if let reliance = ShortcutReliance(experiment.mainReference, in: experiment.source), reliance.isDetected {
-      all.append(.region(reliance: reliance))
+    let relying = arms.compactMap { arm in Reliance(of: arm).map { (arm.name, $0) } }.filter(\.1.drop.isLarge)
+    let ofRegion = relying.prefix(1).map { _, reliance in
+      Shortcut(
+        experiment: experiment.name, arms: relying.map(\.0), evidence: .region(reliance: reliance),
+        metric: reliance.metric)
     }
-    guard let deciding = evidence.decidingTest else { return all }
-    return all.filter { $0.test == deciding } + all.filter { $0.test != deciding }
+    return ofColumns.filter { $0.metric != nil } + ofRegion + ofColumns.filter { $0.metric == nil }
   }
 
-  /// The test in which the shortcut misleads; `nil` for a region, which has several.
-  package var test: ShortcutTest? {
-    switch self {
-    case .column(let name, _, _): .worstGroups(column: name)
-    case .background: .swap
-    case .region: nil
-    }
-  }
-}
-
-extension Shortcut.Gap {
-  /// Takes the worst group of the first follower, unless that is mostly due to its class. Fails if no class has two
-  /// large groups.
-  fileprivate init?(in analysis: ColumnAnalysis) {
-    let ranked = analysis.rankedCells(of: analysis.followers[0])
-    let pairs = ranked.enumerated().compactMap { rank, low in
-      ranked.last { $0.cell.classIndex == low.cell.classIndex && $0.accuracy > low.accuracy }
-        .map { (isWorst: rank == 0, low: low, high: $0) }
-    }
-    let largest = pairs.map { $0.high.accuracy - $0.low.accuracy }.max() ?? 0
-    guard let pair = pairs.first(where: { $0.high.accuracy - $0.low.accuracy >= largest / 2 }) else { return nil }
-    let groups = [pair.high, pair.low].map { cell, accuracy in
-      Group(value: analysis.column.values[cell.value], accuracy: accuracy, imageCount: cell.imageCount)
-    }
-    self.init(
-      className: analysis.experiment.source.format.classes[pair.low.cell.classIndex], high: groups[0], low: groups[1],
-      isWorst: pair.isWorst)
-  }
+  /// The name of the column; `nil` for a region.
+  package var column: String? { if case .column(let name, _, _) = evidence { name } else { nil } }
 }

@@ -95,9 +95,9 @@ extension DataReport.Item {
     }
     let imageSection = Section(id: id, title: "Experiment \(name)", blocks: blocks)
     let warnings = [summary?.unusableFiles.summary?.text].compactMap(\.self) + (summary?.warnings ?? []).map(\.text)
-    let caveats = Section(
-      id: "\(id)-caveats", title: "Caveats for experiment \(name)", style: .warning, blocks: [.list(warnings)])
-    return [caveats, imageSection]
+    let problems = Section(
+      id: "\(id)-problems", title: "Warnings for experiment \(name)", style: .warning, blocks: [.list(warnings)])
+    return [problems, imageSection]
   }
 
   private var counts: Table {

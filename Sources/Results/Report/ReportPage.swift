@@ -18,7 +18,7 @@ extension StudyReport {
     }
   }
 
-  var allImages: ImageSelection { ImageSelection(experiments: conclusions.map(\.experiment)) }
+  var allImages: ImageSelection { ImageSelection(experiments: ([main] + analysis.experiments).map(\.name).uniqued()) }
 
   /// The page from top to bottom. The folders of this module have the same order.
   func document(showing selection: ImageSelection) throws -> Document {
@@ -28,64 +28,46 @@ extension StudyReport {
     }
     let images = images.filter { selection.experiments.contains($0.experiment) }
     let maps = analysis.experiments.map { HeatmapFigures($0, images: images, examples: examples, regions: regions) }
-    let mainMaps = maps.first { $0.experiment.name == main?.experiment.name }
-    let swap = try swapSection(showsImages: !selection.experiments.isEmpty)
-    let isSwapFirst = main?.isAboutBackground == true
-    let property = try propertySection(showsImages: !selection.experiments.isEmpty)
-    let isPropertyFirst = conclusions.first?.leadingCaveats.contains(where: \.isAboutProperty) == true
-    // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
-    let isModelFirst = main?.experiment.settings.isSearch == true
-    let warnings = list("caveats", "Caveats", style: .warning, caveats)
-    let otherVerdictsSection = try otherVerdictsSection(maps)
-    let results: [Section?] =
-      findings.mainLabels != nil
-      ? [
-        labelSection, nextStepSection, warnings, isPropertyFirst ? property : nil, isSwapFirst ? swap : nil,
-        try mainMaps.flatMap(heatmapSection), otherVerdictsSection,
-      ]
-      : [
-        isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
-        groupSection, try mainMaps.flatMap(heatmapSection), verdictSection, isModelFirst ? nil : modelSection,
-        nextStepSection, warnings, isSwapFirst ? nil : swap,
-        isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try mainMaps.flatMap(findingSection),
-        labelSection, otherVerdictsSection, replicationSection,
-      ]
-    let limitations = findings.furtherCaveats + remarks + omissionNotes(selection)
-    let details: [Section?] = [
-      try regionSection(showingImagesOf: selection.experiments), columnSection, predictionSection, shortcutSection,
-      evidenceSection,
-      list("limitations", "Limitations", style: .expandedInPrint, limitations),
-      list("dataset-notes", "Dataset notes", style: .expandedInPrint, datasetNotes),
-      list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
-    ]
-    // The figures of a label stand beside its verdict.
-    let figures = try maps.enumerated().filter { isInterim || $1.experiment.source.labelCount == 1 }.map {
-      try figureSection(id: "experiment-\($0 + 1)", $1)
+    let figures = try maps.enumerated().map { index, maps in
+      Section(
+        id: "experiment-\(index + 1)", title: "Figures: experiment \(maps.experiment.name)", style: .collapsed,
+        blocks: try maps.blocks(isMain: maps.experiment.name == main.name))
     }
-    if isInterim { return interimDocument(figures: figures) }
-    let methods = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
+    let heatmaps = try maps.filter { $0.experiment.name == main.name }.compactMap { try $0.overlays() }
+    let showsImages = !selection.experiments.isEmpty
+    let findings: [Section?] = try [
+      Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.map(Block.figure)),
+      propertySection(showsImages: showsImages), swapSection(showsImages: showsImages), tradeOffSection,
+      settingsSection,
+    ]
+    let allWarnings = warnings.map { [$0.text, $0.details].compactMap(\.self).joined(separator: " ") }
+    // A running study has no tests: stopping at the first significant one would find differences that do not exist.
+    let evidence: [Section?] =
+      isInterim ? [] : [shortcutSection, otherExperimentsSection, replicationSection, comparisonSection, metricSection]
+    let notes: [Section?] = [
+      list("all-warnings", "All warnings", allWarnings),
+      list("notes", "Notes", remarks + datasetNotes + omissionNotes(selection)),
+      list("unusable-files", "Files that were left out", unusableFiles),
+      try regionSection(showingImagesOf: selection.experiments),
+    ]
+    let methods =
+      [designSection, analysis.exclusionSection] + (isInterim ? [] : [methodsSection, reproducibilitySection])
     return Document(
-      title: findings.page.title, lead: findings.page.lead, overline: overline, subtitle: subtitle,
-      sections: (results + details).compactMap(\.self) + figures + methods)
+      title: firstScreen.finding[0], lead: firstScreen.finding.dropFirst().joined(separator: " "), overline: overline,
+      subtitle: study.question.map { "Question: \($0)" } ?? "",
+      sections: firstScreen.sections + (findings + evidence + notes).compactMap(\.self) + figures + methods)
   }
 
-  /// The report of a study that is still running. It has figures, but no verdict: testing after each round and stopping
-  /// at a significant result would find differences that do not exist.
-  private func interimDocument(figures: [Section]) -> Document {
-    let expanded =
-      findings.mainLabels != nil ? figures : figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
-    let methods = [designSection, analysis.exclusionSection]
-    return Document(
-      title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
-      sections: [labelSection, findings.mainLabels == nil ? modelSection : nil, settingsSection].compactMap(\.self)
-        + expanded + methods)
-  }
-
-  /// The question that the title answers.
-  private var subtitle: String {
-    let experiment =
-      study.experimentsByBaseName.count > 1 ? main.map { "Experiment \($0.experiment.settings.baseName)." } : nil
-    return [study.question.map { "Question: \($0)" }, experiment].compactMap(\.self).joined(separator: " ")
+  /// The finding and the table of each experiment except the first.
+  private var otherExperimentsSection: Section {
+    let blocks = zip(analysis.tasks, conclusions).dropFirst().flatMap { task, conclusion -> [Block] in
+      [
+        .heading("Experiment \(task.name)"),
+        .paragraph(RichText(task.sentences(about: conclusion).joined(separator: " "))),
+        .table(ResultTable(of: task, finding: conclusion.findings[0], in: study).table),
+      ]
+    }
+    return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }
 
   /// The line above the title, such as "default: 110 trials in 2 experiments, all analyzed".
@@ -99,17 +81,17 @@ extension StudyReport {
     return "\(study.name)\(separator) \(subset)\(counts.planned.counted("trial")) in \(experiments), \(outcome)"
   }
 
-  private func list(_ id: String, _ title: String, style: Section.Style, _ texts: [String]) -> Section {
-    Section(id: id, title: title, style: style, blocks: [.list(texts)])
+  private func list(_ id: String, _ title: String, _ texts: [String]) -> Section {
+    Section(id: id, title: title, style: .expandedInPrint, blocks: [.list(texts)])
   }
 
   /// Returns notes that say which images were omitted.
   private func omissionNotes(_ selection: ImageSelection) -> [String] {
     guard !selection.hasGallery else { return [] }
     let omitted =
-      switch conclusions.count - selection.experiments.count {
+      switch analysis.experiments.count - selection.experiments.count {
       case 0: "The best, median and worst heatmaps"
-      case conclusions.count: "All images and heatmaps"
+      case analysis.experiments.count: "All images and heatmaps"
       case let count: "Some heatmaps, and all images of \(count.counted("experiment")),"
       }
     return ["\(omitted) are omitted to limit the page’s size; see figures/."]

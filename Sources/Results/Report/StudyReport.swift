@@ -32,7 +32,10 @@ package struct StudyReport: Sendable {
 
   package let analysis: Analysis
 
-  package let findings: ExecutiveSummary
+  package let firstScreen: FirstScreen
+
+  /// All warnings, the most important first.
+  package let warnings: [Warning]
 
   /// Example images of each class and experiment, which are shown without their heatmaps.
   let images: [ExampleMap]
@@ -60,31 +63,35 @@ package struct StudyReport: Sendable {
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
 
-  /// The evidence of that experiment; `nil` without experiments.
-  var main: Evidence? { analysis.evidence.first }
+  /// The experiment or the label that the leading finding is about.
+  var main: ExperimentAnalysis {
+    let labels = analysis.tasks[0].experiments
+    return labels.first { !$0.shortcuts.isEmpty } ?? labels[0]
+  }
 
-  /// The columns that are associated with the class, and the groups, in the order of the conclusions.
-  var columns: [ColumnAnalysis] { analysis.evidence.flatMap(\.columns) }
+  /// The chosen model of each experiment and label that has one.
+  package var choices: [ModelChoice] { analysis.experiments.compactMap(\.choice) }
+
+  package var rankings: [RankingTable] { analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init) }
 
   /// The trials by their number, with the metrics of patients and external test sets.
   package var completedRecords: [TrialRecord] { analysis.records }
 
   package var comparisons: [ArmComparison] { analysis.comparisons }
 
-  package var finding: String { findings.text }
-
-  package var caveats: [String] { findings.caveats }
+  package var finding: String { firstScreen.text }
 
   /// Whether pending trials are still being trained, so that there is no verdict yet.
   let isInterim: Bool
 
   /// - Parameters:
+  ///   - study: a study with at least one experiment.
   ///   - records: one per trial, in any order; trials without a record count as pending.
-  ///   - caveats: those about results that could not be read.
+  ///   - warnings: those about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
-    datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
+    datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
     versions: SoftwareVersions, expectsMoreResults: Bool = false,
     resultsDigest: String = ""
   ) {
@@ -94,8 +101,9 @@ package struct StudyReport: Sendable {
     var names = NameTable()
     testSets = names.add(datasets, externalTests)
     analysis = Analysis(
-      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats, titles: ArmLabel.titles)
-    findings = ExecutiveSummary(analysis.conclusions, of: study)
+      study: study, plan: analysisPlan, records: records, testSets: testSets, titles: ArmLabel.titles)
+    self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
+    firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
     self.images = images
     self.examples = examples
     self.regions = regions

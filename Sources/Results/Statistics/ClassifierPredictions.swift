@@ -69,10 +69,24 @@ package struct ClassifierPredictions: Sendable {
 
   package var averagePrecision: RankingMetric { rankingMetric(\.averagePrecision) }
 
-  package var linearizedAUROC: LinearizedMetric? { .mean(LinearizedMetric.collapsed(overallRankings.map(\.auroc))) }
+  /// Returns the AUROC with its influences; `nil` if all observations are of one class.
+  ///
+  /// With two classes, either one can be taken as positive. The one with fewer patients limits the precision (Birnbaum
+  /// and Klose, Annals of Mathematical Statistics 28, 1957), and so the weights are those of its observations.
+  /// - Parameter patients: the number of each observation's patient.
+  package func linearizedAUROC(patients: [Int]) -> LinearizedMetric? {
+    let byClass = rankings(of: 0..<classCount).compactMap { $0?.auroc }
+    guard classCount == 2 else { return .mean(byClass) }
+    return byClass.max { $0.clustered(by: patients).squaredWeightSum < $1.clustered(by: patients).squaredWeightSum }
+  }
+
+  /// The mean cross-entropy of the probabilities.
+  package var linearizedLogLoss: LinearizedMetric? {
+    LinearizedMetric(meanOf: trueClasses.indices.map { -logSoftmax(logits(of: $0).map(Double.init))[trueClasses[$0]] })
+  }
 
   package var linearizedAveragePrecision: LinearizedMetric? {
-    .mean(LinearizedMetric.collapsed(overallRankings.map(\.averagePrecision)))
+    .mean(overallRankings.map(\.averagePrecision))
   }
 
   /// Returns the receiver operating characteristic curve of the positive class or, with more classes, the mean of their

@@ -26,8 +26,8 @@ package struct ColumnContrast: Sendable, Equatable {
     }
   }
 
-  /// Returns by how much the value changes the rate of the favored classes; `nil` if too few patients allow the
-  /// comparison. All arguments have an element per image.
+  /// Returns by how much the value changes the rate of the favored classes; `nil` if no stratum has images with
+  /// and without it. All arguments have an element per image.
   /// - Parameters:
   ///   - predictions: the classes that the models which were tested on an image have predicted; at least one.
   ///   - strata: numbers from 0, such as the true classes. Only images of one stratum are compared.

@@ -149,9 +149,6 @@ package struct GroupComparison: Codable, Sendable, Equatable {
     guard let pairs else { return Statistics.smallestPossibleP((countA, countB), isMatched: false) }
     return Statistics.smallestPossibleP((pairs, pairs), isMatched: true)
   }
-
-  /// The level of significance in all outputs of the program.
-  package static let significanceLevel = 0.05
 }
 
 /// The smallest p-value that the signed-rank test (matched) or the Mann-Whitney test can reach with these sample sizes.

@@ -8,11 +8,11 @@ package struct LinearizedMetric: Sendable {
   /// The influences on the value, one per observation. Missing ones at the end are 0.
   package var influences: [Double]
 
-  /// The weight of each observation in the mean that it is a part of, such as 1 / 12 for one of 12 ill patients, and 0
-  /// if it does not count. It is empty if the weights are unknown.
+  /// The weight of each observation in the value, such as 1 / 12 for one of 12 ill patients in a sensitivity, and 0 if
+  /// it does not count. The weights add up to 1. The list is empty if the observations are unknown.
   package private(set) var weights: [Double]
 
-  package init(value: Double, influences: [Double], weights: [Double] = []) {
+  package init(value: Double, influences: [Double] = [], weights: [Double] = []) {
     self.value = value
     self.influences = influences
     self.weights = weights
@@ -71,28 +71,35 @@ package struct LinearizedMetric: Sendable {
     }
   }
 
-  /// Adds a multiple of a metric of the same observations.
-  mutating func add(_ other: LinearizedMetric, times factor: Double = 1) {
-    value += factor * other.value
-    influences.add(other.influences, times: factor)
-    weights.add(other.weights, times: factor)
-  }
-
+  /// Returns the difference from a metric of the same observations. Its weights are the mean of both metrics' weights.
   func subtracting(_ other: LinearizedMetric) -> LinearizedMetric {
     var difference = self
-    difference.add(other, times: -1)
+    difference.value -= other.value
+    difference.influences.add(other.influences, times: -1)
+    difference.weights = weights.map { $0 / 2 }
+    difference.weights.add(other.weights, times: 0.5)
     return difference
   }
 
-  /// The mean of some metrics of the same observations; `nil` if there are none.
+  /// The sum of the squared weights, which is 1 / n for n observations of equal weight. Its reciprocal is the effective
+  /// sample size (Kish, Survey Sampling, 1965).
+  var squaredWeightSum: Double { weights.reduce(0) { $0 + $1 * $1 } }
+
+  /// The variance of the value over samples of other observations.
+  var variance: Double { influences.reduce(0) { $0 + $1 * $1 } }
+
+  /// Returns the mean of some metrics, such as those of several models, folds or labels, as `collapsed(_:)` strata;
+  /// `nil` if there are none. The same index must stand for the same observation in all of them.
   package static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
-    guard var sum = metrics.first else { return nil }
-    for metric in metrics.dropFirst() {
-      sum.add(metric)
-    }
+    guard !metrics.isEmpty else { return nil }
     let count = Double(metrics.count)
-    return LinearizedMetric(
-      value: sum.value / count, influences: sum.influences.map { $0 / count }, weights: sum.weights.map { $0 / count })
+    var mean = LinearizedMetric(value: metrics.reduce(0) { $0 + $1.value } / count)
+    guard metrics.allSatisfy({ !$0.weights.isEmpty }) else { return mean }
+    for metric in collapsed(metrics) {
+      mean.influences.add(metric.influences, times: 1 / count)
+      mean.weights.add(metric.weights, times: 1 / count)
+    }
+    return mean
   }
 
   /// The metric with its 95 % interval by the normal approximation, clipped to `range`.

@@ -79,13 +79,18 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     self.init(threshold: lowest * (1 - 1e-6))
   }
 
-  /// Returns a sentence if the held-out positives are too few for a sensitivity; otherwise `nil`. The lowest of n
-  /// positives is above a new one with the probability 1 / (n + 1).
+  /// Returns the number of held-out positives that a sensitivity takes, at most a million. The lowest of n positives is
+  /// above a new one with the probability 1 / (n + 1).
+  package static func minPositiveCount(forSensitivity sensitivity: Double) -> Int {
+    Int(min(sensitivity / (1 - sensitivity) - 1e-6, 1e6).rounded(.up))
+  }
+
+  /// Returns a sentence if the held-out positives are too few for a sensitivity; otherwise `nil`.
   package static func warning(aboutSensitivity sensitivity: Double, positiveCount count: Int) -> String? {
-    guard (1 - sensitivity) * Double(count + 1) + 1e-9 < 1 else { return nil }
-    let needed = Int(exactly: (sensitivity / (1 - sensitivity) - 1e-6).rounded(.up))
+    let needed = minPositiveCount(forSensitivity: sensitivity)
+    guard count < needed else { return nil }
     return """
-      A sensitivity of \(String(format: "%g", 100 * sensitivity)) % takes \(needed.map(String.init) ?? "countless") \
+      A sensitivity of \(String(format: "%g", 100 * sensitivity)) % takes \(sensitivity < 1 ? "\(needed)" : "countless") \
       positive validation cases; with \(count), expect \(100 * count / (count + 1)) %.
       """
   }

@@ -1,102 +1,137 @@
+import Foundation
+
 /// The difference between the means of two arms, whose uncertainty comes from the patients and from the models.
 ///
-/// The two variances are added, as in the multi-bootstrap (Sellam et al., ICLR 2022), but computed without resampling:
+/// The interval contains each difference δ for which
 ///
-/// - The patients' variance is the sum of their squared influences on the difference. Arms are paired by patient.
-/// - The models' variance is the variance of the differences between matched models, without the part that the sampling
-///   of patients explains, divided by their number. In a cross-validation, the units are the folds. Since their
-///   training sets overlap, the variance divided by folds - 1 is added (Nadeau and Bengio, Machine Learning 52, 2003).
+///     (observed difference - δ)² ≤ z² · patientVariance(δ) + t² · modelVariance
 ///
-/// If the tested patients are those of a cross-validation, both are multiplied by `crossValidationFactor`. If both arms
-/// are also stable (`ModelScores.areStable`), the scatter of their folds is only the sampling of patients again, and
-/// the models' variance is 0. That is our inference from Bayle et al. (NeurIPS 2020).
+/// where z and t are quantiles of the normal and the t distribution (Banerjee, Sankhyā A 23, 1961).
 ///
-/// It is a t-test with Satterthwaite's degrees of freedom. Their upper limit and `SampleSize` are our additions.
+/// - The patients' variance is computed as if δ were true, which makes this a score test. For an accuracy and δ = 0, it
+///   is McNemar's test for clustered data (Eliasziw and Donner, Statistics in Medicine 10, 1991). A few patients who
+///   agree by chance cannot make it significant, however many images they have.
+/// - The models' variance is that of the mean over seeds or folds, without the part that the patients' variance already
+///   covers. For folds, it is corrected for the overlap of the training sets (Nadeau and Bengio, Machine Learning 52,
+///   2003).
+///
+/// If the patients are unknown, this is a t test over the models.
 package struct PooledDifference: Sendable {
-  /// The mean of the reference's models that are compared.
-  package let reference: Double
-
-  /// The mean of the arm's models that are compared.
-  package let arm: Double
-
-  /// The number of patients; 0 if the influences of the patients are unknown.
-  package let patientCount: Int
-
-  /// See `SampleSize.effectiveCount`; 0 if the patients are unknown.
-  package let effectivePatientCount: Int
-
-  package let patientVariance: Double
-
   /// The number of folds or, for a single split, of pairs or of the models in the smaller arm. Identical models count
   /// once.
   package let unitCount: Int
 
   /// The variance that is due to the models. It is `nil` for a single unit, unless the training has no randomness: the
-  /// interval and p-value then describe these models, and not their arms.
+  /// interval and the p-value then describe these models, and not their arms.
   package let modelVariance: Double?
 
-  /// Whether the models add no variance, since both arms are stable in a cross-validation.
-  package let areStable: Bool
+  /// The variance that is due to the patients, at the observed difference; `nil` if the patients are unknown.
+  package let patientVariance: Double?
 
-  /// The 95 % confidence interval of `arm - reference`; `nil` if neither variance is known.
-  package let interval: ConfidenceInterval?
+  /// The smaller `ModelScores.effectiveCount` of the two arms.
+  package let effectiveCount: Double
 
-  /// The two-sided p-value.
-  package let p: Double
+  /// The arm's mean minus the reference's, with its 95 % interval unless there are too few models for one.
+  package private(set) var difference: Estimate
 
-  /// How much larger the variance of a cross-validation is than that of independent tests.
-  ///
-  /// Each patient helps to train the models that test the others, which correlates their errors. No estimate of that
-  /// from one cross-validation is unbiased (Bengio and Grandvalet, JMLR 5, 2004). The true factor is near 1 for models
-  /// that have enough patients, and 2 for models that learn only noise. This one keeps the rate of false differences
-  /// below 7 % for both in `FittedHeadsTests`.
-  package static let crossValidationFactor = 1.8
+  /// The two-sided p-value. It is below 0.05 if and only if the interval excludes 0.
+  package private(set) var p = 1.0
 
-  /// The value of `arm - reference`, with its interval.
-  package var difference: Estimate { Estimate(value: arm - reference, interval: interval) }
-
-  package var variance: Double { patientVariance + (modelVariance ?? 0) }
+  /// The patients' variance at δ is `patientVariance + 2 * linear * x + quadratic * x²`, with x = difference - δ.
+  private let growth: (linear: Double, quadratic: Double)
 
   /// - Parameter isMatched: whether models of the same replicate are pairs. Those without a partner are then left out.
   /// - Returns: `nil` if there is nothing to compare.
   package init?(_ arm: ModelScores, minus reference: ModelScores, isMatched: Bool) {
-    guard let units = ComparedUnits(arm, reference, isMatched: isMatched) else { return nil }
-    self.arm = units.armMean.value
-    self.reference = units.referenceMean.value
-    unitCount = units.count
-
-    let patients = units.patientVariance
-    patientCount = patients?.count ?? 0
-    effectivePatientCount = patients?.effectiveCount ?? 0
-
-    let models = units.modelVariance
-    areStable = models == .stable
+    let first = isMatched ? arm.matched(with: reference).units : arm.units
+    let second = isMatched ? reference.matched(with: arm).units : reference.units
+    // Models of the same fold have the same training and test images, even if they are not matched.
+    let isPaired = arm.foldCount != nil || (isMatched && !arm.areDeterministic && !reference.areDeterministic)
+    let armUnits = first.filter { !isPaired || second[$0.key] != nil }.valuesInKeyOrder
+    let referenceUnits = second.filter { !isPaired || first[$0.key] != nil }.valuesInKeyOrder
+    guard let armMean = LinearizedMetric.mean(armUnits), let referenceMean = LinearizedMetric.mean(referenceUnits)
+    else {
+      return nil
+    }
+    let samples =
+      isPaired
+      ? [zip(armUnits, referenceUnits).map { $0.subtracting($1) }]
+      : (arm.areDeterministic ? [] : [armUnits]) + (reference.areDeterministic ? [] : [referenceUnits])
+    let knowsPatients = !armMean.weights.isEmpty && !referenceMean.weights.isEmpty
+    let factor = knowsPatients ? arm.varianceFactor : 0
+    let metric = armMean.subtracting(referenceMean)
+    let observationCount = Double(max(min(arm.observationCount, reference.observationCount), 1))
+    unitCount = samples.map(\.count).min() ?? 1
     modelVariance =
-      switch models {
-      case .unknown: nil
-      case .deterministic, .stable: 0
-      case .estimated(let variance): variance
-      }
+      unitCount > 1 || (samples.isEmpty && knowsPatients)
+      ? samples.reduce(0) { $0 + arm.varianceOfMean(of: $1, patientFactor: factor) } : nil
+    // One image in favor of each arm is added (Bonett and Price, Journal of Educational and Behavioral Statistics 37,
+    // 2012). For small counts, the test then decides like the exact sign test: 6 to 0 is significant, and 5 to 0 is not.
+    patientVariance = knowsPatients ? factor * metric.variance + 2 / (observationCount * observationCount) : nil
+    growth = (factor * zip(metric.influences, metric.weights).map(*).reduce(0, +), factor * metric.squaredWeightSum)
+    effectiveCount = min(arm.effectiveCount, reference.effectiveCount)
+    difference = Estimate(value: metric.value)
+    guard knowsPatients || modelVariance != nil else { return }
 
-    let test = Self.degreesOfFreedom(patients, models, unitCount: units.count).map(TTest.init)
-    patientVariance = max(patients?.value ?? 0, test?.variance(halfWidth: patients?.minHalfWidth ?? 0) ?? 0)
-    let variance = patientVariance + (modelVariance ?? 0)
-    interval = test?.interval(of: self.arm - self.reference, variance: variance, range: arm.range)
-    p = test?.p(of: self.arm - self.reference, variance: variance) ?? 1
+    // A few models can agree exactly by chance, and a t test alone would then be certain. They are no more evidence
+    // than the most extreme result of an exact rank test.
+    let counts = (samples.first?.count ?? 0, samples.last?.count ?? 0)
+    let minP = knowsPatients ? 0 : smallestPossibleP(counts, isMatched: samples.count == 1) ?? 0
+    p = min(max(smallestLevelExcludingZero, minP), 1)
+    let limit = max(arm.range.upperBound - arm.range.lowerBound, abs(metric.value))
+    let t = studentTQuantile(upperTail: significanceLevel / 2, degreesOfFreedom: degreesOfFreedom)
+    let (lower, upper) = bounds(t: t)
+    guard minP < significanceLevel, min(upper - lower, limit).isFinite else { return }
+    difference.interval = ConfidenceInterval(lower: max(lower, -limit), upper: min(upper, limit), confidence: 0.95)
   }
 
-  /// Returns Satterthwaite's degrees of freedom; `nil` if neither variance is known.
-  private static func degreesOfFreedom(
-    _ patients: ComparedUnits.PatientVariance?, _ models: ComparedUnits.ModelVariance, unitCount: Int
-  ) -> Int? {
-    guard case .estimated(let ofModels) = models else { return patients.map { $0.effectiveCount - 1 } }
-    guard let patients else { return unitCount - 1 }
-    let ofPatients = max(patients.value, patients.minHalfWidth * patients.minHalfWidth / 4)
-    let total = ofPatients + ofModels
-    let spread =
-      ofPatients * ofPatients / Double(patients.effectiveCount - 1) + ofModels * ofModels / Double(unitCount - 1)
-    // Two or three models often agree by chance, and Satterthwaite's formula then trusts their small variance. The
-    // limit keeps the rate of false differences near 5 % in `PooledDifferenceTests`.
-    return Int(min(total * total / spread, Double((unitCount - 1) * (unitCount - 1))).rounded())
+  private var degreesOfFreedom: Int { min(max(unitCount - 1, 1), maxDegreesOfFreedom) }
+
+  /// Returns the two-sided level of significance that a quantile of the t distribution stands for.
+  private func level(t: Double) -> Double {
+    max(1 - studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom), .ulpOfOne)
+  }
+
+  /// Returns the ends of the interval at `level(t:)`, which are infinite if the patients are too few for that level.
+  private func bounds(t: Double) -> (lower: Double, upper: Double) {
+    let z = NormalDistribution.quantile(level(t: t) / 2)
+    // The inequality above is a · x² - 2 · b · x - c ≤ 0.
+    let a = 1 - z * z * growth.quadratic
+    let b = z * z * growth.linear
+    let c = z * z * (patientVariance ?? 0) + t * t * (modelVariance ?? 0)
+    guard a > 0 else { return (-.infinity, .infinity) }
+    let root = (b * b + a * c).squareRoot()
+    return (difference.value - (b + root) / a, difference.value - (b - root) / a)
+  }
+
+  /// The p-value, found by bisection of the logarithm of t.
+  private var smallestLevelExcludingZero: Double {
+    var range = -40.0...40.0
+    for _ in 0..<50 {
+      let middle = (range.lowerBound + range.upperBound) / 2
+      let (lower, upper) = bounds(t: exp(middle))
+      range = lower > 0 || upper < 0 ? middle...range.upperBound : range.lowerBound...middle
+    }
+    return level(t: exp(range.lowerBound))
+  }
+}
+
+extension ModelScores {
+  /// Returns the models that have a partner. A model without randomness is the partner of every seed.
+  package func matched(with other: ModelScores) -> ModelScores {
+    guard !areDeterministic, !other.areDeterministic else { return self }
+    var matched = self
+    matched.byReplicate = byReplicate.filter { other.byReplicate[$0.key] != nil }
+    return matched
+  }
+
+  /// Returns the variance of the mean of several seeds or folds that the sampling of their patients does not explain.
+  /// - Parameter patientFactor: the factor with which the patients' variance counts; 0 if the patients are unknown.
+  fileprivate func varianceOfMean(of units: [LinearizedMetric], patientFactor: Double) -> Double {
+    guard let mean = LinearizedMetric.mean(units) else { return 0 }
+    let deviations = (isCrossValidated ? LinearizedMetric.collapsed(units) : units).map { $0.subtracting(mean) }
+    let squares = deviations.reduce(0) { $0 + $1.value * $1.value - patientFactor * $1.variance }
+    let overlap = foldCount.map { 1 / Double($0 - 1) } ?? 0
+    return max(squares, 0) / Double(units.count - 1) * (1 / Double(units.count) + overlap)
   }
 }

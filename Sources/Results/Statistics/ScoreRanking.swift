@@ -96,12 +96,13 @@ struct ScoreRanking {
     return metric(value, positive: positiveInfluences, negative: negativeInfluences)
   }
 
-  /// `positive` and `negative` contain, for each tie, the influence of one of its observations of this kind.
+  /// `positive` and `negative` contain, for each tie, the influence of one of its observations of this kind. Both metrics
+  /// are means over the positive observations, so that only these have a weight.
   private func metric(_ value: Double, positive: [Double], negative: [Double]) -> LinearizedMetric {
     LinearizedMetric(
       value: value,
       influences: zip(tieIndices, isPositive).map { tieIndex, isPositive in
         isPositive ? positive[tieIndex] : negative[tieIndex]
-      }, weights: isPositive.map { 1 / ($0 ? positiveCount : negativeCount) })
+      }, weights: isPositive.map { $0 ? 1 / positiveCount : 0 })
   }
 }

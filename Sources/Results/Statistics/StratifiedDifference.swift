@@ -1,7 +1,11 @@
 /// The difference of a rate between exposed and other observations within strata, pooled with the weights of Mantel and
 /// Haenszel (Journal of the National Cancer Institute 22, 1959). Observations of a cluster may be correlated.
 ///
-/// The variance is the larger of two, since each is too small in some cases:
+/// The p-value is twice the smaller one of two tests (Bonferroni's correction). The first is exact, and counts each
+/// cluster as one observation. It finds a difference that only a few patients show, such as 166 of 167 against 1 of 6.
+///
+/// The second is a t test, which gains from many images per patient. Its variance is the larger of two, since each is
+/// too small in some cases:
 ///
 /// - that of the jackknife over the clusters (Bell and McCaffrey, Survey Methodology 28, 2002), which is too small if
 ///   the few exposed clusters agree by chance;
@@ -10,8 +14,8 @@
 ///
 /// The degrees of freedom follow from the effective number of clusters, so that a few large ones count as few.
 package struct StratifiedDifference: Sendable {
-  /// The rate of the exposed observations minus that of the others, from -1 to 1, with its 95 % interval.
-  package let estimate: Estimate
+  /// The rate of the exposed observations minus that of the others, from -1 to 1.
+  package let value: Double
 
   /// The two-sided p-value.
   package let p: Double
@@ -39,7 +43,7 @@ package struct StratifiedDifference: Sendable {
 
   /// All arguments have an element per observation. Strata and clusters are numbered from 0.
   /// - Parameter outcomes: from 0 to 1.
-  /// - Returns: `nil` if the comparison rests on fewer than three clusters, which does not depend on the outcomes.
+  /// - Returns: `nil` if no stratum has both exposed and other observations.
   package init?(outcomes: [Double], isExposed: [Bool], strata: [Int], clusters: [Int]) {
     let stratumCount = (strata.max() ?? 0) + 1
     var totals = [Sums](repeating: Sums(), count: stratumCount)
@@ -63,7 +67,6 @@ package struct StratifiedDifference: Sendable {
     let cells = byCell.sorted { $0.key < $1.key }.map { (stratum: $0.key % stratumCount, sums: $0.value) }
     // The addition keeps a number of equal clusters from being rounded down.
     let effectiveCount = weight * weight / clusterSums.reduce(0) { $0 + $1.squaredExposure * $1.squaredExposure } + 1e-9
-    guard effectiveCount >= Self.minEffectiveClusterCount else { return nil }
     let difference = byStratum.reduce(0) { $0 + $1.product } / weight
     let jackknifeVariance = clusterSums.reduce(0.0) { sum, cluster in
       let change = (cluster.product - difference * cluster.squaredExposure) / (weight - cluster.squaredExposure)
@@ -72,17 +75,34 @@ package struct StratifiedDifference: Sendable {
     let modelVariance = Self.varianceOfProducts(strata: byStratum, cells: cells) / (weight * weight)
     let standardError = max(jackknifeVariance, modelVariance).squareRoot()
     let degreesOfFreedom = min(Int(effectiveCount) - 1, maxDegreesOfFreedom)
-    let halfWidth = standardError * studentTQuantile(upperTail: 0.025, degreesOfFreedom: degreesOfFreedom)
-    let interval = ConfidenceInterval(
-      lower: max(difference - halfWidth, -1), upper: min(difference + halfWidth, 1), confidence: 0.95)
-    estimate = Estimate(value: difference, interval: interval)
     let t = min(abs(difference) / max(standardError, .leastNormalMagnitude), 1e9)
-    p = max(1 - studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom), .ulpOfOne)
+    let allowsTTest = effectiveCount >= Self.minEffectiveClusterCount
+    let approximate = allowsTTest ? 1 - studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom) : 1
+    let exact = FourfoldTable.exactP(of: Self.tables(outcomes, isExposed, strata: strata, clusters: clusters))
+    value = difference
+    p = min(max(2 * min(exact, approximate), .ulpOfOne), 1)
+  }
+
+  /// Returns a table for each stratum. The exposed observations of a cluster together count as one, and so do its others.
+  private static func tables(_ outcomes: [Double], _ isExposed: [Bool], strata: [Int], clusters: [Int])
+    -> [FourfoldTable]
+  {
+    let parts = zip(clusters, isExposed).map { 2 * $0 + ($1 ? 1 : 0) }
+    let sizes = Dictionary(parts.map { ($0, 1.0) }, uniquingKeysWith: +)
+    func counts(of members: [Int]) -> (events: Int, total: Int) {
+      let total = members.reduce(0) { $0 + 1 / sizes[parts[$1], default: 1] }
+      let events = members.reduce(0) { $0 + outcomes[$1] / sizes[parts[$1], default: 1] }
+      return total > 0 ? (Int((events / total * total.rounded()).rounded()), Int(total.rounded())) : (0, 0)
+    }
+    return Dictionary(grouping: strata.indices) { strata[$0] }.valuesInKeyOrder.map { members in
+      FourfoldTable(
+        exposed: counts(of: members.filter { isExposed[$0] }), others: counts(of: members.filter { !isExposed[$0] }))
+    }
   }
 
   /// Returns whether the difference is significant, with Bonferroni's correction for a number of tests.
   package func isSignificant(testCount: Int) -> Bool {
-    p * Double(testCount) < GroupComparison.significanceLevel
+    p * Double(testCount) < significanceLevel
   }
 
   /// Returns the variance of the sum of all products if the exposure has no effect.

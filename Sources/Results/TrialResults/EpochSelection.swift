@@ -17,12 +17,9 @@ extension Arm {
     return bestEpoch(of: results) { $0.isWorse(than: $1) } ?? last
   }
 
-  /// Compares each epoch with the best so far, whose weights are the only ones that are kept.
+  /// Returns the first of the best epochs.
   private func bestEpoch(of results: [EpochResult], by isWorse: (EpochResult, EpochResult) -> Bool) -> Int? {
-    comparedEpochs(results).reduce(nil) { best, next in
-      guard let best else { return next }
-      return isWorse(results[best], results[next]) || results[best].isPremature(beside: results[next]) ? next : best
-    }
+    comparedEpochs(results).max { isWorse(results[$0], results[$1]) }
   }
 
   /// Epochs since the start of the last mitigation, since earlier models were trained without it.
@@ -33,13 +30,6 @@ extension Arm {
 }
 
 extension EpochResult {
-  /// Whether a later epoch is more accurate, and has learned more than twice as much. This one then owes its worst case
-  /// to a lack of training, and would hide what the training learns.
-  fileprivate func isPremature(beside later: EpochResult) -> Bool {
-    later.score.explainedLoss > 2 * abs(score.explainedLoss)
-      && later.balancedAccuracy ?? later.validationAccuracy > balancedAccuracy ?? validationAccuracy
-  }
-
   /// Whether the other epoch is preferred: it has the higher score or, with an equal score, the lower loss.
   package func isWorse(than other: EpochResult) -> Bool {
     guard score.value == other.score.value else { return score.value < other.score.value }

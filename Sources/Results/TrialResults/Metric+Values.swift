@@ -1,3 +1,4 @@
+import Statistics
 import Studies
 
 extension Metric {
@@ -35,6 +36,7 @@ extension Metric {
     case .accuracyRegionRemoved: robustness?.accuracyRegionRemoved
     case .accuracyRegionAdded: robustness?.accuracyRegionAdded
     case .swapAccuracy, .swapControlAccuracy: result.swap?[quantity]?.accuracy?.value
+    case .logLoss: result.classifierPredictions?.linearizedLogLoss?.value
     case .worstClassAccuracy: result.testByClass.values.map(\.accuracy).min()
     case .worstGroupAccuracy: robustness?.accuracyByGroup.values.min()
     default: result.predictionMetrics?.overall[quantity]?.value

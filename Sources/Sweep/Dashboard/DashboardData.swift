@@ -266,27 +266,36 @@ package struct DashboardConclusion: Codable, Sendable {
   /// The headline.
   package var finding: String
 
-  /// The sentences that follow it, which end with one about the chosen model of each experiment.
+  /// The sentences that follow it.
   package var sentences: [String]
 
-  package var caveats: [String]
+  package var table: DashboardTable
+  package var warnings: [String]
+
+  /// A sentence with a command between backticks.
+  package var nextStep: String
 
   /// The report as an HTML document.
   package var report: String
 
-  package init(finding: String, sentences: [String] = [], caveats: [String] = [], report: String) {
+  package init(
+    finding: String, sentences: [String] = [], table: DashboardTable = DashboardTable(caption: "", rows: []),
+    warnings: [String] = [], nextStep: String = "", report: String
+  ) {
     self.finding = finding
     self.sentences = sentences
-    self.caveats = caveats
+    self.table = table
+    self.warnings = warnings
+    self.nextStep = nextStep
     self.report = report
   }
 }
 
-/// The results of a study with several labels, as its latest report has them.
-package struct DashboardLabels: Codable, Sendable {
+/// The table of results at the top of a study's latest report.
+package struct DashboardTable: Codable, Sendable {
   package var caption: String
 
-  /// The titles of the columns, a row per label, and the means.
+  /// The titles of the columns, and then a row per arm or label.
   package var rows: [[String]]
 
   package init(caption: String, rows: [[String]]) {
@@ -299,7 +308,7 @@ package enum DashboardUpdate: Sendable {
   case status(StudyStatus, StudyState)
   case trials([DashboardTrial])
   case leaderboards([DashboardLeaderboard])
-  case labels(DashboardLabels?)
+  case labels(DashboardTable?)
 
   /// Heatmaps of the model that was finished last.
   case heatmaps([DashboardHeatmap])
@@ -328,7 +337,7 @@ package struct DashboardState: JSONRepresentable, Sendable {
   /// The heatmaps of some models, the newest first.
   package private(set) var heatmaps: [DashboardHeatmap] = []
 
-  package private(set) var labels: DashboardLabels?
+  package private(set) var labels: DashboardTable?
   package private(set) var conclusion: DashboardConclusion?
 
   package init(study: DashboardStudy) {

@@ -16,7 +16,7 @@ const scheduleDrawing = () => {
     if (study !== shownStudy) drawStudy();
     shownStudy = study;
     drawConclusion();
-    drawLabels();
+    drawVerdict();
     if (dashboard.status) { drawProgress(); drawWorkers(); }
     drawTrials();
     drawResults();

@@ -24,6 +24,12 @@ const drawStudy = () => {
   makeResults();
 };
 
+const markingCode = (tag, text) => {
+  const element = createElement(tag);
+  element.append(...text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? createElement("code", "", part) : part)));
+  return element;
+};
+
 // The finding replaces the study's name as the title. The report is stored in the page, so that it can be opened after the server has exited.
 let shownReport = null;
 const drawConclusion = () => {
@@ -32,31 +38,30 @@ const drawConclusion = () => {
   setText(byID("study"), conclusion ? study.name : "");
   if (isNew) {
     shownReport = conclusion.report;
-    byID("caveats").replaceChildren(...conclusion.caveats.map((text) => {
-      const item = createElement("li");
-      item.append(...text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? createElement("code", "", part) : part)));
-      return item;
-    }));
+    byID("warnings").replaceChildren(...conclusion.warnings.map((text) => markingCode("li", text)));
+    byID("next-step").replaceChildren(markingCode("span", conclusion.nextStep));
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }
   setText(byID("recommendation"), conclusion?.sentences.join(" ") ?? "");
   setHidden(byID("recommendation"), !conclusion?.sentences.length);
-  setHidden(byID("caveats"), !conclusion?.caveats.length);
+  setHidden(byID("warnings"), !conclusion?.warnings.length);
+  setHidden(byID("next-step"), !conclusion?.nextStep);
   setHidden(byID("report"), !conclusion);
 };
 
-let shownLabels;
-const drawLabels = () => {
-  const { labels } = dashboard, text = JSON.stringify(labels);
-  setHidden(byID("labels"), !labels);
-  if (!labels || text === shownLabels) return;
-  shownLabels = text;
-  byID("label-rows").replaceChildren(...labels.rows.map((cells, index) => {
+// A study with several labels has a table before it has a conclusion.
+let shownTable;
+const drawVerdict = () => {
+  const table = dashboard.conclusion?.table ?? dashboard.labels, text = JSON.stringify(table);
+  setHidden(byID("verdict"), !table?.rows.length);
+  if (!table || text === shownTable) return;
+  shownTable = text;
+  byID("verdict-rows").replaceChildren(...table.rows.map((cells, index) => {
     const row = createElement("tr");
     row.append(...cells.map((cell) => createElement(index ? "td" : "th", "", cell)));
     return row;
   }));
-  setText(byID("label-caption"), labels.caption);
+  setText(byID("verdict-caption"), table.caption);
 };
 
 const drawProgress = () => {

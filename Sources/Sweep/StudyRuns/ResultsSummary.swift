@@ -1,5 +1,4 @@
 import Cluster
-import Conclusions
 import Foundation
 import Report
 
@@ -18,9 +17,7 @@ struct ResultsSummary {
   /// The maximum number of finished trials of a running study that are analyzed on demand, which delays its status.
   private static let maxLiveResultCount = 200
 
-  let rankings: [RankingTable]
-  let conclusions: [Conclusion]
-  let executiveSummary: ExecutiveSummary
+  let contents: StoredSummary
   let names: NameTable
   let reportFile: URL?
   let origin: Origin
@@ -32,27 +29,24 @@ struct ResultsSummary {
     let isCurrent = summary?.isCurrent(for: header, in: url) == true
     let isTooLargeToAnalyze = status.isRunning && status.trials.finished > Self.maxLiveResultCount
     if let summary, isCurrent || isTooLargeToAnalyze {
-      rankings = summary.rankings
-      conclusions = summary.conclusions
+      contents = summary
       names = NameTable(in: url)
       origin = isCurrent ? .currentReport : .earlierReport
     } else {
       let directory = try StudyDirectory(url)
-      rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
       // The directory may be read-only. The status then says that the report is outdated.
       try? directory.updateReport()
-      let reported = directory.reportedConclusions
+      let reported = directory.currentSummary
       if let reported {
-        conclusions = reported
+        contents = reported
         names = NameTable(in: url)
       } else {
         let report = directory.report()
-        conclusions = report.conclusions
+        contents = StoredSummary(report)
         names = report.names
       }
       origin = reported == nil ? .liveAnalysis : .currentReport
     }
-    executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
     let file = OutputEntry.report.url(in: url)
     reportFile = FileManager.default.fileExists(atPath: file.path) ? file : nil
   }

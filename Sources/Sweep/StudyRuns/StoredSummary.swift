@@ -8,9 +8,17 @@ import TrialResults
 
 /// The part of `summary.json` that commands read, so that they need not analyze the results again.
 struct StoredSummary: Decodable {
-  let conclusions: [Conclusion]
+  let firstScreen: FirstScreen
+  let choices: [ModelChoice]
   let rankings: [RankingTable]
   private let resultsDigest: String
+
+  init(_ report: StudyReport) {
+    firstScreen = report.firstScreen
+    choices = report.choices
+    rankings = report.rankings
+    resultsDigest = ""
+  }
 
   /// Fails if the file is missing or damaged.
   init?(in directory: URL) {

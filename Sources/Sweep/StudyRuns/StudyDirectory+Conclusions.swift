@@ -9,13 +9,13 @@ import TrialResults
 /// The report of a study, and its conclusions: one per experiment, beginning with the one that answers the study's
 /// question. `summary.json` stores them for all commands and displays.
 extension StudyDirectory {
-  /// The files that the analysis needs in addition to the trials. The report has a caveat for each unreadable one.
+  /// The files that the analysis needs in addition to the trials. The report has a warning for each unreadable one.
   private struct AnalysisInputs {
     let digest: String
     var externalTests: [ExternalTest] = []
     var datasets: [DatasetRecord] = []
     var datasetsError: (any Error)?
-    var caveats: [Caveat] = []
+    var warnings: [Warning] = []
   }
 
   /// Analyzes the results, without example images and without writing a file.
@@ -30,7 +30,7 @@ extension StudyDirectory {
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
     let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
     // Beside the new summary, an outdated page would pass for current.
-    if format == .json, hasPage, reportedConclusions == nil { _ = try writeReport(format: .html) }
+    if format == .json, hasPage, currentSummary == nil { _ = try writeReport(format: .html) }
     let inputs = readAnalysisInputs()
     let models = OutputEntry.models.url(in: url)
     let examples =
@@ -38,34 +38,34 @@ extension StudyDirectory {
       ? ModelExamples(records: records, study: study, models: models, externalTests: inputs.externalTests)
       : ModelExamples()
     let report = makeReport(from: inputs, examples: examples)
-    return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
+    return (report, try report.write(to: url, format: format), report.missingTrials + examples.warnings)
   }
 
   /// Writes the report if the study has ended, and the report is missing or outdated.
   package func updateReport() throws {
     let hasEnded = !stored.isRunning && !records.contains { $0.state == .pending }
-    if hasEnded, reportedConclusions == nil { _ = try writeReport() }
+    if hasEnded, currentSummary == nil { _ = try writeReport() }
   }
 
-  /// The conclusions of the written report; `nil` if it is missing or outdated.
-  var reportedConclusions: [Conclusion]? {
+  /// The summary of the written report; `nil` if it is missing or outdated.
+  var currentSummary: StoredSummary? {
     guard let summary = StoredSummary(in: url), summary.isCurrent(for: stored.header, in: url) else { return nil }
-    return summary.conclusions
+    return summary
   }
 
-  /// Returns the current conclusions, for choosing a model.
+  /// Returns the chosen model of each experiment.
   /// - Throws: `HeatsweepError` if the datasets' metadata is unreadable, since the choice depends on its patient IDs.
-  func conclusions() throws -> [Conclusion] {
+  func choices() throws -> [ModelChoice] {
     let inputs = readAnalysisInputs()
     if let error = inputs.datasetsError { throw error }
-    return reportedConclusions ?? makeReport(from: inputs, examples: ModelExamples()).conclusions
+    return currentSummary?.choices ?? makeReport(from: inputs, examples: ModelExamples()).choices
   }
 
   /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated, as in a read-only directory.
   package func updateDashboardConclusion() -> DashboardConclusion? {
     try? updateReport()
-    guard let conclusions = reportedConclusions else { return nil }
-    return try? DashboardConclusion(ExecutiveSummary(conclusions, of: study), report: OutputEntry.report.url(in: url))
+    guard let summary = currentSummary else { return nil }
+    return try? DashboardConclusion(summary.firstScreen, report: OutputEntry.report.url(in: url))
   }
 
   private func readAnalysisInputs() -> AnalysisInputs {
@@ -74,13 +74,19 @@ extension StudyDirectory {
     do {
       inputs.externalTests = try readExternalTests()
     } catch {
-      inputs.caveats.append(.unreadableExternalTests(file: OutputEntry.externalTests.rawValue))
+      inputs.warnings.append(
+        Warning(
+          .unreadable,
+          "\(OutputEntry.externalTests.rawValue) cannot be read, so that no external test set counts. Run `heatsweep test` again."
+        ))
     }
     do {
       inputs.datasets = try storedDatasets()
     } catch {
       inputs.datasetsError = error
-      inputs.caveats.append(.unreadableDatasets(error: "\(error)"))
+      inputs.warnings.append(
+        Warning(
+          .unreadable, "The patients of the test images and the warnings about the images are unknown (\(error))."))
     }
     return inputs
   }
@@ -91,7 +97,7 @@ extension StudyDirectory {
     return StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
-      datasets: inputs.datasets, externalTests: inputs.externalTests, caveats: inputs.caveats,
+      datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, expectsMoreResults: isRunning || hasOtherShards, resultsDigest: inputs.digest)
   }
 }

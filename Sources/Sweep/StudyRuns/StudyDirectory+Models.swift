@@ -24,10 +24,10 @@ extension StudyDirectory {
     guard named.count == 1, named[0][0].source.label != nil else {
       return [try ensembleMembers(experiment: name, arm: arm)]
     }
-    let conclusions = arm == nil ? try conclusions() : []
+    let choices = arm == nil ? try choices() : []
     let all = named[0].map { experiment in
       arm.map { bestModels(of: $0, in: experiment) }
-        ?? conclusions.first { $0.experiment == experiment.name }?.models(among: records) ?? []
+        ?? choices.first { $0.experiment == experiment.name }?.models(among: records) ?? []
     }
     let missing = zip(named[0], all).filter { $1.isEmpty }.compactMap(\.0.source.label)
     guard missing.count < all.count else { return [try ensembleMembers(experiment: named[0][0].name, arm: arm)] }
@@ -59,7 +59,7 @@ extension StudyDirectory {
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
-    try conclusions().first { $0.experiment == experiment.name }?.models(among: records) ?? []
+    try choices().first { $0.experiment == experiment.name }?.models(among: records) ?? []
   }
 
   /// Returns the error that says why an arm has no usable model, or why the experiment has none if `arm` is `nil`.

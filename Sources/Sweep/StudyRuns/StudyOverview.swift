@@ -9,7 +9,7 @@ import Terminal
 /// What `heatsweep status` shows: the progress of a study, its conclusions, its report and its dashboard.
 package struct StudyOverview: WatchedStatus {
   private enum CodingKeys: CodingKey {
-    case conclusions, verdict, report, dashboard
+    case choices, verdict, report, dashboard
   }
 
   package let status: StudyStatus
@@ -39,9 +39,13 @@ package struct StudyOverview: WatchedStatus {
     case .failure(let error): lines = [dashboardLine, "no results are shown: \(error)"]
     case .success(let summary):
       lines = [dashboardLine] + (summary.origin == .earlierReport ? ["as of the last report:"] : [])
-      lines += StudyReport.lines(
-        summary.executiveSummary.statusSentences(hasVerdict: status.hasVerdict, names: summary.names))
-      lines += summary.rankings.flatMap(\.lines)
+      let screen = summary.contents.firstScreen
+      lines += summary.contents.rankings.flatMap(\.lines)
+      if status.hasVerdict {
+        lines += [""] + screen.lines(directory: directory, studyFile: nil, names: summary.names) + [""]
+      } else if let choice = summary.contents.choices.first {
+        lines += TerminalText.lines(["predict and export currently use \(choice.trials.shortList(maxCount: 3))"])
+      }
     }
     if let reportLine { lines.append(reportLine) }
     // The directory is untrusted input, so control characters are replaced.
@@ -61,8 +65,8 @@ package struct StudyOverview: WatchedStatus {
   package func encode(to encoder: any Encoder) throws {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(summary?.conclusions ?? [], forKey: .conclusions)
-    try container.encodeIfPresent(status.hasVerdict ? summary?.executiveSummary.text : nil, forKey: .verdict)
+    try container.encode(summary?.contents.choices ?? [], forKey: .choices)
+    try container.encodeIfPresent(status.hasVerdict ? summary?.contents.firstScreen.text : nil, forKey: .verdict)
     try container.encodeIfPresent(summary?.reportFile?.path, forKey: .report)
     try container.encodeIfPresent(link?.stdoutURL, forKey: .dashboard)
   }

@@ -11,9 +11,6 @@ struct LastLayerRetraining: Mitigation {
   /// The number of subsets in the authors' code.
   fileprivate static let subsetCount = 20
 
-  /// Smaller subgroups are in every subset with all their images, and do not shrink the others.
-  private static let minSubgroupSize = 3
-
   func unsupportedLayer(of network: Network) -> String? {
     network.headParameterNames.isEmpty ? network.layers.last?.name : nil
   }
@@ -36,7 +33,7 @@ struct LastLayerRetraining: Mitigation {
       return try model.retrainHead(on: images, steps: Self.stepCount, learningRate: 2e-2, weightDecay: 1)
     }
     let subgroups = images.training.imagesBySubgroup
-    let size = subgroups.map(\.count).filter { $0 >= Self.minSubgroupSize }.min() ?? Self.minSubgroupSize
+    let size = subgroups.map(\.count).min() ?? 0
     var random = RandomGenerator(seed: RandomGenerator.derive(model.seed, "subsets"))
     let subsets = (0..<Self.subsetCount).map { _ in
       subgroups.flatMap { members in random.permutation(of: members.count).prefix(size).map { members[$0] } }

@@ -16,6 +16,10 @@ package protocol Mitigation: Sendable {
   /// Returns an error message, with its fix, if the mitigation cannot work in an arm; otherwise `nil`.
   func conflict(with arm: ArmContext) -> String?
 
+  /// Returns the reason, with its fix, why the loss term would have no effect with the masks of the training images;
+  /// otherwise `nil`. It is called before any training.
+  func problem(in network: Network, withMasks makeMasks: () -> MitigationMasks) -> String?
+
   /// Returns the first layer that the mitigation does not support, or `nil` if it supports all.
   func unsupportedLayer(of network: Network) -> String?
 
@@ -53,6 +57,10 @@ package protocol Mitigation: Sendable {
 }
 
 extension Mitigation {
+  package func problem(in network: Network, withMasks makeMasks: () -> MitigationMasks) -> String? {
+    nil
+  }
+
   package func conflict(with arm: ArmContext) -> String? {
     nil
   }

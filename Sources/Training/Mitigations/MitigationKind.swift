@@ -1,4 +1,5 @@
 import Attribution
+import Images
 import Registry
 
 /// A type of mitigation: all that study files, the trainer and reports know about it, and how its hooks are created.
@@ -66,6 +67,20 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   package var formula: Formula?
 
   let make: @Sendable (MitigationSettings) -> any Mitigation
+
+  /// Returns the numbers of patients with the annotation of `requirement` that the mitigation needs.
+  /// - Parameter hasMasks: whether the dataset has any masks. Without them, regions are predicted.
+  package func sampleRequirements(hasMasks: Bool) -> [SampleRequirement] {
+    let unlearned = "No weighting can teach a model a combination that it never sees."
+    return switch requirement {
+    case .groups: [SampleRequirement(1, in: [.training], per: .subgroups, otherwise: unlearned)]
+    // The last layer is retrained on half of the validation patients, and calibrated on the others.
+    case .counterexamples: [SampleRequirement(2, in: [.validation], per: .subgroups, otherwise: unlearned)]
+    case .masks where hasMasks:
+      [SampleRequirement(2, in: [.training], per: .masks, otherwise: "It has little or no effect.")]
+    case .masks, nil: []
+    }
+  }
 
   /// Whether the model has a localizer, which predicts the regions of the masks.
   package var predictsRegions: Bool { !effects.isDisjoint(with: [.poolsRegions, .cropsToRegion]) }

@@ -31,6 +31,21 @@ struct VarianceMitigation: Mitigation {
       """
   }
 
+  func problem(in network: Network, withMasks makeMasks: () -> MitigationMasks) -> String? {
+    let masks = makeMasks()
+    let geometries = (loss.layers.isEmpty ? network.attributionLayers : loss.layers).compactMap(
+      network.mapGeometry(ofLayer:))
+    let hasBackground = masks.isUsed.indices.lazy.filter { masks.isUsed[$0] }.map { masks.masks(of: [$0]) }.contains {
+      image in
+      geometries.contains { VarianceLoss.backgroundCells(outside: image.penalties($0)).array.contains(1) }
+    }
+    guard !hasBackground else { return nil }
+    return """
+      no cell of its heatmaps lies wholly in the irrelevant region, so that the loss is always 0; set `target_layers` \
+      to a layer with smaller cells, enlarge that region, or choose another `mitigation`
+      """
+  }
+
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
     let pooled: (any ExplanationLoss)? = PooledVarianceLoss(of: network)
     return Objective.WeightedLoss(pooled ?? loss, weight: settings.weight)

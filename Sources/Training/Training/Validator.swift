@@ -35,9 +35,9 @@ struct Validator {
     let decisions = heldOut.logits.map { model.rule($0) }
     let robust = try robustAccuracy(of: model, decisions: decisions)
     let score = ValidationScore(
-      areCorrect: zip(decisions, classes).map { $0.classIndex == $1 }, logits: heldOut.logits, classes: classes,
-      patients: images.validation.imagesByPatient, subgroups: images.validation.scoredSubgroups,
-      robustAccuracy: trial.experiment.scoresRobustness ? robust : nil)
+      SelectionMetric(of: trial.experiment), decisions: decisions, classes: classes,
+      subgroups: images.validation.scoredSubgroups,
+      robustAccuracy: trial.experiment.scoresRobustness ? robust : nil, loss: validationLoss)
     return EpochResult(
       trainingLoss: training.loss, trainingAccuracy: training.accuracy, validationLoss: validationLoss,
       validationAccuracy: accuracy, balancedAccuracy: balanced == accuracy ? nil : balanced, robustAccuracy: robust,

@@ -33,12 +33,12 @@ class Configuration:
     directory: pathlib.Path = dataclasses.field(repr=False)
 
     @classmethod
-    def chosen_by(cls, conclusion, directory):
-        experiment, choice = conclusion["experiment"], conclusion["choice"]
+    def chosen_by(cls, choice, directory):
+        experiment = choice["experiment"]
         trials = choice["trials"]
         options = ["--trial", trials[0]] if len(trials) == 1 else ["--experiment", experiment, "--arm", choice["arm"]]
         fields = {name: choice.get(name) for name in ["arm", "settings", "metric", "value", "loss", "trials"]}
-        return cls(experiment=experiment, reason=next(iter(choice["reason"])), options=options, directory=directory, **fields)
+        return cls(experiment=experiment, reason=choice["reason"], options=options, directory=directory, **fields)
 
     def export(self, path):
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""

@@ -47,9 +47,8 @@ class Study:
     @property
     def best_by_experiment(self):
         """The chosen model of each experiment that has a model. Those of different experiments are not comparable."""
-        return {
-            conclusion["experiment"]: Configuration.chosen_by(conclusion, self.directory)
-            for conclusion in status(self.directory)["conclusions"] if "choice" in conclusion}
+        choices = status(self.directory)["choices"]
+        return {choice["experiment"]: Configuration.chosen_by(choice, self.directory) for choice in choices}
 
     @property
     def summary(self):
@@ -83,14 +82,12 @@ class Study:
     def labels(self):
         """A row per label and arm, and one per arm for the means, whose label is missing."""
         rows = []
-        for table in filter(None, (conclusion.get("labels") for conclusion in self.summary["conclusions"])):
-            for label in [*table["rows"], {"arms": table["means"]}]:
-                for cell in label["arms"]:
-                    row = {"label": label.get("label"), "experiment": label.get("experiment"), "arm": cell["arm"]}
-                    for metric in "auroc", "average_precision":
-                        row[metric] = cell[metric]["value"]
-                        row |= {f"{metric}_{end}": cell[metric].get("interval", {}).get(end) for end in ("lower", "upper")}
-                    rows.append(row)
+        for item in self.summary["labels"]:
+            row = {name: item.get(name) for name in ("label", "experiment", "arm")}
+            for metric in "auroc", "average_precision":
+                row[metric] = item[metric]["value"]
+                row |= {f"{metric}_{end}": item[metric].get("interval", {}).get(end) for end in ("lower", "upper")}
+            rows.append(row)
         return _pandas().DataFrame(rows)
 
     def export(self, path):

@@ -27,8 +27,7 @@ package struct Quantity: Sendable, Hashable {
 
   package let isPercentage: Bool
 
-  /// Whether higher values are better. In worst-rank comparisons, excluded trials rank below all values if this is
-  /// `true`, and above them otherwise.
+  /// Whether higher values are better.
   package let higherIsBetter: Bool
 
   /// Whether the value of a single image is 0 or 1, and stored as a Boolean.

@@ -17,7 +17,7 @@ extension StudySession {
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
     Logger.console.log(level: .info, lines: [""] + summary + [""])
     Logger.console.info("report: \(file.path)")
-    return (report, try DashboardConclusion(report.findings, report: file))
+    return (report, try DashboardConclusion(report.firstScreen, report: file))
   }
 }
 

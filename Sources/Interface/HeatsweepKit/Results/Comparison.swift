@@ -27,12 +27,12 @@ public struct Comparison: Sendable {
   public let adjustedP: Double?
 
   init(_ result: ArmComparison) {
-    experiment = result.experiment.name
+    experiment = result.experiment
     metric = result.metric.name
     arm = result.arm.name
     reference = result.reference.name
-    difference = result.effect?.difference.value
-    interval = result.effect?.difference.interval.flatMap { $0.lower <= $0.upper ? $0.lower...$0.upper : nil }
+    difference = result.difference?.value
+    interval = result.difference?.interval.flatMap { $0.lower <= $0.upper ? $0.lower...$0.upper : nil }
     adjustedP = result.adjustedP
   }
 }

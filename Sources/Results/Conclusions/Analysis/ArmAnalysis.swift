@@ -24,19 +24,21 @@ package struct ArmAnalysis: Sendable {
   package let winner: Configuration?
 
   /// The trials that represent the arm, in any state.
-  let representatives: [TrialRecord]
+  package let representatives: [TrialRecord]
 
   /// Those of them whose models are compared.
   package let included: [TrialRecord]
 
   package let counts: TrialCounts
   package let testSets: TestSets
-  let source: ImageSource
+  package let source: ImageSource
+
+  /// The metrics of which the score is made. They are the same for all arms of an experiment.
+  var scoreMetrics: (accuracy: Metric, worstCases: [Metric]) = (Metric(.balancedAccuracy), [])
 
   // Many tables and figures ask for the same values. Each takes a pass over all models, or over all patients.
   private let modelValues = MetricCache<[Double?]>()
-  private let finiteValues = MetricCache<[Double]>()
-  private let means = MetricCache<Double?>()
+  private let modelScores = MetricCache<ModelScores>()
   private let estimates = MetricCache<Estimate?>()
 
   package init(
@@ -64,27 +66,26 @@ package struct ArmAnalysis: Sendable {
   /// Whether the models have won a search on the images that test them, as they do in a cross-validation.
   package var isOptimistic: Bool { winner != nil && testSet == nil && source.foldCount != nil }
 
-  /// Whether the models classify the study's own patients, who have several images.
-  var decidesOnPatients: Bool { !values(of: Metric(.testAccuracy, scope: .patients)).isEmpty }
-
   /// Whether `Arm.usesPredictedRegion` holds with any of the arm's choices.
   package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.usesPredictedRegion) }
 
-  /// Values of the included models; empty if `unreliability(of:)` returns a reason.
-  package func values(of metric: Metric) -> [Double] {
-    finiteValues.value(for: metric) {
-      unreliability(of: metric) == nil ? valuesByModel(of: metric).compactMap { $0 } : []
-    }
-  }
+  /// Returns the values of the included models that have one.
+  package func values(of metric: Metric) -> [Double] { valuesByModel(of: metric).compactMap(\.self) }
 
   /// Returns a value for each model of `included`, which is `nil` if it is undefined or not finite.
   package func valuesByModel(of metric: Metric) -> [Double?] {
     modelValues.value(for: metric) {
-      included.map { record in
-        guard let value = metric.value(of: record), value.isFinite else { return nil }
-        return value
-      }
+      let values = included.map { Self.value(of: metric, in: $0) }
+      // If the edited images were unusable for most models, they are doubtful for the others too.
+      let isEdited = metric.quantity.changesMaskedRegions || metric.quantity.isSwapTestMetric
+      return isEdited && 2 * values.count { $0 != nil } <= values.count ? values.map { _ in nil } : values
     }
+  }
+
+  /// If only an upper bound of the robust accuracy is known, it stands for the value, and the report warns of that.
+  private static func value(of metric: Metric, in record: TrialRecord) -> Double? {
+    let bound = metric == .robustAccuracy ? record.result?.robustness?.maxRobustAccuracy : nil
+    return (metric.value(of: record) ?? bound).flatMap { $0.isFinite ? $0 : nil }
   }
 
   /// Returns whether several models have values of their own.
@@ -92,64 +93,61 @@ package struct ArmAnalysis: Sendable {
     values(of: metric).count > 1 && (source.foldCount == nil || !Metric.pooledOverFolds.contains(metric))
   }
 
-  /// Returns the number of included models without a value for the metric.
-  package func undefinedCount(of metric: Metric) -> Int {
-    included.count - values(of: metric).count
+  /// The reason why the robust accuracy of a model is unknown or only an upper bound; `nil` if there is none.
+  package var unreliability: Robustness.Unreliability? {
+    included.lazy.compactMap(\.result?.robustness?.unreliability).first
   }
 
-  /// The reason why the robust accuracy of most models is unreliable. A reason that only a few models have is ignored,
-  /// since all were tested on the same masks.
-  var commonUnreliability: Robustness.Unreliability? {
-    let reasons = included.compactMap { $0.result?.robustness?.unreliability }.sorted { $0.rawValue < $1.rawValue }
-    return reasons.count * 2 > included.count ? reasons[reasons.count / 2] : nil
-  }
-
-  /// Returns the reason why the metric cannot be determined from the masks; `nil` if it can.
-  func unreliability(of metric: Metric) -> Robustness.Unreliability? {
-    guard metric.quantity.changesMaskedRegions else { return nil }
-    if let commonUnreliability { return commonUnreliability }
-    let isUndefined = !included.isEmpty && included.allSatisfy { metric.value(of: $0) == nil }
-    return metric == .robustAccuracy && isUndefined ? .noRegions : nil
-  }
-
-  /// The included models by a metric, with the influence of each patient.
+  /// Returns the values of the included models, with the influence of each patient.
   package func scores(of metric: Metric) -> ModelScores {
-    testSets.scores(of: unreliability(of: metric) == nil ? included : [], by: metric)
+    modelScores.value(for: metric) {
+      guard metric.quantity == .score else {
+        return testSets.scores(of: values(of: metric).isEmpty ? [] : included, by: metric) {
+          Self.value(of: metric, in: $0)
+        }
+      }
+      let terms = SelectionMetric.termsOfScore(
+        balancedAccuracy: scoreMetrics.accuracy, worstCase: lowest(of: scoreMetrics.worstCases))
+      return ModelScores(meanOf: terms.map(scores)) ?? scores(of: scoreMetrics.accuracy)
+    }
+  }
+
+  /// Returns the metric in which the arm has the lowest mean; `nil` if it has a value in none.
+  func lowest(of metrics: [Metric]) -> Metric? {
+    metrics.compactMap { metric in mean(of: metric).map { (metric, $0) } }.min { $0.1 < $1.1 }?.0
   }
 
   /// Returns the arm's value of a metric, which all sentences, tables and figures show: the mean of all its included
   /// models. It is `nil` if `values(of:)` is empty.
   package func mean(of metric: Metric) -> Double? {
-    means.value(for: metric) {
-      values(of: metric).isEmpty ? nil : included.scores(valuesByModel(of: metric)).mean()?.value
-    }
+    estimate(of: metric)?.value
   }
 
   /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
   package func estimate(of metric: Metric) -> Estimate? {
     estimates.value(for: metric) {
-      mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+      let scores = scores(of: metric)
+      guard let mean = scores.mean() else { return nil }
+      return source.countsPatients(in: metric) ? mean : Estimate(value: mean.value, interval: scores.intervalOverModels)
     }
   }
 
-  private func interval(of metric: Metric) -> ConfidenceInterval? {
-    guard source.countsPatients(in: metric) else {
-      var models = included.scores(valuesByModel(of: metric))
-      models.range = metric.quantity.range
-      return models.intervalOverModels
-    }
-    if let interval = scores(of: metric).mean()?.interval { return interval }
-    // If the patients are unknown, a single model still has its interval over the images.
-    guard included.count == 1, metric.scope.isEmpty else { return nil }
-    return included[0].result?.predictionMetrics?.overall[metric.quantity]?.interval
+  /// Returns the balanced accuracy on the validation images; `nil` without models.
+  /// - Parameter testCount: the number of configurations of which this arm was the best, and perhaps the luckiest.
+  func validationAccuracy(testCount: Int = 1) -> Estimate? {
+    let values = included.map { $0.result?.selectedEpoch.map { $0.balancedAccuracy ?? $0.validationAccuracy } }
+    var validation = included.scores(values)
+    // The validation patients are not stored, and so they are taken to have as many images as the test patients.
+    let test = scores(of: Metric(.balancedAccuracy))
+    let patientsPerImage = test.observationCount > 0 ? test.effectiveCount / Double(test.observationCount) : 1
+    let imageCount = included.first?.trial.experiment.images.validation ?? 0
+    validation.observationCount = Int((Double(imageCount) * patientsPerImage).rounded(.up))
+    return validation.mean(testCount: testCount)
   }
 
   /// The fraction of empty heatmaps above which the arm's metrics of heatmaps say little. A few empty heatmaps, such as
   /// for misclassified images, are normal.
-  static let maxEmptyMapFraction = 0.1
-
-  /// Whether the included models may not be representative.
-  package var hasManyExclusions: Bool { winner == nil && counts.excluded * 10 > counts.planned }
+  package static let maxEmptyMapFraction = 0.1
 
   /// Whether at least a quarter of the models is excluded, and fewer of another arm. Cancelled trials do not count.
   func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
@@ -188,7 +186,7 @@ package struct ArmAnalysis: Sendable {
 
   /// The classes that the models almost never find in this test set. On external images, their mean counts, as in
   /// `heatsweep predict`.
-  var missedClasses: [MissedClass] {
+  package var missedClasses: [MissedClass] {
     let classes = source.format.classes
     guard testSet != nil else {
       let matrix = confusion(scope: .patients) ?? confusion()
@@ -198,18 +196,6 @@ package struct ArmAnalysis: Sendable {
     guard !models.isEmpty else { return [] }
     let sets = [[.external, .patients], .external].flatMap { testSets.tested(meanOf: models, scope: $0) }
     return sets.first.map { MissedClass.all(in: MeanConfusion($0.predictions.confusion), classes: classes) } ?? []
-  }
-
-  /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
-  /// unfinished and unreadable trials are left out.
-  package func outcomes(_ value: (TrialRecord) -> Double?) -> [Int: Double?] {
-    let pairs = representatives.filter(\.hasKnownOutcome).map { record -> (Int, Double?) in
-      guard record.isIncluded, let outcome = value(record), outcome.isFinite else {
-        return (record.trial.replicate, nil)
-      }
-      return (record.trial.replicate, outcome)
-    }
-    return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
   }
 
   /// Returns the fraction of heatmaps without positive values.
@@ -222,6 +208,9 @@ package struct ArmAnalysis: Sendable {
 
 extension ImageSource {
   package var hasMasks: Bool { !format.segments.isEmpty }
+
+  /// Whether a shortcut was planted so that it indicates a wrong class in the unchanged test images.
+  package var hasMisleadingTestImages: Bool { description.hasMisleadingTestImages || stampedClass != nil }
 
   /// Whether the uncertainty of a metric includes that from the test images. Demo datasets can have any number of
   /// these, and are compared over models, as in the paper (see `README.md`).

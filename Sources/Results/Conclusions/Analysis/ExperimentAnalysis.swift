@@ -1,85 +1,143 @@
+import Attribution
+import Datasets
 import Documents
 import Studies
 import TrialResults
 
-/// The arms of an experiment, their comparisons, and the metric by which they are judged.
+/// The arms of an experiment, or of one of its labels: their shortcuts, their comparisons, and the chosen model.
 package struct ExperimentAnalysis: Sendable {
-  package let settings: Experiment
+  package let leaderboard: Leaderboard
 
   /// The arms, of which there is at least one.
   package let arms: [ArmAnalysis]
 
-  /// The arms that the verdict is about: all except the optional ones that no comparison names.
-  package let judgedArms: [ArmAnalysis]
-
-  package let leaderboard: Leaderboard
-
   /// The reported metrics that have a value.
   package let metrics: [Metric]
 
-  /// The arms on one test set, and the metric that matters most there.
-  package struct TestSet: Sendable {
-    /// The name of an external test set; `nil` for the study's own test images.
-    package let name: String?
+  /// The arms against which the others are judged: one, or those of a list, the best in validation first.
+  private let references: [ArmAnalysis]
 
-    package let metric: Metric
-    package let arms: [ArmAnalysis]
-  }
+  /// The columns and the shortcuts; empty while trials are pending.
+  package private(set) var columns: [ColumnAnalysis] = []
+  package private(set) var shortcuts: [Shortcut] = []
 
-  /// The study's own test images, and then the external test sets from the oldest. Nothing about the first depends on
-  /// the others.
+  /// The study's own test images, and then the external test sets from the oldest.
   package private(set) var testSets: [TestSet] = []
 
-  /// The arms against which the verdict judges the others: one, or those of a list, the best in validation first.
-  private let references: [ArmAnalysis]
+  /// On each test set, each arm against its reference by `TestSet.metric`, and then the other planned comparisons.
+  package internal(set) var comparisons: [ArmComparison] = []
+
+  /// Each other arm against the `defaultArm`, by the `selectionMetric`.
+  package private(set) var challenges: [ArmComparison] = []
+
+  /// The chosen model; `nil` if no arm has a model.
+  package private(set) var choice: ModelChoice?
+
+  /// - Parameter ranked: the names of the arms, the best in validation first. All labels have the same order.
+  init(
+    _ leaderboard: Leaderboard, arms unscored: [ArmAnalysis], ranked: [String], study: Study,
+    planned: [PlannedComparison], plan: AnalysisPlan?,
+    isFinished: Bool
+  ) {
+    let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
+    let main = inTime.isEmpty ? planned : inTime
+    self.leaderboard = leaderboard
+    arms = Self.scoring(unscored)
+    metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
+    references = Self.references(among: arms, in: main, ranked: ranked)
+    if isFinished { findShortcuts() }
+    testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : main.map(\.metric))
+    comparisons = testSets.flatMap {
+      comparisons(on: $0, planned: planned, inTime: inTime, areDefaults: study.comparisons.isEmpty)
+    }
+    if isFinished, let defaultArm {
+      let all = arms.filter { $0.name != defaultArm.name && !$0.included.isEmpty }.map {
+        ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .primary)
+      }
+      challenges = all.decided(
+        margin: study.equivalenceMargin, otherCount: all.count * (source.labelCount - 1), isFinished: true)
+    }
+    choice = ModelChoice(in: self)
+  }
+
+  package var settings: Experiment { leaderboard.experiment }
+  package var name: String { settings.name }
+  package var source: ImageSource { settings.source }
+  package var dataset: DatasetRecord? { mainReference.testSets.datasets.first { $0.experiment == name } }
+
+  /// The columns that are stored with the results, without those that do not fit the classes.
+  package var screening: ColumnScreening {
+    var screening = dataset?.screening ?? ColumnScreening()
+    screening.columns.removeAll { !$0.isValid(classCount: source.format.classes.count) }
+    return screening
+  }
+
+  package func hasValues(_ metric: Metric) -> Bool { arms.haveValues(of: metric) }
+
+  private mutating func findShortcuts() {
+    let tested = [mainReference, defaultArm].compactMap(\.self).uniqued(by: \.name)
+    columns = ColumnAnalysis.all(of: screening.columns, arms: arms, tested: tested.map(\.name))
+    shortcuts = Shortcut.all(of: tested, in: self)
+  }
+
+  // MARK: The choice of the model
+
+  /// Returns the arms with the metrics of their score. The worst case covers the group and the regions that the study
+  /// file declares. A metric that any arm lacks is left out, since lacking it would raise that arm's score.
+  private static func scoring(_ arms: [ArmAnalysis]) -> [ArmAnalysis] {
+    let source = arms[0].source
+    let others =
+      source.customDataset == nil ? source.misleadingVariants.map(Quantity.accuracy(on:)) : [.worstGroupAccuracy]
+    let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter { metric in
+      arms.haveValues(of: metric) && arms.allSatisfy { $0.included.isEmpty || !$0.values(of: metric).isEmpty }
+    }
+    let accuracy = TestSet(arms).accuracy
+    return arms.map { unscored in
+      var arm = unscored
+      arm.scoreMetrics = (accuracy, worstCases)
+      return arm
+    }
+  }
+
+  /// The metrics whose lowest value is the worst case of the score.
+  package var worstCaseMetrics: [Metric] { mainReference.scoreMetrics.worstCases }
+
+  /// The `SelectionMetric` on the study's own test images.
+  package var selectionMetric: Metric {
+    let accuracy = mainReference.scoreMetrics.accuracy
+    return switch settings.evaluation.metric {
+    case .score: worstCaseMetrics.isEmpty ? accuracy : Metric(.score)
+    case .balancedAccuracy: accuracy
+    case .auroc: Metric(.auroc, scope: accuracy.scope)
+    case .worstGroupAccuracy: Metric(.worstGroupAccuracy)
+    case .loss: Metric(.logLoss)
+    }
+  }
+
+  /// The arm with `mitigation: recommended`, or else the reference. Of a list of values, and if the arm has no model,
+  /// the best in validation is taken. It is `nil` if no arm has a model.
+  package var defaultArm: ArmAnalysis? {
+    let intended = arms.first { $0.settings.isAlwaysRecommended && !$0.included.isEmpty } ?? mainReference
+    let names = arms.filter { $0.settings.baseName == intended.settings.baseName }.map(\.name)
+    let best = leaderboard.ranking.best { names.contains($0.name) } ?? leaderboard.ranking.best { _ in true }
+    return best.flatMap { arms[named: $0.arm.name] }
+  }
+
+  /// The arm of the choice or, without any model, the reference.
+  package var chosenArm: ArmAnalysis { choice.flatMap { arms[named: $0.arm] } ?? mainReference }
+
+  /// Returns the number of configurations that an arm and the others of its list have tried.
+  func searchedCount(with arm: Arm) -> Int {
+    let listed = arms.filter { $0.settings.baseName == arms[named: arm.name]?.settings.baseName }
+    return listed.reduce(0) { $0 + leaderboard.ranking.triedCounts[$1.name, default: 0] }
+  }
+
+  // MARK: Comparisons
 
   /// The reference whose shortcuts and results stand for those without a mitigation.
   package var mainReference: ArmAnalysis { references[0] }
 
-  package var comparisons: [ArmComparison] = []
-
-  /// The comparisons by the metric of each test set, for the arms that `comparisons` leaves out.
-  package var unplannedComparisons: [ArmComparison] = []
-
-  /// - Parameter areDefaults: whether `planned` are the default comparisons, since the study file has none.
-  init(
-    _ leaderboard: Leaderboard, arms: [ArmAnalysis], planned: [PlannedComparison], areDefaults: Bool,
-    plan: AnalysisPlan?
-  ) {
-    let experiment = leaderboard.experiment
-    settings = experiment
-    self.arms = arms
-    self.leaderboard = leaderboard
-    judgedArms = arms.filter { arm in
-      !experiment.isExploratory(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
-    }
-    metrics = Self.reportedMetrics(experiment, planned).filter(arms.haveValues)
-    let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
-    let main = inTime.isEmpty ? planned : inTime
-    references = Self.references(among: arms, in: main, leaderboard.ranking)
-    let namedMetrics = areDefaults ? [] : main.map(\.metric)
-    testSets = [TestSet(name: nil, metric: ownMetric(named: namedMetrics), arms: arms)]
-    // The letter misleads on the study's own test images, so that their accuracy is the true answer.
-    if source.stampedClass == nil || !namedMetrics.isEmpty {
-      testSets += mainReference.testSets.externalTests(of: name).compactMap { testSet($0, named: namedMetrics) }
-    }
-    let againstReference = main.filter { planned in
-      arms[named: planned.arm].map(verdictReference)?.name == planned.reference
-    }
-    for set in testSets {
-      // Without external test sets, their comparisons are listed as not made.
-      let own = planned.filter { testSets.count == 1 || $0.metric.scope.contains(.external) == (set.name != nil) }
-      let added = addedComparisons(to: againstReference, on: set, areDefaults: areDefaults).filter { !own.contains($0) }
-      // Unless the study names its metrics, one decides, and is not corrected for the tests of the others.
-      let hasSecondaryMetrics = !added.isEmpty || (areDefaults && source.countsPatients(in: set.metric))
-      compare(added + own, on: set) { comparison in
-        guard plan?.lateAddition(of: comparison) == nil, !inTime.isEmpty else { return .exploratory }
-        return hasSecondaryMetrics && comparison.metric != set.metric ? .secondary : .planned
-      }
-    }
-  }
-
-  private static func references(among arms: [ArmAnalysis], in planned: [PlannedComparison], _ ranking: Ranking)
+  private static func references(among arms: [ArmAnalysis], in planned: [PlannedComparison], ranked: [String])
     -> [ArmAnalysis]
   {
     let first = arms.first { $0.name == planned.first?.reference } ?? arms[0]
@@ -87,132 +145,69 @@ package struct ExperimentAnalysis: Sendable {
     // If the values of the list are compared with each other, the study has named the reference among them.
     let ofOtherArms = planned.filter { listed[named: $0.arm] == nil }.map(\.reference)
     guard ofOtherArms.contains(first.name) else { return [first] }
-    let names = (ranking.configurations.map(\.arm.name) + listed.map(\.name).sorted()).uniqued()
-    return names.filter(ofOtherArms.contains).compactMap { listed[named: $0] }
+    return (ranked + [first.name]).uniqued().filter(ofOtherArms.contains).compactMap { listed[named: $0] }
   }
 
-  /// Returns the arm against which the verdict judges an arm: the best reference with the same values of shared lists.
-  package func verdictReference(for arm: ArmAnalysis) -> ArmAnalysis {
-    references.first { $0.name != arm.name && $0.settings.hasSameGridValues(as: arm.settings) } ?? mainReference
-  }
-
-  /// Adds some comparisons on a test set, and unplanned ones for the other arms.
-  private mutating func compare(
-    _ planned: [PlannedComparison], on set: TestSet, role: (PlannedComparison) -> ArmComparison.Role
-  ) {
-    var pairs = Set(comparisons.map { [$0.arm.name, $0.reference.name] })
-    for planned in planned {
-      guard let arm = set.arms[named: planned.arm], let reference = set.arms[named: planned.reference] else { continue }
-      var comparison = ArmComparison(
-        experiment: settings, metric: planned.metric, arm: arm, reference: reference, role: role(planned))
-      comparison.isFirstOfPair = pairs.insert([planned.arm, planned.reference]).inserted
-      comparisons.append(comparison)
-    }
-    let compared = Set(decidingComparisons(on: set).map(\.arm.name) + [mainReference.name])
-    let others = Set(judgedArms.map(\.name)).subtracting(compared)
-    for arm in set.arms where others.contains(arm.name) {
-      let reference = set.arms[named: verdictReference(for: arm).name] ?? mainReference
-      unplannedComparisons.append(
-        ArmComparison(experiment: settings, metric: set.metric, arm: arm, reference: reference, role: .unplanned))
-    }
-  }
-
-  /// Returns the same comparisons by the metric of a test set if the study does not name it. If it is external, the
-  /// study's other metrics are compared there too: an arm may gain sensitivity only by losing specificity.
-  private func addedComparisons(to planned: [PlannedComparison], on set: TestSet, areDefaults: Bool)
-    -> [PlannedComparison]
-  {
-    func comparison(_ planned: PlannedComparison, by metric: Metric) -> PlannedComparison {
-      var comparison = planned
-      comparison.metric = metric
-      return comparison
-    }
-
-    guard !planned.contains(where: { $0.metric == set.metric }) else { return [] }
-    var added = planned.map { comparison($0, by: set.metric) }
-    if set.name != nil, !areDefaults {
-      for original in planned where Metric.Quantity.predictionQuantities.contains(original.metric.quantity) {
-        let metric = Metric(original.metric.quantity, scope: set.metric.scope)
-        if set.arms.haveValues(of: metric) { added.append(comparison(original, by: metric)) }
-      }
-    }
-    return added.uniqued()
-  }
-
-  /// Returns an external test set with the study's first metric of predictions, or else the AUROC of two classes and
-  /// the balanced accuracy of more; `nil` if no model has results on it.
-  /// - Parameter named: the metrics that the study file names, in their order.
-  private func testSet(_ test: ExternalTest, named: [Metric]) -> TestSet? {
-    let arms = arms(on: test)
-    let first = named.prefix(1).map(\.quantity).first(where: Metric.Quantity.predictionQuantities.contains)
-    // Images of a single class have no AUROC.
-    let quantities = [first ?? (source.format.classes.count == 2 ? .auroc : .balancedAccuracy), .testAccuracy]
-    let defaults = quantities.flatMap { [Metric($0, scope: [.external, .patients]), Metric($0, scope: .external)] }
-      .filter { source.label == nil || !$0.scope.contains(.patients) }
-    let metric = (named.filter { $0.scope.contains(.external) } + defaults).first(where: arms.haveValues)
-    return metric.map { TestSet(name: test.name, metric: $0, arms: arms) }
-  }
-
-  /// Returns the metric for the study's own test images. It is the first of these that applies: the first one that the
-  /// study file names; the accuracy with a misleading shortcut, if one is known and it can be measured; the AUROC of
-  /// two classes; the accuracy. By default, predictions count per patient if patients have several images.
-  private func ownMetric(named: [Metric]) -> Metric {
-    func firstWithValues(_ quantity: Metric.Quantity, _ scopes: [Metric.Scope]) -> Metric? {
-      scopes.map { Metric(quantity, scope: $0) }.first(where: hasValues)
-    }
-
-    if let first = named.first(where: { !$0.scope.contains(.external) }) { return first }
-    if source.stampedClass != nil, let accuracy = firstWithValues(.balancedAccuracy, [.patients, []]) {
-      return accuracy
-    }
-    let trained = judgedArms.filter { !$0.included.isEmpty }
-    if judgedArms.count > 1, hasKnownShortcut, hasValues(.robustAccuracy),
-      trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty })
-    {
-      return .robustAccuracy
-    }
-    if source.customDataset != nil, source.format.classes.count == 2,
-      let auroc = firstWithValues(.auroc, source.label == nil ? [.patients, []] : [[]])
-    {
-      return auroc
-    }
-    return firstWithValues(source.accuracyMetric.quantity, [.patients]) ?? source.accuracyMetric
-  }
-
-  /// Whether a shortcut was planted or marked, or whether the reference is found to rely on one.
-  private var hasKnownShortcut: Bool {
-    source.customDataset == nil || source.format.masksMarkIrrelevantRegion
-      || ShortcutReliance(mainReference, in: source)?.isDetected == true
-  }
-
-  package var name: String { settings.name }
-
-  package var source: ImageSource { settings.source }
-
-  package func hasValues(_ metric: Metric) -> Bool {
-    arms.haveValues(of: metric)
-  }
-
-  /// Returns the comparison of each other arm with its reference on a test set, in the order of the arms.
-  func decidingComparisons(on set: TestSet) -> [ArmComparison] {
-    let all = (comparisons + unplannedComparisons).filter {
-      $0.metric == set.metric && $0.testSet == set.name && $0.reference.name == verdictReference(for: $0.arm).name
-    }
-    return arms.compactMap { arm in all.first { $0.arm.name == arm.name } }
-  }
-
-  /// A score for how well the experiment answers the study's question. Of the experiments with the highest value, the
-  /// first one is taken.
-  var relevance: Int {
-    if testSets.flatMap(decidingComparisons).contains(where: { $0.role != .unplanned && $0.test != nil }) { return 3 }
-    if !comparisons.isEmpty { return 2 }
-    return arms.contains { !$0.included.isEmpty } ? 1 : 0
-  }
-
-  /// The reference in the arm's first planned comparison, or the experiment's first arm; `nil` for that arm.
+  /// Returns the best reference that has the arm's values of shared lists; `nil` for the `mainReference`.
   package func reference(for arm: ArmAnalysis) -> ArmAnalysis? {
-    if let planned = comparisons.first(where: { $0.arm.name == arm.name }) { return planned.reference }
-    return arms.first?.name == arm.name ? nil : arms.first
+    guard arm.name != mainReference.name else { return nil }
+    return references.first { $0.name != arm.name && $0.settings.hasSameGridValues(as: arm.settings) } ?? mainReference
+  }
+
+  /// Returns each of some arms, except the `mainReference`, with its reference among them.
+  package func pairs(among arms: [ArmAnalysis]) -> [ArmComparison.Pair] {
+    arms.compactMap { arm in reference(for: arm).flatMap { arms[named: $0.name] }.map { (arm, $0) } }
+  }
+
+  /// The verdict is about the first metric that the study file names, or else about that of a shortcut which was found
+  /// or marked. Labels differ in their shortcuts, and so these do not count if there are several.
+  private func makeTestSets(named: [Metric]) -> [TestSet] {
+    let named = named + (settings.evaluation.metric == .score ? [] : [selectionMetric])
+    let isMarked =
+      source.customDataset == nil || (source.format.masksMarkIrrelevantRegion && source.stampedClass == nil)
+    let ofShortcuts = shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])
+    let preferred =
+      named.filter { !$0.scope.contains(.external) } + (arms.count > 1 && source.labelCount == 1 ? ofShortcuts : [])
+    let ofPredictions = named.prefix(1).filter { Quantity.predictionQuantities.contains($0.quantity) }
+    let external =
+      named.filter { $0.scope.contains(.external) }
+      + ofPredictions.map { Metric($0.quantity, scope: $0.scope.union(.external)) }
+    let others = mainReference.testSets.externalTests(of: name).map { TestSet(arms(on: $0), preferred: external) }
+    return [TestSet(arms, preferred: preferred)] + others.filter { $0.arms.haveValues(of: $0.metric) }
+  }
+
+  private func comparisons(
+    on set: TestSet, planned: [PlannedComparison], inTime: [PlannedComparison], areDefaults: Bool
+  ) -> [ArmComparison] {
+    let rows = pairs(among: set.arms).map {
+      PlannedComparison(experiment: name, metric: set.metric, reference: $0.reference.name, arm: $0.arm.name)
+    }
+    let others = planned.compactMap { original -> PlannedComparison? in
+      let metric = original.metric
+      guard set.name != nil else { return metric.scope.contains(.external) && testSets.count > 1 ? nil : original }
+      // An arm may gain sensitivity at another hospital only by losing specificity, so that all are compared there too.
+      guard Quantity.predictionQuantities.contains(metric.quantity) else { return nil }
+      var external = original
+      external.metric = Metric(metric.quantity, scope: metric.scope.union(.external))
+      return external
+    }
+    return (rows + others).uniqued().compactMap { item in
+      guard let arm = set.arms[named: item.arm], let reference = set.arms[named: item.reference] else { return nil }
+      let isRowOfPlannedPair =
+        item.metric == set.metric && inTime.contains { $0.arm == item.arm && $0.reference == item.reference }
+      let role: ArmComparison.Role =
+        if planned.contains(item), !inTime.contains(item) {
+          .exploratory
+        } else {
+          isRowOfPlannedPair || (!areDefaults && inTime.contains(item)) ? .primary : .secondary
+        }
+      return ArmComparison([(arm, reference)], by: item.metric, experiment: name, role: role)
+    }
+  }
+
+  /// Returns the comparison of each arm with its reference by the metric of a test set, in the order of the arms.
+  package func verdicts(on set: TestSet) -> [ArmComparison] {
+    Array(comparisons.filter { $0.testSet == set.name }.prefix(arms.count - 1))
   }
 
   /// Returns the metrics that the report shows: planned metrics, metrics of predictions, and the fractions of heatmaps

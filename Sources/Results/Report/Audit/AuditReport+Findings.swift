@@ -6,7 +6,7 @@ import Statistics
 /// The words for the findings of an `Audit`.
 extension AuditReport {
   /// A sentence or two for each finding.
-  var sentences: [String] { Headline.terminal.fitting(audit.findings.flatMap(sentences(about:))) }
+  var sentences: [String] { audit.findings.flatMap(sentences(about:)) }
 
   /// The purpose of the next step as a phrase, and its command.
   var nextStep: (purpose: String, command: String) {
@@ -54,7 +54,12 @@ extension AuditReport {
       return ["The model is \(degree) than guessing: balanced accuracy is \(value), and chance is \(limit)."]
     case .missedClasses(let classes):
       return ["The model \(classes.clause(place: "in \(testSet.inQuotes)", className: className))."]
-    case .background(let gap): return [gap.sentence]
+    case .background(let gap):
+      let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"
+      return [
+        "The model \(claim) on the background.",
+        "In backgrounds of another class instead of the same class, its accuracy goes \(gap.text).",
+      ]
     case .accuracy(let estimate, let obstacle):
       let metric = audit.testedClassCount > 1 ? "balanced accuracy" : "which has a single class, accuracy"
       let interval = MetricUnit.fraction.text(estimate.interval).map { " (95\u{A0}% CI \($0))" } ?? ""

@@ -41,12 +41,13 @@ package struct AuditReport {
       let interval = estimate.interval.map { "\(NumberText.fixed($0.lower, 3)) to \(NumberText.fixed($0.upper, 3))" }
       return [Metric(quantity).name + positiveClass(of: quantity), NumberText.fixed(estimate.value, 3), interval ?? ""]
     }
-    let table = TerminalTable(
-      title: "On \(testSetTitle):", rows: [["metric", "value", "95 % interval"]] + rows, textColumns: 1)
+    let table =
+      TerminalText.lines(["On \(testSetTitle):"])
+      + TerminalText.lines(ofTable: [["metric", "value", "95 % interval"]] + rows)
     let (purpose, command) = nextStep
     let blocks = [
-      StudyReport.lines(sentences), table.lines + details,
-      StudyReport.lines(ofStep: "Next, \(purpose):", command: command),
+      TerminalText.lines(sentences), table + details,
+      TerminalText.lines(ofStep: "Next, \(purpose):", command: command),
     ]
     return Array(blocks.joined(separator: [""]))
   }
@@ -77,7 +78,6 @@ package struct AuditReport {
         id: "next", title: "Next step", blocks: [.paragraph(RichText("\(purpose.capitalizedStart): ") + .code(command))]
       ),
     ]
-    let sentences = Headline.page.fitting(self.sentences)
     return Document(
       title: sentences[0], lead: sentences.dropFirst().joined(separator: " "),
       overline: "Audit of \(model) on \(testSet)", subtitle: "", sections: sections)
@@ -119,9 +119,8 @@ package struct AuditReport {
 
   private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     let errors = audit.files.enumerated().compactMap { Misclassification(image: $0, file: $1, in: [audit.byImage]) }
-    let table = errors.table(names: names, className: className(at:)) { shown in
-      "Test set \(testSet.inQuotes), \(shown). Check the labels of these files."
-    }
+    let table = errors.table(
+      names: names, className: className(at:), caption: "The most confident errors on \(testSet.inQuotes).")
     let figure = try Figure(errors: maps, className: className).map(introduced)
     return [figure.map(Block.figure), .table(table)].compactMap(\.self)
   }
@@ -145,18 +144,19 @@ package struct AuditReport {
   }
 
   private func swapBlocks() throws -> [Block] {
-    guard let gap = audit.result.swap.flatMap(BackgroundGap.init),
+    guard let gap = audit.backgroundGap,
       let figure = try Figure(
         swaps: audit.examples.examples, format: audit.format, model: "the model", className: className(at:))
     else { return [] }
-    let accuracies = [audit.accuracy.value, gap.controlAccuracy, gap.swapAccuracy]
+    let accuracies = [audit.accuracy.value, gap.before, gap.after]
     let table = Table(
       caption: """
-        Accuracy on \(testSet.inQuotes), and on \(gap.objectCount.counted("object")) of it that are pasted into \
+        Accuracy on \(testSet.inQuotes), and on objects of it that are pasted into \
         the backgrounds of other images. On real images from other sources, it may be far lower or higher.
         """,
-      columns: [.text("model")] + (SwapTable.titles + ["background gap (95\u{A0}% CI)"]).map { .number($0) },
-      rows: [([model] + accuracies.map(NumberText.percent) + [gap.lossText]).map { RichText($0) }])
+      columns: [.text("model")]
+        + ["original images", "swap control accuracy", "swap accuracy", "drop (95\u{A0}% CI)"].map { .number($0) },
+      rows: [([model] + accuracies.map(NumberText.percent) + [gap.sizeText]).map { RichText($0) }])
     return [.figure(introduced(figure)), .table(table)]
   }
 

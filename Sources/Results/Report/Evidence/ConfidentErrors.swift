@@ -30,19 +30,16 @@ struct Misclassification {
 }
 
 extension [Misclassification] {
-  private static let maxNamedCount = 20
-
   /// Returns the table of the most confident errors.
-  /// - Parameter caption: returns the caption, given a phrase for the errors that are shown.
-  func table(names: NameTable, className: (Int) -> String, caption: (String) -> RichText) -> Table {
-    let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(Self.maxNamedCount)
+  func table(maxCount: Int = 20, names: NameTable, className: (Int) -> String, caption: String) -> Table {
+    let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(maxCount)
     let rows = named.map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
       let classes = [error.trueClass, error.predictedClass].map(className)
       return ([names.reference(to: error.file)] + classes + [NumberText.percent(probability)]).map { RichText($0) }
     }
     return Table(
-      caption: caption("the most confident errors (\(named.count) of \(count))"),
+      caption: "\(caption) Check the labels of these files.",
       columns: [.text("file"), .text("label"), .text("predicted"), .number("probability")], rows: rows)
   }
 }
@@ -58,9 +55,9 @@ extension ExperimentAnalysis {
         Misclassification(image: $0, file: $1, in: sets.map(\.predictions))
       }
     }
-    return errors.table(names: names, className: source.className(at:)) { shown in
-      RichText("Experiment \(name), \(arm.testSetTitle), \(shown): ") + .arm(arm)
-        + ". Check the labels of these files. images.csv has all predictions."
-    }
+    return errors.table(
+      maxCount: max(20 / source.labelCount, 3), names: names, className: source.className(at:),
+      caption: "The most confident errors of the chosen arm on the \(arm.testSetTitle). images.csv has all predictions."
+    )
   }
 }

@@ -7,18 +7,17 @@ extension ExperimentAnalysis {
   /// comparisons; for single comparisons, the table suffices. Leaves out metrics for which all differences and the ends
   /// of their intervals are 0.
   var forestPlot: Figure? {
-    let compared = comparisons.filter { $0.effect != nil }
+    let compared = comparisons.filter { $0.test != nil }
     let metrics = compared.filter { !$0.effects.allSatisfy { $0 == 0 } }.map(\.metric).uniqued()
     // If there are more comparisons than metrics, at least one metric has several comparisons.
     guard compared.count(where: { metrics.contains($0.metric) }) > metrics.count else { return nil }
-    let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.effect?.difference.interval != nil }
+    let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.difference?.interval != nil }
     let intervals = hasIntervals ? ", with 95\u{A0}% confidence intervals (not corrected)" : ""
     let rows = compared.map { comparison -> [String] in
-      let effect = comparison.effect
       let names = [comparison.metric.name, comparison.arm.name, comparison.reference.name]
-      let pValues = [effect?.p, comparison.adjustedP].map(DataTable.number)
-      let sampleSize = comparison.statistics?.sampleSize ?? comparison.pooled?.unitCount ?? 0
-      return names + DataTable.numbers(effect?.difference) + pValues + [
+      let pValues = [comparison.test?.p, comparison.adjustedP].map(DataTable.number)
+      let sampleSize = comparison.test?.unitCount ?? 0
+      return names + DataTable.numbers(comparison.difference) + pValues + [
         "\(sampleSize)", comparison.testSet ?? "internal",
       ]
     }
@@ -54,7 +53,7 @@ extension ExperimentAnalysis {
       comparisons.flatMap(\.effects) + [0], within: metric.quantity == .lift ? nil : -1...1, unit: metric.quantity.unit,
       on: plot.xRange)
     let zero = scale.position(0)
-    let texts = comparisons.map { "\($0.arm.legend.title): \($0.difference.text)" }
+    let texts = comparisons.map { "\($0.arm.legend.title): \($0.differenceText.text)" }
     return plot.panel(title: metric.title(in: source), description: texts.joined(separator: "; ") + ".") {
       plot.verticalGrid(scale)
       plot.xAxis(scale, title: "difference from reference")
@@ -62,10 +61,10 @@ extension ExperimentAnalysis {
       for (index, comparison) in comparisons.enumerated() {
         let y = plot.top + rowHeight * (Double(index) + 0.5)
         plot.rowLabel(comparison.arm, y: y, note: notes[index])
-        Plot.interval(comparison.effect?.difference.interval, y: y, scale, comparison.arm.style)
+        Plot.interval(comparison.difference?.interval, y: y, scale, comparison.arm.style)
         comparison.arm.style.mark(
-          x: scale.position(comparison.effect?.difference.value ?? 0), y: y, radius: 4.5,
-          filled: comparison.isSignificant,
+          x: scale.position(comparison.difference?.value ?? 0), y: y, radius: 4.5,
+          filled: [.better, .worse].contains(comparison.verdict),
           title: texts[index])
       }
     }
@@ -75,7 +74,6 @@ extension ExperimentAnalysis {
 extension ArmComparison {
   /// The difference and the ends of its interval.
   fileprivate var effects: [Double] {
-    let difference = effect?.difference
-    return [difference?.value, difference?.interval?.lower, difference?.interval?.upper].compactMap(\.self)
+    [difference?.value, difference?.interval?.lower, difference?.interval?.upper].compactMap(\.self)
   }
 }

@@ -15,10 +15,10 @@ extension StudyReport {
       let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
         try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
       }
-      return [.table(experiment.regionTable)] + figures.map(Block.figure)
+      return figures.map(Block.figure)
     }
     return Section(
-      id: "regions", title: "Predicted regions", style: findings.mainLabels == nil ? .plain : .collapsed, blocks: blocks
+      id: "regions", title: "Predicted regions", style: .collapsed, blocks: stacked { [$0.regionTable] } + blocks
     )
   }
 }
@@ -42,7 +42,7 @@ extension ExperimentAnalysis {
     }
     return Table(
       caption: """
-        Experiment \(name): the regions that the models find without masks; means of the models. The Dice coefficient \
+        The regions that the models find without masks; means of the models. The Dice coefficient \
         is 100\u{A0}% if the predicted region equals the mask, and 0 if they do not overlap.
         """,
       columns: [.text("arm"), .text("test set"), .number("Dice with the masks"), .number("no region found")], rows: rows

@@ -10,14 +10,16 @@ import TrialResults
 extension StudyReport {
   /// The section about the swept settings; empty without a search.
   var settingsSection: Section {
-    let searches = analysis.evidence.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
+    let searches = analysis.experiments.compactMap { SweepAnalysis($0, isInterim: isInterim) }
     let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
       if let figure = sweep.experiment.settingsFigure { blocks.append(.figure(figure)) }
       if let winners = sweep.winners { blocks.append(.table(winners)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
-    return Section(id: "settings", title: "Effects of the settings", blocks: blocks)
+    return Section(
+      id: "settings", title: "Effects of the settings", style: analysis.tasks[0].hasLabels ? .collapsed : .plain,
+      blocks: blocks)
   }
 }
 

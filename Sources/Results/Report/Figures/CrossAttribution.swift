@@ -14,10 +14,10 @@ extension ExperimentAnalysis {
       let reference = reference(for: arm)
       return shown.map { metric in
         let comparison = reference.map {
-          ArmComparison(experiment: settings, metric: metric, arm: arm, reference: $0, role: .unplanned)
+          ArmComparison([(arm, $0)], by: metric, experiment: name, role: .secondary)
         }
         return Cell(
-          arm: arm, metric: metric, mean: arm.estimate(of: metric), difference: comparison?.effect?.difference)
+          arm: arm, metric: metric, mean: arm.estimate(of: metric), difference: comparison?.difference)
       }
     }
     return figure(

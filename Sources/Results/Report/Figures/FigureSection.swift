@@ -1,36 +1,22 @@
 import Conclusions
 import Studies
 
-extension StudyReport {
-  func figureSection(id: String, _ maps: HeatmapFigures) throws -> Section {
-    let blocks = try figureBlocks(maps)
-    return Section(
-      id: id, title: "Figures: experiment \(maps.experiment.name)", style: .collapsed,
-      blocks: blocks.isEmpty ? [.placeholder("No data yet.")] : blocks)
-  }
-
-  func figureBlocks(_ maps: HeatmapFigures) throws -> [Block] {
-    let experiment = maps.experiment
-    // The first figures of the main experiment stand below the verdict. Below a table of labels, only its heatmaps do.
-    let isFirst = experiment.name == main?.experiment.name
-    let isMain = findings.mainLabels == nil && isFirst
-    var figures: [Figure?] = []
-    if !isMain {
-      figures = [experiment.rocCurves, isFirst ? nil : try maps.foundRegions() ?? maps.overlays(), try maps.errors()]
+extension HeatmapFigures {
+  /// Returns the figures of an experiment or a label.
+  /// - Parameter isMain: whether its heatmaps and its trade-off are already at the top of the page.
+  func blocks(isMain: Bool) throws -> [Block] {
+    var figures = [isMain ? nil : try overlays(), experiment.rocCurves, experiment.trainingCurves]
+    // Dozens of labels would not fit on the page with all their figures.
+    if experiment.source.labelCount == 1 {
+      figures += try [
+        errors(), experiment.distributions, experiment.forestPlot, gallery(), experiment.crossAttribution,
+        experiment.variantEffects,
+        isMain && experiment.sweepsWeight ? nil : experiment.paretoFront, experiment.mitigationWeights,
+        experiment.learningRates,
+        experiment.gradientNorms, samples(),
+      ]
     }
-    // Dozens of labels would not fit on the page with all their images.
-    let showsAllImages = experiment.settings.name == experiment.settings.baseName
-    figures += [
-      showsAllImages ? try maps.gallery() : nil, experiment.distributions, experiment.crossAttribution,
-      experiment.variantEffects,
-      isMain && experiment.sweepsWeight && !isInterim ? nil : experiment.paretoFront, experiment.mitigationWeights,
-      experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms,
-      showsAllImages ? try maps.samples() : nil,
-    ]
-    let tables = [experiment.metricsByArm, experiment.metricsByClass].compactMap(\.self)
-    var blocks = figures.compactMap(\.self).map(Block.figure)
-    if !tables.isEmpty { blocks.append(.details(summary: "All metrics by arm and class", tables.map(Block.table))) }
-    return blocks
+    return figures.compactMap(\.self).map(Block.figure)
   }
 }
 

@@ -50,80 +50,40 @@ struct HeatmapFigures {
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
   }
 
-  /// Returns the width of the images that lets some panels of two images per row stand side by side.
-  private static func imageWidth(panelCount: Int) -> Double {
-    min(max(550 / Double(panelCount) - 12, 96), 127).rounded(.down)
-  }
-
-  /// The pseudo-masks, beside the heatmaps of each arm of the verdict; `nil` without pseudo-masks.
-  func foundRegions() throws -> Figure? {
-    let shown = examplesByArm.filter { arm, _ in experiment.judgedArms.contains { $0.name == arm.name } }
-    guard let first = shown.first?.maps, first.map(\.pixels) == regions.map(\.pixels) else { return nil }
-    let format = first[0].format.markingRegion
-
-    func panel(_ title: String, _ maps: [ExampleMap], isRegion: Bool) throws -> Panel {
-      let items = try zip(maps, regions).map { example, region in
-        try ImageGrid.Item(
-          example.pixels, format, mask: RegionMap.likeliestRegion(in: region.heatmap).map { $0 ? 255 : 0 },
-          map: isRegion ? nil : example.map, label: isRegion ? className(of: example) : "",
-          description: "\(title), test image \(example.image), \(className(of: example))")
-      }
-      let width = Self.imageWidth(panelCount: shown.count + 1)
-      return ImageGrid(title: title, format: format, items: items, imageWidth: width).panel
-    }
-
-    return experiment.figure(
-      "maps", title: "Regions and heatmaps",
-      caption: """
-        the white outlines are pseudo-masks. They come from the attention of the network, as do those of the \
-        training images. If they miss what decides the class, correct them with a few clicks: heatsweep masks \
-        FOLDER --web 8080. Beside them are the HiResCAM heatmaps of one model per arm for the first test images; \
-        yellow is highest.\(Self.poolingNote(shown.map(\.arm)))
-        """,
-      panels: try [panel("Regions", first, isRegion: true)] + shown.map { try panel($0.name, $1, isRegion: false) },
-      data: Self.data(shown.flatMap(\.maps)))
-  }
-
-  /// A panel with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
+  /// Some test images, each beside the heatmap of every arm (Figure 1). Without masks, any pseudo-masks are outlined.
   func overlays() throws -> Figure? {
     let shown = examplesByArm
     guard let first = shown.first?.maps else { return nil }
-
-    func panel(_ title: String, _ items: [ImageGrid.Item]) -> Panel {
-      let width = Self.imageWidth(panelCount: shown.count + 1)
-      return ImageGrid(title: title, format: first[0].format, items: items, imageWidth: width).panel
-    }
-
-    let images = try first.map { example in
-      try ImageGrid.Item(
-        example.pixels, example.format, mask: example.mask, label: className(of: example),
-        description: "test image \(example.image), \(className(of: example))")
-    }
-    let heatmaps = try shown.map { arm, maps in
-      let items = try maps.map { example in
-        try item(example, label: example.fractionInside.map(NumberText.percent) ?? (example.isEmpty ? "empty" : ""))
-      }
-      return panel(arm.name, items)
-    }
     let source = experiment.source
-    let masks =
-      source.hasMasks
-      ? " Outline: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
-      : ""
-    let measure = source.hasMasks ? "percentage" : "accuracy"
-    let models =
-      source.foldCount == nil
-      ? "from each arm’s model with the median \(measure)" : "from each arm’s model of the same fold"
-    let shownClassCount = Set(first.map(\.className)).count
-    let classes = shownClassCount < source.format.classes.count ? "\(shownClassCount) classes" : "each class"
+    let hasRegions = first.map(\.pixels) == regions.map(\.pixels)
+    let format = hasRegions ? first[0].format.markingRegion : first[0].format
+    // A row of the page has one image with its heatmaps, or two if there is one arm.
+    let width = (1110 / Double(shown.count == 1 ? 4 : min(shown.count + 1, 5))).rounded(.down) - 20
+    let panels = try first.enumerated().flatMap { index, image in
+      let mask = hasRegions ? RegionMap.likeliestRegion(in: regions[index].heatmap).map { $0 ? 255 : 0 } : image.mask
+      func panel(_ title: String, map: [Float]?, label: String) throws -> Panel {
+        let item = try ImageGrid.Item(
+          image.pixels, format, mask: mask, map: map, label: label, description: "test image \(image.image)")
+        return ImageGrid(title: title, format: format, items: [item], columns: 1, imageWidth: width).panel
+      }
+      let heatmaps = try shown.map { arm, maps in
+        let fraction = maps[index].fractionInside.map { "\(NumberText.percent($0)) \(source.targetLocation)" }
+        return try panel(arm.name, map: maps[index].map, label: fraction ?? (maps[index].isEmpty ? "empty" : ""))
+      }
+      return try [panel(className(of: image), map: nil, label: "")] + heatmaps
+    }
+    let model = source.foldCount == nil ? "median model" : "model of the same fold"
+    let pseudoMasks =
+      "Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web 8080."
+    let sentences = [
+      "the first test images of the classes, with the HiResCAM heatmap of each arm’s \(model) for its predicted class.",
+      "Yellow is highest. Click to enlarge.",
+      source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
+      shown.map(\.arm).poolingNote,
+    ]
     return experiment.figure(
-      "maps", title: "Heatmaps",
-      caption: """
-        HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, \
-        whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\
-        \(Self.poolingNote(shown.map(\.arm)))\(masks)
-        """,
-      panels: [panel("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
+      "maps", title: "Heatmaps", caption: sentences.compactMap(\.self).joined(separator: " "), panels: panels,
+      data: Self.data(shown.flatMap(\.maps)))
   }
 
   func errors() throws -> Figure? {
@@ -180,12 +140,6 @@ struct HeatmapFigures {
         preprocessed test images of each class, \(classes.map(experiment.source.classTitle).joined(separator: ", ")).
         """,
       panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_shortcut"], rows: rows))
-  }
-
-  /// Returns a sentence after a space about the arms whose heatmaps no loss has moved; empty if there are none.
-  private static func poolingNote(_ arms: [ArmAnalysis]) -> String {
-    let names = arms.filter(\.hasModelsThatClassifyRegions).map(\.name)
-    return names.isEmpty ? "" : " \(ConclusionText.poolingSentence(names))"
   }
 
   /// A heatmap over its image.

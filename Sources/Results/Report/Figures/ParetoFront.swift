@@ -6,7 +6,7 @@ import Studies
 extension StudyReport {
   /// The figure with which the report of a sweep over the weight of a loss begins; `nil` for other studies.
   var tradeOffSection: Section? {
-    guard let experiment = main?.experiment, experiment.sweepsWeight, let figure = experiment.paretoFront else {
+    guard main.sweepsWeight, let figure = main.paretoFront else {
       return nil
     }
     return Section(id: "trade-off", title: "Trade-off", style: .finding, blocks: [.figure(figure)])
@@ -49,7 +49,7 @@ extension ExperimentAnalysis {
       highest - lowest > 0.01 || sweepsWeight
     else { return nil }
     let labeled = points.filter { $0.isOnFront || points.count <= Self.maxLabeledCount }
-    let units = source.countsPatients(in: source.accuracyMetric) ? "test \(unitNoun)s" : "models"
+    let units = source.countsPatients(in: source.accuracyMetric) ? "test \(chosenArm.unitNoun)s" : "models"
     let hasIntervals = labeled.contains { $0.accuracy.interval != nil || $0.benefit.interval != nil }
     let intervals = hasIntervals ? " Bars: 95\u{A0}% confidence intervals over the \(units)." : ""
     let columns = [source.accuracyMetric.name, benefitMetric.name].flatMap { [$0, "\($0)_lower", "\($0)_upper"] }

@@ -7,17 +7,18 @@ import Studies
 extension StudyReport {
   /// Returns the figure of the property that reveals a class in the main experiment; `nil` if none does.
   func propertySection(showsImages: Bool) throws -> Section? {
-    guard let main, let result = main.revealingProperty,
-      main.experiment.source.format.classes.indices.contains(result.separation.classIndex)
+    let properties = (main.dataset?.warnings ?? []).compactMap(\.property)
+    guard let result = properties.first(where: { $0.property == main.shortcuts.first?.column }) ?? properties.first,
+      main.source.format.classes.indices.contains(result.separation.classIndex)
     else { return nil }
-    let source = main.experiment.source
+    let source = main.source
     let separation = result.separation
     let name = source.className(at: separation.classIndex)
     let rows = [(name, separation.members), ("others", separation.others)]
-    let examples = showsImages ? try examplePanel(of: main.experiment, revealedClass: separation.classIndex) : nil
+    let examples = showsImages ? try examplePanel(of: main, revealedClass: separation.classIndex) : nil
     let isCompression = result.property == ImageProperty.compression.rawValue
     let definition = isCompression ? " (JPEG quality and file bytes per pixel)" : ""
-    let figure = main.experiment.figure(
+    let figure = main.figure(
       "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
         \(result.property)\(definition) alone tells \(name.inQuotes) from the rest, with an AUROC of \

@@ -32,7 +32,7 @@ extension ExperimentAnalysis {
       legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
       panels: settings.map { panel(of: $0, points) },
       data: DataTable(
-        columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.rawValue], rows: rows))
+        columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.columnName], rows: rows))
   }
 
   /// A trial, or the first model of a configuration, and its validation metric; `nil` for a trial without a model.

@@ -8,7 +8,8 @@ extension ExperimentAnalysis {
   /// `README.md`).
   var distributions: Figure? {
     stripPlots(
-      metrics.filter { $0.quantity.needsHeatmap || $0 == .testAccuracy }, name: "distributions",
+      ([testSets[0].metric] + metrics.filter { $0.quantity.needsHeatmap || $0 == .testAccuracy }).uniqued(),
+      name: "distributions",
       title: "Distributions",
       caption: """
         one point per included model. Heatmap metrics are means of the per-class means over the test images; empty \
@@ -45,7 +46,7 @@ struct StripPlot {
   let metric: Metric
   let source: ImageSource
   let arms: [ArmAnalysis]
-  var width = Plot.defaultWidth
+  private let width = Plot.defaultWidth
 
   private static let rowHeight = 34.0
 

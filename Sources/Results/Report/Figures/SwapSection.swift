@@ -5,18 +5,16 @@ import Studies
 import TrialResults
 
 extension StudyReport {
-  /// Returns the images and the table of the main experiment's swap test; `nil` if it has none.
+  /// Returns the images of the main experiment's swap test; `nil` if it has none.
   func swapSection(showsImages: Bool) throws -> Section? {
-    guard let main, let reference = main.swapTests.first?.arm else { return nil }
-    let examples = swaps.filter { showsImages && $0.experiment == main.experiment.name && $0.arm == reference.name }
-    let source = main.experiment.source
+    let reference = main.mainReference
+    let examples = swaps.filter { showsImages && $0.experiment == main.name && $0.arm == reference.name }
+    let source = main.source
     let figure = try Figure(
       swaps: examples.map(\.example), format: source.format, model: "a model of \(reference.quotedName)",
       className: source.className(at:)
-    )?.attributed(to: main.experiment.name)
-    return Section(
-      id: "swap", title: "Swap test", style: main.isAboutBackground ? .finding : .plain,
-      blocks: (figure.map { [.figure($0)] } ?? []) + [.table(SwapTable(evidence: main).table)])
+    )?.attributed(to: main.name)
+    return figure.map { Section(id: "swap", title: "Swap test", blocks: [.figure($0)]) }
   }
 }
 

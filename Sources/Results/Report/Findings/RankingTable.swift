@@ -8,17 +8,16 @@ package struct RankingTable: Codable, Sendable {
   /// The titles of the columns, and a row per configuration.
   private let rows: [[String]]
 
+  /// A line with the settings of each arm's winner, as a study file has them.
+  private let winners: [String]
+
   /// Fails unless a search has several configurations.
   package init?(_ leaderboard: Leaderboard) {
     rows = leaderboard.listedRows
     guard let title = leaderboard.title, !rows.isEmpty else { return nil }
     self.title = title
+    winners = leaderboard.winningSettings.map { "winner of \($0.arm): \($0.fields)" }
   }
 
-  package var lines: [String] {
-    // The file may come from someone else.
-    guard let titles = rows.first, rows.allSatisfy({ $0.count == titles.count }) else { return [] }
-    let table = TextTable(rows, textColumns: titles.dropLast(3).count).lines
-    return ([title] + table.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
-  }
+  package var lines: [String] { TerminalText.lines([title]) + TerminalText.lines(ofTable: rows) + winners }
 }

@@ -4,41 +4,24 @@ import Foundation
 import Studies
 import TrialResults
 
-/// Remarks about how a study went, each in a few sentences. Anything that may invalidate its findings is a `Caveat`.
+/// Remarks about how a study went, each in a few sentences. Anything that may invalidate its findings is a `Warning`.
 extension StudyReport {
-  /// The warnings about finished trials that are missing from the comparisons. The terminal shows them too.
-  package var warnings: [String] {
+  /// The remarks about finished trials that are missing from the comparisons. The terminal shows them too.
+  package var missingTrials: [String] {
     ([unreadableWarning] + cancellationWarnings + analysis.experiments.map(exclusionWarning)).compactMap(\.self)
   }
 
-  /// The warnings, and the remarks that are only on the page.
+  /// All remarks, which the page lists.
   var remarks: [String] {
     let lists: [[String?]] = [
-      limitationsOfAnswers, [subsetNote, pendingNote, sharedPatientNote, sliceNote], study.foldNotes, warnings,
+      [subsetNote, pendingNote, sliceNote], study.foldNotes, missingTrials,
       [addedComparisons, removedComparisons], changedCriteria, [swapObstacle, missingMasks], limitations,
     ]
     return lists.joined().compactMap(\.self)
   }
 
-  /// The warnings about the images, except those that a caveat has in full.
-  var datasetNotes: [String] {
-    let caveats = conclusions.flatMap(\.caveats)
-    return dataWarnings.filter { !caveats.contains(.initialWeights(warning: $0.warning)) }
-      .filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
-      .map(study.text)
-  }
-
-  private var limitationsOfAnswers: [String] {
-    zip(analysis.evidence, findings.experiments).flatMap { evidence, words in
-      let texts = evidence.limitations(for: words.conclusion.mainResult).map { words.text(of: $0).text }
-      return words.hasOtherExperiments ? texts.map(words.introducing) : texts
-    }
-  }
-
-  private var sharedPatientNote: String? {
-    let count = main.map { testSets.sharedPatientCount(in: $0.experiment.name) } ?? 0
-    return count > 0 ? "\(count) of the patients are in several external test sets, and count once." : nil
-  }
+  /// The remarks about the images that are no `Warning`.
+  var datasetNotes: [String] { dataWarnings.filter { !$0.warning.canOverturnConclusion }.map(study.text) }
 
   private var sliceNote: String? {
     guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }
@@ -144,21 +127,18 @@ extension StudyReport {
 
   /// The reason why the main experiment has no swap test although its images are in color.
   private var swapObstacle: String? {
-    main?.swapObstacle.flatMap { obstacle in
-      // A caveat has the other reasons.
-      guard obstacle == .body || main?.verdict.isExternal == true else { return nil }
-      let remedy = obstacle == .body ? " To swap them, set `swap_test: always` in `evaluation`." : ""
-      return "Backgrounds were not swapped: \(obstacle.text).\(remedy)"
-    }
+    guard main.swapObstacle == .body else { return nil }
+    return
+      "Backgrounds were not swapped: \(SwapResult.Obstacle.body.text). To swap them, set `swap_test: always` in `evaluation`."
   }
 
-  /// The note that the images have no masks. It is not a caveat, since it applies to every honest collection of images
+  /// The note that the images have no masks. It is not a warning, since it applies to every honest collection of images
   /// without masks, too.
   private var missingMasks: String? {
-    guard let main, !main.experiment.source.hasMasks, analysis.counts.included > 0, main.swapTests.isEmpty else {
+    guard !main.source.hasMasks, analysis.counts.included > 0, !main.hasValues(.swapAccuracy) else {
       return nil
     }
-    let source = main.experiment.source
+    let source = main.source
     let shortcut = main.columns.isEmpty ? "a shortcut" : "a shortcut that no column names"
     let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
@@ -185,13 +165,7 @@ extension String {
 extension ExperimentAnalysis {
   fileprivate var limitations: [String] {
     var texts: [String] = []
-    for arm in arms where arm.hasManyExclusions {
-      texts.append(
-        "\(arm.counts.excluded) of \(arm.counts.planned) trials of arm \(arm.name) excluded "
-          + "(\(arm.counts.exclusionSummary)). "
-          + (arm.included.isEmpty ? "The arm is not compared." : "The included models may not be representative."))
-    }
-    for comparison in comparisons where comparison.isFirstOfPair {
+    for comparison in comparisons.uniqued(by: { [$0.arm.name, $0.reference.name] }) {
       let pair = "\(comparison.arm.name) and \(comparison.reference.name)"
       let settings = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
       if settings.count > 1 {
@@ -217,9 +191,12 @@ extension ExperimentAnalysis {
         "heatmaps have only \(rows) x \(columns) cells, too few to localize attributions. Set `target_layers` to an "
           + "earlier layer.")
     }
-    guard arms.contains(where: { !$0.included.isEmpty }) else { return texts }
-    let undefined = comparisons.map(\.metric).uniqued().filter { !metrics.contains($0) }
-    return texts + undefined.map { "\($0.name) is undefined for all included models." }
+    let undefined = comparisons.map(\.metric).uniqued().flatMap { metric in
+      arms.filter { $0.values(of: metric).count < $0.included.count }.map {
+        "\(metric.name) is undefined for \(($0.included.count - $0.values(of: metric).count).counted("model")) of \($0.name)."
+      }
+    }
+    return texts + undefined
   }
 }
 

@@ -24,7 +24,7 @@ private struct Replication {
 
   /// Whether both studies find a significant difference in the same direction, or neither finds one.
   var agrees: Bool {
-    let level = GroupComparison.significanceLevel
+    let level = significanceLevel
     guard published.p < level, statistics.p < level else { return (published.p < level) == (statistics.p < level) }
     return isPublishedTreatmentHigher == (statistics.rankBiserial > 0)
   }

@@ -90,7 +90,7 @@ extension Study {
           smallestPossibleP((count, count), isMatched: experiment.finalTrials != nil || arm.isMatched(with: reference))
           ?? 0
         // Holm's correction multiplies the smallest p-value by the number of comparisons.
-        return smallestP * Double(planned.count) < GroupComparison.significanceLevel
+        return smallestP * Double(planned.count) < significanceLevel
       }
     }
 

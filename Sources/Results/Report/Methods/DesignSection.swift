@@ -9,7 +9,7 @@ extension StudyReport {
   var designSection: Section {
     Section(
       id: "design", title: "Study design", style: .expandedInPrint,
-      blocks: analysis.experiments.flatMap(settings) + [.table(outcomes)])
+      blocks: analysis.tasks.map { $0.experiments[0] }.flatMap(settings) + [.table(outcomes)])
   }
 
   /// Table of the settings in which the experiment's arms differ, and a line with all others. The table is left out if

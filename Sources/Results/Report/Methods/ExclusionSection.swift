@@ -23,17 +23,6 @@ extension Analysis {
           reason.count <= 600 ? reason : "… " + reason.suffix(600),
         ].map { RichText($0) }
       })
-    let undefined = comparisons.flatMap { comparison in
-      [comparison.reference, comparison.arm].filter { $0.undefinedCount(of: comparison.metric) > 0 }.map { arm in
-        "Experiment \(comparison.experiment.name), arm \(arm.name): \(comparison.metric.name) is undefined for "
-          + "\(arm.undefinedCount(of: comparison.metric).counted("model"))."
-      }
-    }.uniqued()
-    var blocks: [Block] = [.table(table)]
-    if !undefined.isEmpty {
-      blocks.append(.paragraph("Included models that are missing from a comparison:"))
-      blocks.append(.list(undefined))
-    }
-    return Section(id: "exclusions", title: "Excluded trials", style: .expandedInPrint, blocks: blocks)
+    return Section(id: "exclusions", title: "Excluded trials", style: .expandedInPrint, blocks: [.table(table)])
   }
 }

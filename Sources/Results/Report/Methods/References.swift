@@ -30,19 +30,24 @@ package struct Reference: Sendable {
   private static let texts = """
     Alexandari, A., Kundaje, A., Shrikumar, A. (2020). Maximum likelihood with bias-corrected calibration is \
     hard-to-beat at label shift adaptation. ICML, 222–232.
-    Bayle, P., Bayle, A., Janson, L., Mackey, L. (2020). Cross-validation confidence intervals for test error. NeurIPS.
+    Banerjee, S. K. (1961). On confidence interval for two-means problem based on separate estimates of variances and \
+    tabulated values of t-table. Sankhyā A 23, 359–378.
     Bengio, Y., Grandvalet, Y. (2004). No unbiased estimator of the variance of K-fold cross-validation. Journal of \
     Machine Learning Research 5, 1089–1105.
+    Birch, M. W. (1964). The detection of partial association, I: The 2 × 2 case. Journal of the Royal Statistical \
+    Society B 26, 313–324.
+    Bonett, D. G., Price, R. M. (2012). Adjusted Wald confidence interval for a difference of binomial proportions \
+    based on paired data. Journal of Educational and Behavioral Statistics 37, 479–488.
     Deitsch, S., Christlein, V., Berger, S., Buerhop-Lutz, C., Maier, A., Gallwitz, F., Riess, C. (2019). Automatic \
     classification of defective photovoltaic module cells in electroluminescence images. Solar Energy 185, 455–468.
+    Eliasziw, M., Donner, A. (1991). Application of the McNemar test to non-independent matched pair data. Statistics \
+    in Medicine 10, 1981–1991.
     Guo, C., Pleiss, G., Sun, Y., Weinberger, K. Q. (2017). On calibration of modern neural networks. ICML, 1321–1330.
     Holm, S. (1979). A simple sequentially rejective multiple test procedure. Scandinavian Journal of Statistics 6, \
     65–70.
     Kingma, D. P., Ba, J. (2015). Adam: A method for stochastic optimization. ICLR.
     Korn, E. L., Graubard, B. I. (1998). Confidence intervals for proportions with small expected number of positive \
     counts estimated from survey data. Survey Methodology 24, 193–201.
-    Lachin, J. M. (1999). Worst-rank score analysis with informatively missing observations in clinical trials. \
-    Controlled Clinical Trials 20, 408–422.
     Li, L., Jamieson, K., Rostamizadeh, A., Gonina, E., Ben-Tzur, J., Hardt, M., Recht, B., Talwalkar, A. (2020). A \
     system for massively parallel hyperparameter tuning. MLSys, 230–246.
     Loshchilov, I., Hutter, F. (2019). Decoupled weight decay regularization. ICLR.
@@ -55,14 +60,12 @@ package struct Reference: Sendable {
     Nadeau, C., Bengio, Y. (2003). Inference for the generalization error. Machine Learning 52, 239–281.
     Ndiour, I., Ahuja, N., Tickoo, O. (2020). Out-of-distribution detection with subspace techniques and probabilistic \
     modeling of features. arXiv:2012.04250.
+    Newcombe, R. G. (1998). Interval estimation for the difference between independent proportions: Comparison of \
+    eleven methods. Statistics in Medicine 17, 873–890.
     Owen, A. B. (1995). Randomly permuted (t, m, s)-nets and (t, s)-sequences. Monte Carlo and Quasi-Monte Carlo \
     Methods in Scientific Computing, 299–317.
     Platt, J. C. (1999). Probabilistic outputs for support vector machines and comparisons to regularized likelihood \
     methods. Advances in Large Margin Classifiers, 61–74.
-    Satterthwaite, F. E. (1946). An approximate distribution of estimates of variance components. Biometrics Bulletin \
-    2, 110–114.
-    Sellam, T., Yadlowsky, S., Tenney, I., Wei, J., Saphra, N., D’Amour, A., Linzen, T., Bastings, J., Turc, I., \
-    Eisenstein, J., Das, D., Pavlick, E. (2022). The MultiBERTs: BERT reproductions for robustness analysis. ICLR.
     Snoek, J., Larochelle, H., Adams, R. P. (2012). Practical Bayesian optimization of machine learning algorithms. \
     NeurIPS.
     Sobol, I. M. (1967). On the distribution of points in a cube and the approximate evaluation of integrals. USSR \

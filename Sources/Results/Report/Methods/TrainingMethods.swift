@@ -74,7 +74,8 @@ extension StudyReport {
       guard arm.pruner == .asha, arm.samplesTunedHyperparameters || experiment.finalTrials == nil else { return nil }
       return """
         weak trials were pruned by asynchronous successive halving (Li et al., 2020) with a reduction factor of \
-        \(SuccessiveHalving.reductionFactor); they were stopped instead of being paused, and were not tested
+        \(SuccessiveHalving.reductionFactor) and a grace period of \(arm.gracePeriod.counted("epoch")); \
+        they were stopped instead of being paused, and were not tested
         """
     }
     let searches = analysis.experiments.filter { $0.arms.contains { $0.winner != nil } }
@@ -158,8 +159,11 @@ extension StudyReport {
 
 extension Experiment {
   fileprivate func operatingPointText(of arm: Arm) -> String {
-    let aim = origin(ofThresholdOf: arm)
-    guard evaluation.sensitivity == nil, !arm.alwaysUsesGroups(of: source.format) else { return aim }
+    if let sensitivity = evaluation.sensitivity {
+      return "chosen for a sensitivity of \(NumberText.shortPercent(sensitivity))"
+    }
+    guard !arm.alwaysUsesGroups(of: source.format) else { return "set to the frequency of the class" }
+    let aim = "chosen for the best balanced accuracy"
     return source.format.classes.count > 2
       ? "\(aim), by dividing each probability by the prevalence of its class"
       : "\(aim), as the threshold nearest to the prevalence within one standard error of the optimum"

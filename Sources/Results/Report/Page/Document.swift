@@ -147,12 +147,6 @@ extension RichText: ExpressibleByStringInterpolation {
     RichText(plain: text, markup: element("mark", ["class": "highlighted"]) { text })
   }
 
-  /// The text on a red background.
-  /// - Parameter level: from 0 (no color) to 3 (darkest).
-  func shaded(_ level: Int) -> RichText {
-    RichText(plain: plain, markup: element("span", ["class": "shade shade-\(level)"]) { markup })
-  }
-
   /// The text followed by a note in small print.
   func noting(_ note: String?) -> RichText {
     guard let note, !note.isEmpty else { return self }
@@ -178,8 +172,10 @@ extension RichText: ExpressibleByStringInterpolation {
     return RichText(plain: label == name ? name : "\(name) (\(label))", markup: markup)
   }
 
-  static func outcome(_ outcome: TestDecision) -> RichText {
-    RichText(plain: outcome.word, markup: element("strong", ["class": "outcome \(outcome.word)"]) { outcome.word })
+  /// Returns the cell of a table, in color if it is the verdict "better" or "worse".
+  static func markingVerdict(_ text: String) -> RichText {
+    guard [Verdict.better.word, Verdict.worse.word].contains(text) else { return RichText(text) }
+    return RichText(plain: text, markup: element("strong", ["class": "outcome \(text)"]) { text })
   }
 
   static func + (first: RichText, second: RichText) -> RichText {
@@ -253,6 +249,9 @@ struct Panel {
 
   /// The SVG elements of the panel, including its title.
   let content: Markup
+
+  /// Whether a click enlarges the panel to the whole window.
+  var isZoomable = false
 
   func svg(_ attributes: [(String, String)] = []) -> Markup {
     // The style sheet prints up to five columns or three narrow panels side by side, and wide ones alone.

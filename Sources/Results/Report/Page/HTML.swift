@@ -245,7 +245,8 @@ struct HTMLWriter {
         }
       }
       element("div", ["class": "panels", "tabindex": "0", "role": "group", "aria-label": "Figure \(number)"]) {
-        figure.panels.map { $0.svg() }
+        // The style sheet enlarges the panel that has the focus, which needs no script.
+        figure.panels.map { $0.svg($0.isZoomable ? [("tabindex", "0")] : []) }
       }
       element("figcaption") {
         element("b") { "Figure \(number). " }

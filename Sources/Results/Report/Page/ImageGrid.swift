@@ -49,13 +49,15 @@ struct ImageGrid {
     let cellHeight = imageHeight + Self.labelHeight + Self.gap
     let rows = (items.count + columns - 1) / columns
     let plot = Plot(width: Double(columns) * cellWidth, height: Self.titleHeight + Double(rows) * cellHeight)
-    return plot.panel(title: title, description: items.map(\.description).joined(separator: "; ") + ".") {
+    var panel = plot.panel(title: title, description: items.map(\.description).joined(separator: "; ") + ".") {
       for (index, item) in items.enumerated() {
         draw(
           item, x: Self.gap / 2 + Double(index % columns) * cellWidth,
           y: Self.titleHeight + Double(index / columns) * cellHeight)
       }
     }
+    panel.isZoomable = true
+    return panel
   }
 
   private func draw(_ item: Item, x: Double, y: Double) -> Markup {

@@ -69,7 +69,7 @@ enum StyleSheet {
     body { max-width: 1160px; margin: 0 auto; padding: 16px 24px 80px; }
     .overline { margin: 0; color: var(--muted); font-size: 0.9rem; }
     h1 { font-size: 1.55rem; line-height: 1.25; margin: 4px 0 8px; overflow-wrap: anywhere; text-wrap: pretty; }
-    .lead { margin: 0 0 6px; font-size: 1.15rem; line-height: 1.3; font-weight: 600; max-width: none; }
+    .lead { margin: 0 0 6px; font-size: 1.15rem; line-height: 1.35; max-width: none; }
     .subtitle { margin: 0; color: var(--muted); max-width: 120ch; }
     h2 { font-size: 1.35rem; line-height: 1.3; margin: 44px 0 10px; overflow-wrap: anywhere; }
     h3 { font-size: 1.05rem; margin: 26px 0 6px; overflow-wrap: anywhere; }
@@ -83,8 +83,10 @@ enum StyleSheet {
       white-space: pre-wrap; overflow-wrap: anywhere; }
     .warning { margin-top: 30px; padding: 2px 20px 6px; border-left: 5px solid #b87a00; border-radius: 4px;
       background: var(--warning); }
-    #caveats { margin-top: 12px; }
-    #model p { max-width: none; margin: 12px 0 0; padding: 8px 14px; border-radius: 4px; background: var(--surface); }
+    #warnings { margin-top: 12px; }
+    #warnings h2 { display: none; }
+    #warnings ul { margin: 4px 0 0; padding-left: 10px; }
+    #warnings li, #next p { max-width: none; }
     .warning h2 { margin: 10px 0 2px; font-size: 1.1rem; }
     .warning li { max-width: 110ch; }
     .note { color: var(--muted); font-size: 0.9rem; max-width: 110ch; }
@@ -125,22 +127,20 @@ enum StyleSheet {
     td .key .muted, th .key .muted { display: inline; }
     .panels { display: flex; flex-wrap: wrap; gap: 18px 14px; align-items: flex-start; overflow-x: auto; }
     .finding .panels { gap: 14px 10px; }
-    #verdict table { font-size: 1rem; }
+    #verdict table { font-size: 1rem; min-width: min(100%, 56rem); }
     #verdict th, #verdict td { padding: 6px 22px 6px 0; }
     #verdict caption { caption-side: bottom; padding: 8px 0 0; }
-    #groups .table, #groups + section figure { margin-top: 8px; }
-    #groups caption { caption-side: bottom; padding: 6px 0 0; }
-    #groups table { min-width: min(100%, 52rem); }
-    .shade { display: inline-block; min-width: 5.2em; margin: -3px -6px -3px 0; padding: 3px 6px; border-radius: 3px; }
-    .shade-1 { background: #d6453a26; }
-    .shade-2 { background: #d6453a5c; }
-    .shade-3 { color: #ffffff; background: #b3261e; }
     .outcome { white-space: nowrap; }
     .outcome.better, .outcome.worse { padding: 1px 8px; border-radius: 4px; color: #ffffff; background: #1a6b3c; }
     .outcome.worse { background: #b3261e; }
-    .outcome.undecided { font-weight: 500; font-style: italic; }
     .plot { flex: none; max-width: 100%; height: auto; }
     .plot.wide { max-width: none; }
+    .plot[tabindex] { cursor: zoom-in; }
+    .plot[tabindex]:focus {
+      position: fixed; inset: 0; z-index: 1; width: 100vw; height: 100vh; outline: 0; background: var(--background);
+    }
+    body:has(.plot:focus) main { pointer-events: none; }
+    html:has(.plot:focus) { cursor: zoom-out; }
 
     """
 
@@ -149,7 +149,6 @@ enum StyleSheet {
       body { padding: 16px 14px 60px; }
       h1 { font-size: 1.2rem; }
       .lead { font-size: 1.05rem; }
-      .shade { min-width: 0; }
       h2 { margin-top: 34px; }
       .hidden-on-phones { display: none; }
       .warning { padding: 2px 12px 6px; }

@@ -1,45 +1,37 @@
 import Conclusions
 import Documents
+import Statistics
 import Studies
 import TrialResults
 
 /// Parts of sentences and tables about a comparison.
 extension ArmComparison {
   /// The title of the metric, such as "Test accuracy" or "HiResCAM heatmap in the heart".
-  var title: String { metric.title(in: experiment.source) + (testSet.map { " on \($0.inQuotes)" } ?? "") }
+  var title: String { metric.title(in: arm.source) + (testSet.map { " on \($0.inQuotes)" } ?? "") }
 
-  var difference: NumberText.Difference {
-    NumberText.difference(effect?.estimate.value, effect?.estimate.interval, metric.quantity.unit)
+  var differenceText: NumberText.Difference {
+    NumberText.difference(test?.difference.value, test?.difference.interval, metric.quantity.unit)
   }
 
-  /// The reason why the comparison has no result, as a sentence; `nil` if it has one.
-  var skipReason: String? { obstacle.map { "\($0.clause(metric: title))." } }
+  /// Whether the difference is not that of the two means, since the test leaves out models without a partner.
+  var omitsModels: Bool {
+    guard let difference, let armMean, let referenceMean else { return false }
+    return abs(armMean - referenceMean - difference.value) > 1e-9
+  }
 
-  /// The sample sizes as text, such as "30 matched pairs", "12 and 10 models" or "252 patients, 5 folds".
-  package var sampleSizes: String { sampleSizes(pair: "matched pair") }
-
-  /// - Parameter pair: the noun for a model of each arm with the same seed.
-  func sampleSizes(pair: String) -> String {
-    switch test {
-    case nil: return ""
-    case .models(_, let statistics):
-      if let pairs = statistics.pairs { return pairs.counted(pair) }
-      guard statistics.countA != statistics.countB else { return "\(statistics.countA.counted("model")) per arm" }
-      return "\(statistics.countB) and \(statistics.countA) models"
-    case .pooled(let difference):
-      let unitWithoutFolds = isMatched ? pair : "model"
-      let unit = experiment.source.foldCount != nil ? "fold" : unitWithoutFolds
-      let models = difference.unitCount.counted(unit)
-      guard difference.patientCount > 0 else { return models }
-      return "\(difference.patientCount.counted(arm.testedNoun(metric))), \(models)"
+  /// The reason why the comparison is undecided, as a clause; `nil` if it is decided, or if its interval shows why.
+  var doubt: String? {
+    switch verdict.reason {
+    case nil, .pending: nil
+    case .noValues: "no models with a value can be compared"
+    case .optimistic: "a verdict needs an external test set, since a search has seen these images"
+    case .lostModels: "excluded models may explain the result"
+    case .emptyHeatmaps: "empty heatmaps explain the difference"
+    case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil: "a verdict needs more models"
+    case .fewModels, .fewPatients:
+      test?.p ?? 1 < significanceLevel
+        ? "the difference is not significant after the correction for multiple comparisons" : nil
     }
-  }
-}
-
-extension [ArmComparison] {
-  /// A sentence after a space that explains why a difference is not that of the means beside it; empty if all are.
-  var matchingNote: String {
-    contains(where: \.omitsUnmatchedModels) ? " Differences use only the replicates that both arms have." : ""
   }
 }
 
@@ -51,84 +43,44 @@ extension ArmAnalysis {
 
   var style: ArmStyle { ArmStyle(index: legend.styleIndex) }
 
-  /// Returns the noun for the independent units in the test set of a metric: "patient", "image", or "case" if
-  /// related images count as one.
-  func testedNoun(_ metric: Metric) -> String {
-    let images = included.prefix(1).flatMap { testSets.tested($0, scope: metric.scope) }.map(\.images)
-    if images.contains(where: { !$0.patientNames.isEmpty }) { return "patient" }
-    return images.contains { !$0.patients.isEmpty } ? "case" : "image"
+  /// Returns the arm's value of a metric, with a sign if it is only an upper bound.
+  func text(of metric: Metric) -> String {
+    let isBound = metric == .robustAccuracy && unreliability != nil && mean(of: metric) != nil
+    return (isBound ? "≤\u{A0}" : "") + metric.quantity.unit.text(mean(of: metric))
+  }
+
+  /// The size of the test set, such as "240 images of 226 patients".
+  var sampleSize: String {
+    let sets = included.uniqued { testSet == nil ? $0.trial.fold : nil }.compactMap { tested($0) }
+    let count = scores(of: Metric(.testAccuracy, scope: testSet == nil ? [] : .external)).observationCount
+    let patientCount = Set(sets.flatMap(\.patients)).count
+    return count.counted("image")
+      + (patientCount > 0 && patientCount < count ? " of \(patientCount.counted(unitNoun))" : "")
+  }
+
+  /// The noun for the independent units in the test set: "patient", "image", or "case" if related images count as one.
+  var unitNoun: String {
+    guard let images = included.first.flatMap({ tested($0) })?.images else { return "image" }
+    return !images.patientNames.isEmpty ? "patient" : !images.patients.isEmpty ? "case" : "image"
+  }
+}
+
+extension [ArmAnalysis] {
+  /// A sentence about the arms whose heatmaps no loss has to move; `nil` if there are none.
+  var poolingNote: String? {
+    let names = filter(\.hasModelsThatClassifyRegions).map(\.quotedName)
+    guard !names.isEmpty else { return nil }
+    return
+      "The models of \(names.list("and")) classify only the predicted region, which by itself keeps their maps in it."
   }
 }
 
 extension ExperimentAnalysis {
-  /// The noun for the independent units among the study's own test images; see `ArmAnalysis.testedNoun`.
-  var unitNoun: String { (arms.first { !$0.included.isEmpty } ?? mainReference).testedNoun(.testAccuracy) }
-}
-
-extension TestDecision {
-  var word: String {
-    switch self {
-    case .better: "better"
-    case .worse: "worse"
-    case .equivalent: "equivalent"
-    case .undecided: "undecided"
-    }
-  }
-}
-
-extension TestSetVerdict.Row {
-  /// The reason why the comparison is undecided although its interval looks decisive; `nil` if there is none.
-  var qualification: String? {
-    guard case .undecided(let need) = outcome, need != .remainingTrials else { return nil }
-    if comparison.isLostToCorrection { return "after correction for \(comparison.familySize) comparisons" }
-    return switch need {
-    case .fewerExclusions: "due to excluded models"
-    case .externalTest: "since it is optimistic"
-    case .fewerEmptyHeatmaps: "due to empty heatmaps"
-    case .testPatients where comparison.pooled == nil: "due to few test images"
-    default: nil
-    }
-  }
-
-  /// A description of what would decide the comparison; `nil` if it is decided.
-  var needText: String? {
-    guard case .undecided(let need) = outcome else { return nil }
-    return switch need {
-    case .values: comparison.skipReason
-    case .remainingTrials: "the remaining trials"
-    case .plannedComparison: "add this arm to `comparisons`"
-    case .fewerExclusions:
-      "fewer excluded models (now \(comparison.arm.counts.excluded) of \(comparison.arm.counts.finished))"
-    case .fewerEmptyHeatmaps: "fewer empty heatmaps, which cause the difference"
-    case .externalTest: "an external test set, since the winner was chosen on these images"
-    case .studyOfWinner: "several models of each winner: set `final_trials`"
-    case .modelsPerArm(let count): "about \(count) models per arm"
-    case .allFolds(let count): "a model for each of the \(count) folds"
-    case .testPatients(let count): "a test set of about \(count.counted(comparison.arm.testedNoun(comparison.metric)))"
-    case .moreData(let factor):
-      "about \(factor) times as many images" + (comparison.experiment.source.foldCount == nil ? " and models" : "")
-    }
-  }
-}
-
-extension ArmComparison.Obstacle {
-  /// - Parameter metric: the name of the metric, with which the clause may begin.
-  func clause(metric: String) -> String {
-    switch self {
-    case .noModels(let arm, let trials): "\(arm.inQuotes) has no models to compare: \(trials.outcomeSummary)"
-    case .unreliable(let reason): "\(metric) cannot be determined: \(reason.text)"
-    case .noValues(let arm): "\(metric) is undefined for \(arm.inQuotes)"
-    case .noMatchedModels(let arm, let reference): "\(arm.inQuotes) and \(reference.inQuotes) have no matched models"
-    }
-  }
-}
-
-extension MetricUnit {
-  /// Returns the size of a difference without its sign: "12 points", "0.4 points".
-  func amount(_ difference: Double) -> String {
-    guard self == .fraction else { return NumberText.significant(abs(difference)) }
-    let points = NumberText.significant(abs(difference) * 100)
-    return "\(points)\u{A0}\(points == "1" ? "point" : "points")"
+  /// The formula of the score on the study's own test images.
+  var scoreFormula: String {
+    let names = worstCaseMetrics.map { $0.phrase(in: source) }.joined(separator: ", ")
+    return
+      "(2 × \(testSets[0].accuracy.phrase(in: source)) + \(worstCaseMetrics.count > 1 ? "min(\(names))" : names)) / 3"
   }
 }
 

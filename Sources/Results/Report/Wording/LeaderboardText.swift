@@ -27,25 +27,6 @@ extension Leaderboard {
     return [titles] + rows
   }
 
-  /// The best configurations of a search, with all settings. If these have no room as columns, they become the rows.
-  var terminalTable: TerminalTable? {
-    let rows = listedRows
-    guard !rows.isEmpty else { return nil }
-
-    func title(count: Int) -> String {
-      let all = ranking.configurations.count
-      return "The best \(count)\(count < all ? " of \(all)" : "") configurations; the validation loss breaks ties:"
-    }
-
-    let wide = TerminalTable(title: title(count: rows.count - 1), rows: rows, textColumns: 1 + settings.count)
-    let transposed = (1..<rows.count).reversed().map { count in
-      let columns = rows.prefix(1 + count)
-      return TerminalTable(
-        title: title(count: count), rows: rows[0].indices.map { index in columns.map { $0[index] } }, textColumns: .max)
-    }
-    return ([wide] + transposed).first(where: \.fits) ?? transposed.last
-  }
-
   /// The sampled settings of each arm's winner, as YAML for an item of `arms`.
   var winningSettings: [(arm: String, fields: String)] {
     experiment.arms.compactMap { arm in

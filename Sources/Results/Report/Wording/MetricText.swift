@@ -9,21 +9,16 @@ extension Metric {
   /// Returns the title of the metric, such as "HiResCAM heatmap in the heart", "Test accuracy" or "External AUROC per
   /// patient".
   package func title(in source: ImageSource) -> String {
-    let isOfPositiveClass = quantity == .sensitivity && source.format.classes.count == 2
     var title = quantity.title.replacing("{target}", with: source.targetLocation)
-    if isOfPositiveClass { title += " (\(source.positiveClassName))" }
     if let method { return "\(method.title.capitalizedStart) \(title)" }
     if !scope.isEmpty, quantity == .testAccuracy { title = "Accuracy" }
     if scope.contains(.external) { title = "External \(title.lowercasedStart)" }
     return scope.contains(.patients) ? "\(title) per patient" : title
   }
 
-  /// The metric within a sentence: "test accuracy", "the fraction of the heatmap in the heart".
+  /// Returns the title as it stands within a sentence.
   func phrase(in source: ImageSource) -> String {
-    guard let method, quantity.title.hasPrefix("heatmap ") else { return title(in: source).lowercasedStart }
-    let place = quantity.title.replacing("{target}", with: source.targetLocation)
-    let methodName = method == .hirescam ? "" : "\(method.title) "
-    return "the fraction of the \(methodName)\(place)"
+    method == nil ? title(in: source).lowercasedStart : title(in: source)
   }
 }
 

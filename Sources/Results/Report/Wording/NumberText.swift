@@ -139,6 +139,11 @@ package enum MetricUnit: Sendable {
     interval.map { "\(text($0.lower)) to \(text($0.upper))" }
   }
 
+  /// Formats a value with its interval, such as "77.5 % (71.2 to 84.0)".
+  func text(withInterval estimate: Estimate?) -> String {
+    text(estimate?.value) + (text(estimate?.interval).map { " (\($0.replacing("\u{A0}%", with: "")))" } ?? "")
+  }
+
   /// Two values with just enough digits to distinguish them: "37 %" and "83 %", "99.3 %" and "99.0 %".
   package func texts(_ first: Double, _ second: Double) -> (String, String) {
     guard self == .fraction else { return (text(first), text(second)) }
@@ -169,6 +174,9 @@ extension NumberText {
 
     /// The difference with its interval, such as "+45.8 points (+44.1 to +47.3)".
     package var text: String { value + (interval.map { " (\($0))" } ?? "") }
+
+    /// The same for a narrow table: "+45.8 (+44.1 to +47.3)".
+    var withoutUnit: String { text.replacing("\u{A0}points", with: "") }
   }
 
   /// Uses enough decimals to show the signs of the difference and its interval, so that rounding can't contradict the

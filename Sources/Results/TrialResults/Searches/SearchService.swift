@@ -71,7 +71,7 @@ package struct SearchService: Sendable {
     if !trial.hasUnsampledValues || record.hasKnownOutcome { indexes[trial.armID]?.knownRounds.insert(trial.round) }
     guard let result = record.result else { return }
     for (number, epoch) in zip(1..., result.epochs) {
-      keep(epoch.score.pruningValue, of: trial, epoch: number)
+      keep(epoch.score.value, of: trial, epoch: number)
     }
     if states[trial.number].ending == nil, result.divergence == nil {
       states[trial.number].ending = result.isPruned ? .pruned(epoch: result.epochs.count) : .completed

@@ -56,19 +56,19 @@ package struct ResultsTable: Sendable {
     let columns: [(name: String, value: (EpochResult) -> Double?)] = [
       ("training_loss", \.trainingLoss), ("training_accuracy", \.trainingAccuracy),
       ("validation_loss", \.validationLoss), ("validation_accuracy", \.validationAccuracy),
-      (SelectionMetric.balancedAccuracy.rawValue, { $0.balancedAccuracy ?? $0.validationAccuracy }),
+      (SelectionMetric.balancedAccuracy.columnName, { $0.balancedAccuracy ?? $0.validationAccuracy }),
       ("validation_robust_accuracy", \.robustAccuracy),
     ]
+    let metrics = SelectionMetric.allCases.filter { $0 != .balancedAccuracy }
     let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
       let identity = ResultsColumn.identity.map { $0.text(record) }
-      let hasScore = SelectionMetric(of: record.trial.experiment) == .score
       return record.epochs.enumerated().map { index, epoch -> [String?] in
-        let score = hasScore ? epoch.score.value : nil
-        let values = columns.map { $0.value(epoch) } + [score]
+        let scores = metrics.map { $0 == epoch.score.metric ? epoch.score.value : nil }
+        let values = columns.map { $0.value(epoch) } + scores
         return identity + ["\(index + 1)"] + values.map { $0?.description }
       }
     }
-    let names = ["epoch"] + columns.map(\.name) + [SelectionMetric.score.rawValue]
+    let names = ["epoch"] + columns.map(\.name) + metrics.map(\.columnName)
     return ResultsTable(names: ResultsColumn.identity.map(\.name) + names, fields: fields)
   }
 

@@ -108,7 +108,7 @@ extension Study {
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
-      record.warnings += experiment.validationWarnings(folds: setsByFold, seed: imageSeed(of: experiment))
+      record.warnings = experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment)) + warnings
       record.weightWarnings = try experiment.wrongInferenceSettingsWarnings(on: setsByFold[0].training)
       record.weightWarnings += try experiment.leakageWarnings(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })

@@ -25,18 +25,13 @@ package struct PooledPredictions: Sendable {
 
   private var folds: [TestImages] = []
   private var models: [Model] = []
-  private let foldCount: Int?
-  private let areDeterministic: Bool
 
   /// Leaves out the models whose test images are unknown.
-  /// - Parameter scope: `patients` to take each patient for one image, which then has no columns.
-  package init(_ records: [TrialRecord], in testSets: TestSets, scope: Metric.Scope = []) {
-    foldCount = records.first?.trial.experiment.source.foldCount
-    areDeterministic = records.first?.trial.arm.isDeterministic == true
+  package init(_ records: [TrialRecord], in testSets: TestSets) {
     let byFold = Dictionary(grouping: records) { $0.trial.fold ?? 0 }.sorted { $0.key < $1.key }
     for (_, members) in byFold {
       let tested = members.compactMap { record in
-        testSets.tested(record, scope: scope).first.map { (replicate: record.trial.replicate, set: $0) }
+        testSets.tested(record, scope: []).first.map { (replicate: record.trial.replicate, set: $0) }
       }
       guard let first = tested.first?.set, first.patients.count == first.predictions.trueClasses.count else { continue }
       let images = classes.count..<classes.count + first.patients.count
@@ -63,7 +58,7 @@ package struct PooledPredictions: Sendable {
 
   /// Returns the images of each combination of class and value that has enough patients, by class and then by value.
   /// - Parameter values: one per image.
-  package func largeCells(values: [Int]) -> [[Int]] {
+  private func largeCells(values: [Int]) -> [[Int]] {
     Dictionary(grouping: values.indices) { [classes[$0], values[$0]] }
       .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
       .filter { patientCount(of: $0) >= Metric.Quantity.minPatientsPerSubgroup }
@@ -82,18 +77,6 @@ package struct PooledPredictions: Sendable {
     return largeCells(values: groups.compactMap { indices[$0] }).min { accuracy(on: $0) < accuracy(on: $1) }
   }
 
-  /// The mean accuracy over the classes, to which folds with a single class also contribute; `nil` without images.
-  package var balancedAccuracy: ModelScores? {
-    classes.isEmpty ? nil : scores(balancedOver: imagesByClass)
-  }
-
-  /// Returns the mean over the classes of the accuracy on their worst large cell; `nil` without such cells.
-  package func accuracyOnWorstGroups(of column: ScreenedColumn) -> ModelScores? {
-    let byClass = Dictionary(grouping: largeCells(values: values(of: column) ?? [])) { classes[$0[0]] }
-    let worst = byClass.valuesInKeyOrder.compactMap { $0.min { accuracy(on: $0) < accuracy(on: $1) } }
-    return worst.isEmpty ? nil : scores(balancedOver: worst)
-  }
-
   /// Returns the mean accuracy of the models on some images, of which there is at least one.
   package func accuracy(on images: [Int]) -> Double {
     let fractions = images.map { image in
@@ -102,36 +85,22 @@ package struct PooledPredictions: Sendable {
     return fractions.reduce(0, +) / Double(images.count)
   }
 
-  /// Returns the mean of the accuracies on some cells, with the influence of each patient.
+  /// Returns the accuracy of each model on some images, by replicate, with the influence of each patient.
   ///
   /// A model of a cross-validation gets the pooled value, plus its own images' deviations from it, times the number of
-  /// folds. The mean over the folds is then the pooled value, even if some folds have no image of a cell.
-  /// - Parameter cells: the images of each cell; at least one cell, and none without images.
-  package func scores(balancedOver cells: [[Int]]) -> ModelScores {
-    var weights = [Double](repeating: 0, count: classes.count)
-    var cellAccuracies = weights
-    let accuracies = cells.map(accuracy(on:))
-    for (images, accuracy) in zip(cells, accuracies) {
-      for image in images {
-        weights[image] = Double(folds.count) / Double(images.count * cells.count)
-        cellAccuracies[image] = accuracy
-      }
-    }
-    let pooled = accuracies.reduce(0, +) / Double(cells.count)
+  /// folds. The mean over the folds is then the pooled value, even if some folds have none of the images.
+  /// - Parameter images: at least one.
+  func accuracies(on images: [Int]) -> [Int: LinearizedMetric] {
+    let pooled = accuracy(on: images)
+    let counted = Set(images)
     let metrics = models.map { model in
-      let deviations = zip(model.images, model.predictedClasses).map { image, predicted in
-        weights[image] * ((predicted == classes[image] ? 1 : 0) - cellAccuracies[image])
-      }
-      // The cells are collapsed, like the strata of a `LinearizedMetric`.
-      let influences = zip(model.images, deviations).map { $1 + weights[$0] * (cellAccuracies[$0] - pooled) }
-      let metric = LinearizedMetric(value: deviations.reduce(pooled, +), influences: influences)
+      let weights = model.images.map { counted.contains($0) ? Double(folds.count) / Double(images.count) : 0 }
+      let outcomes = zip(model.predictedClasses, classes[model.images]).map { $0 == $1 ? 1.0 : 0 }
+      let value = zip(weights, outcomes).reduce(pooled) { $0 + $1.0 * ($1.1 - pooled) }
+      let metric = LinearizedMetric(
+        value: value, influences: zip(weights, outcomes).map { $0 * ($1 - value) }, weights: weights)
       return (model.replicate, metric.clustered(by: Array(patients[model.images])))
     }
-    var scores = ModelScores(
-      byReplicate: Dictionary(metrics) { first, _ in first }, foldCount: foldCount, patientCount: Set(patients).count)
-    scores.areDeterministic = areDeterministic
-    scores.strata = cells.map(patientCount(of:))
-    scores.imagesPerPatient = Double(classes.count) / Double(scores.patientCount)
-    return scores
+    return Dictionary(metrics) { first, _ in first }
   }
 }

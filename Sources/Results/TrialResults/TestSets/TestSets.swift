@@ -47,6 +47,10 @@ package struct TestSets: Sendable {
     /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
     fileprivate(set) var patientPredictions: ClassifierPredictions?
 
+    fileprivate func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
+      predictions.linearized(quantity, patients: patients)
+    }
+
     fileprivate func withPositiveClass(of trial: Trial) -> Tested {
       let positiveClass = trial.experiment.source.format.positiveClass
       var tested = self
@@ -89,12 +93,6 @@ package struct TestSets: Sendable {
     external.filter { $0.isEvidence(about: experiment) }
   }
 
-  /// Returns the number of patients who are in several of the external test sets of an experiment.
-  package func sharedPatientCount(in experiment: String) -> Int {
-    let bySet = externalTests(of: experiment).map { Set(externalPatients[experiment]?[$0.name] ?? []) }
-    return Dictionary(grouping: bySet.joined(), by: \.self).count { $0.value.count > 1 }
-  }
-
   /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
   package func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
     tested(meanOf: [record], scope: scope)
@@ -120,11 +118,7 @@ package struct TestSets: Sendable {
 
   private func ownSet(of record: TrialRecord) -> Tested? {
     guard let result = record.result, let images = datasets.testImages(of: record.trial),
-      let logits = result.logits, images.files.count == result.trueClasses.count,
-      logits.imageCount == result.trueClasses.count,
-      let predictions = ClassifierPredictions(
-        classCount: logits.classCount, trueClasses: result.trueClasses, predictedClasses: result.predictions,
-        logits: logits.values)
+      images.files.count == result.trueClasses.count, let predictions = result.classifierPredictions
     else { return nil }
     let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
     let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
@@ -206,7 +200,7 @@ package struct TestSets: Sendable {
     for scope: Metric.Scope in [.patients, [.external, .patients]] {
       let sets = tested(record, scope: scope)
       for quantity in Metric.Quantity.predictionQuantities where !sets.isEmpty {
-        metrics[Metric(quantity, scope: scope)] = mean(sets.map { $0.predictions.linearized(quantity)?.value })
+        metrics[Metric(quantity, scope: scope)] = mean(sets.map { $0.linearized(quantity)?.value })
       }
     }
     return metrics
@@ -215,29 +209,21 @@ package struct TestSets: Sendable {
 
 extension TestSets {
   /// Returns the values of some models of an arm, with the influence of each patient if it is known.
-  /// - Parameter records: results of `completing(_:)`.
-  package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
-    var scores = scores(of: records, by: metric, value: metric.value)
-    guard let source = records.first?.trial.experiment.source, metric.isPooled(in: source) else { return scores }
-    var patientCounts: [Int] = []
-    // The models of a round have one value, which hides how their folds differ.
-    for round in Dictionary(grouping: records, by: Round.init).values {
-      guard let (pooled, images) = worstImages(of: round, by: metric) else { continue }
-      scores.byReplicate.merge(pooled.scores(balancedOver: [images]).byReplicate) { $1 }
-      patientCounts.append(pooled.patientCount(of: images))
-    }
-    scores.patientCount = patientCounts.max() ?? 0
-    scores.strata = Array(patientCounts.sorted().prefix(1))
-    return scores
-  }
-
-  /// Returns another value of some models, with the influences of the patients on a metric of the same images.
+  /// - Parameters:
+  ///   - records: results of `completing(_:)`.
+  ///   - value: returns the value of a model, such as `metric.value`.
   package func scores(of records: [TrialRecord], by metric: Metric, value: (TrialRecord) -> Double?) -> ModelScores {
     let defined = records.filter { value($0)?.isFinite == true }
     var scores = scores(of: defined, like: metric) { Self.linearized(metric, of: $0, on: $1) }
     for record in defined {
-      let withoutPatients = LinearizedMetric(value: 0, influences: [])
-      scores.byReplicate[record.trial.replicate, default: withoutPatients].value = value(record) ?? 0
+      scores.byReplicate[record.trial.replicate, default: LinearizedMetric(value: 0)].value = value(record) ?? 0
+    }
+    guard let source = records.first?.trial.experiment.source, metric.isPooled(in: source) else { return scores }
+    // The models of a round have one value, which hides how their folds differ.
+    for round in Dictionary(grouping: records, by: Round.init).values {
+      guard let (pooled, images) = worstImages(of: round, by: metric) else { continue }
+      scores.byReplicate.merge(pooled.accuracies(on: images)) { $1 }
+      scores.observationCount = min(scores.observationCount, images.count)
     }
     return scores
   }
@@ -262,52 +248,40 @@ extension TestSets {
       of: records, like: metric,
       selecting: { set in
         set.subset(set.patients.indices.filter { classes.contains(set.predictions.trueClasses[$0]) })
-      }, linearize: { $1.predictions.linearized(metric.quantity) })
-  }
-
-  /// Leaves out the models for which `linearize` returns `nil`, and the patients to whom it gives no weight.
-  private func scores(
-    of records: [TrialRecord], like metric: Metric, selecting select: (Tested) -> Tested? = { $0 },
-    linearize: (TrialRecord, Tested) -> LinearizedMetric?
-  ) -> ModelScores {
-    let trial = records.first?.trial
-    var scores = ModelScores(byReplicate: [:], foldCount: trial?.experiment.source.foldCount, patientCount: 0)
-    scores.areDeterministic = trial?.arm.isDeterministic == true
-    scores.areStable = trial?.isStable(in: metric) == true
-    var patients = PatientCounts()
-    for record in records {
-      scores.byReplicate[record.trial.replicate] = Self.mean(
-        over: tested(record, scope: metric.scope).compactMap(select), addingPatientsTo: &patients
-      ) { linearize(record, $0) }
-    }
-    scores.describe(metric, measuredOn: patients)
-    return scores
+      }, linearize: { $1.linearized(metric.quantity) })
   }
 
   /// Returns the value of the mean of some models on the external test sets, with the influence of each patient.
   /// - Parameter records: at least one trial.
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
-    var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
-    let sets = tested(meanOf: records, scope: metric.scope)
-    var patients = PatientCounts()
-    scores.byReplicate[0] = Self.mean(over: sets, addingPatientsTo: &patients) {
-      $0.predictions.linearized(metric.quantity)
+    ModelScores(Self.mean(over: tested(meanOf: records, scope: metric.scope)) { $0.linearized(metric.quantity) })
+  }
+
+  /// Leaves out the models for which `linearize` returns `nil`.
+  private func scores(
+    of records: [TrialRecord], like metric: Metric, selecting select: (Tested) -> Tested? = { $0 },
+    linearize: (TrialRecord, Tested) -> LinearizedMetric?
+  ) -> ModelScores {
+    let trial = records.first?.trial
+    var scores = ModelScores(values: [:], foldCount: trial?.experiment.source.foldCount)
+    scores.areDeterministic = trial?.arm.isDeterministic == true
+    scores.range = metric.quantity.range
+    scores.isExternal = metric.scope.contains(.external)
+    var countsByFold: [Int?: Int] = [:]
+    for record in records {
+      let sets = tested(record, scope: metric.scope).compactMap(select)
+      scores.byReplicate[record.trial.replicate] = Self.mean(over: sets) { linearize(record, $0) }
+      countsByFold[scores.isExternal ? nil : record.trial.fold] =
+        sets.isEmpty ? record.result?.test?.imageCount : sets.reduce(0) { $0 + $1.patients.count }
     }
-    scores.describe(metric, measuredOn: patients)
+    scores.observationCount = countsByFold.values.reduce(0, +)
     return scores
   }
 
   /// Returns the mean of a metric over some test sets, with an influence per patient; `nil` unless all have a value.
-  private static func mean(
-    over sets: [Tested], addingPatientsTo patients: inout PatientCounts,
-    linearize: (Tested) -> LinearizedMetric?
-  ) -> LinearizedMetric? {
-    let metrics = sets.compactMap(linearize)
-    guard metrics.count == sets.count else { return nil }
-    for (set, metric) in zip(sets, metrics) {
-      patients.add(patients: set.patients, classes: set.predictions.trueClasses, weights: metric.weights)
-    }
-    return .mean(zip(sets, metrics).map { $1.clustered(by: $0.patients) })
+  private static func mean(over sets: [Tested], linearize: (Tested) -> LinearizedMetric?) -> LinearizedMetric? {
+    let metrics = sets.compactMap { linearize($0)?.clustered(by: $0.patients) }
+    return metrics.count == sets.count ? .mean(metrics) : nil
   }
 
   /// The metric with an influence per prediction; `nil` if the results do not have a value for each.
@@ -329,7 +303,7 @@ extension TestSets {
     case let quantity where quantity.isSwapTestMetric: record.result?.swap?[quantity]?.accuracy
     case let quantity where quantity.changesMaskedRegions:
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
-    case let quantity: set.predictions.linearized(quantity)
+    case let quantity: set.linearized(quantity)
     }
   }
 }
@@ -349,38 +323,14 @@ private struct Round: Hashable {
   }
 }
 
-extension Trial {
-  /// Returns whether a metric hardly depends on the training set; see `ModelScores.areStable`.
-  fileprivate func isStable(in metric: Metric) -> Bool {
-    let source = experiment.source
-    // If each fold is a site, the scatter of the folds is that of the sites, which must count.
-    guard arm.isDeterministic, let folds = source.customDataset?.settings.folds, folds != .sites else { return false }
-    // The swap test is about these very models, and a fold's few objects scatter far more than they do.
-    if metric.quantity.isSwapTestMetric { return true }
-    let hasThreshold = source.format.classes.count == 2
-    return metric.quantity == .auroc || (!hasThreshold && metric.quantity == source.accuracyMetric.quantity)
-  }
-}
-
-extension ModelScores {
-  /// Sets the range of a metric, and the numbers of patients that limit its precision.
-  mutating func describe(_ metric: Metric, measuredOn patients: PatientCounts) {
-    range = metric.quantity.range
-    isExternal = metric.scope.contains(.external)
-    patientCount = patients.patientCount
-    imagesPerPatient = Double(patients.observationCount) / Double(max(patientCount, 1))
-    let counts = patients.classSizes
-    strata =
-      switch metric.quantity {
-      case _ where metric.method != nil: []
-      case .worstClassAccuracy, .worstGroupAccuracy: Array(counts.prefix(1))
-      case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: []
-      default: counts
-      }
-  }
-}
-
 extension TrialResult {
+  /// The predictions for the test images; `nil` unless the logits of all are stored.
+  var classifierPredictions: ClassifierPredictions? {
+    guard let logits, logits.imageCount == trueClasses.count else { return nil }
+    return ClassifierPredictions(
+      classCount: logits.classCount, trueClasses: trueClasses, predictedClasses: predictions, logits: logits.values)
+  }
+
   /// The prediction for the patient of each test image; `nil` without such predictions.
   var patientPredictions: ClassifierPredictions? {
     ClassifierPredictions(meanOf: [patientDecisions], trueClasses: trueClasses)

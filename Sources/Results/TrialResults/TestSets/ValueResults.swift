@@ -55,15 +55,8 @@ package struct ValueResults: Sendable {
       ClassifierPredictions(
         classCount: round.classCount, trueClasses: round.trueClasses, predictedClasses: round.predictedClasses,
         logits: round.logits
-      )?.withPositiveClass(positiveClass).linearized(quantity)?.clustered(by: round.patients)
+      )?.withPositiveClass(positiveClass).linearized(quantity, patients: round.patients)?.clustered(by: round.patients)
     }
-    let counted: Int? = quantity == .sensitivity ? positiveClass : quantity == .specificity ? 1 - positiveClass : nil
-    let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }.filter { $0.0 == counted ?? $0.0 }
-    let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { members in
-      Dictionary(members.map { ($0.1, 1) }, uniquingKeysWith: +).mapValues { max($0 / rounds.count, 1) }
-    }
-    var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
-    scores.describe(Metric(quantity), measuredOn: PatientCounts(patientsByClass))
-    return scores.mean()
+    return ModelScores(byReplicate: metrics, foldCount: nil, observationCount: count).mean()
   }
 }

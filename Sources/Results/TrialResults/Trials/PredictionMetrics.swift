@@ -48,13 +48,15 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
 
 extension ClassifierPredictions {
   /// Returns one of `Quantity.predictionQuantities`, or `nil` if it is undefined.
-  func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
+  /// - Parameter patients: the number of each observation's patient.
+  func linearized(_ quantity: Metric.Quantity, patients: [Int]) -> LinearizedMetric? {
     switch quantity {
     case .testAccuracy: accuracy()
     case .balancedAccuracy: accuracy(strata: trueClasses)
     case .sensitivity: classCount == 2 ? accuracy(ofClass: positiveClass) : nil
     case .specificity: classCount == 2 ? accuracy(ofClass: 1 - positiveClass) : nil
-    case .auroc: linearizedAUROC
+    case .auroc: linearizedAUROC(patients: patients)
+    case .logLoss: linearizedLogLoss
     case .averagePrecision: linearizedAveragePrecision
     case .calibrationError: linearizedCalibrationError
     case .brierScore: linearizedBrierScore

@@ -42,12 +42,5 @@ extension ImageOutcomes {
   package var testedImages: [Int] { values.enumerated().compactMap { $1 == nil ? nil : $0 } }
 
   /// The accuracy on the tested images, with the influence of each image; `nil` if there are none.
-  var accuracy: LinearizedMetric? { LinearizedMetric(meanOf: values) }
-
-  /// The accuracy as that of a single, fixed model on independent images.
-  package var scores: ModelScores {
-    var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: testedImages.count)
-    scores.byReplicate[0] = accuracy
-    return scores
-  }
+  package var accuracy: LinearizedMetric? { LinearizedMetric(meanOf: values) }
 }

@@ -154,9 +154,7 @@ private func magnitudeError(_ value: Double) -> String? {
 extension EpochResult {
   /// The first value that no training can produce; `nil` if there is none.
   package var rejectionReason: String? {
-    let magnitudes = [
-      trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap, score.explainedLoss,
-    ]
+    let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
     let fractions: [Double?] = [trainingAccuracy, validationAccuracy, balancedAccuracy, robustAccuracy, score.value]
     return fractions.compactMap(\.self).compactMap(fractionError).first
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first

@@ -101,6 +101,9 @@ package struct Arm: Codable, Sendable, Equatable {
   package var sampler = SamplerKind.random
   package var pruner = PrunerKind.none
 
+  /// The number of epochs that each trial is trained for before the pruner can stop it.
+  package var gracePeriod = 1
+
   package init(
     name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
     trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: Double,

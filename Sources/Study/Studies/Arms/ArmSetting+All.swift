@@ -237,5 +237,12 @@ extension ArmSetting {
     .choice(
       "pruner", \.pruner,
       "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),
+    ArmSetting(
+      "grace_period", \.gracePeriod, requiresGradientDescent: true,
+      """
+      The number of epochs that each trial is trained for before the `pruner` can stop it, as in Ray Tune; 1 by \
+      default. Raise it if your models learn nothing in their first epochs.
+      """, columns: [.number("grace_period") { Double($0.gracePeriod) }],
+      parsedBy: { try $0.integer(in: StudyLimits.epochs) }),
   ]
 }

@@ -110,6 +110,7 @@ extension Arm {
   /// Returns whether a setting has an effect on this arm.
   package func uses(_ setting: ArmSetting) -> Bool {
     !(setting.requiresGradientDescent && isLinearProbe) && setting.appliesToModel(model)
+      && (setting.property != \Arm.gracePeriod || pruner != .none)
   }
 
   /// Returns whether both arms have the same value and sampling ranges of a setting, or one of them ignores it.

@@ -33,6 +33,8 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package var swapTest = SwapPolicy.auto
 
+  package var metric = SelectionMetric.score
+
   /// The sensitivity (recall) for which the decision threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?
 
@@ -46,13 +48,14 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: [
-      "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity",
+      "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity", "metric",
     ])
     methods = try fields["methods"].map(Self.methods(in:)) ?? Self.activationMaps.methods
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false
     swapTest = try fields["swap_test"]?.choice(SwapPolicy.self) ?? .auto
     skipsVariants = try fields["variants"]?.bool() == false
+    metric = try fields["metric"]?.choice(SelectionMetric.self) ?? .score
     sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
       throw try fields.required("methods").error(

@@ -47,16 +47,10 @@ extension Experiment {
     arms.first { $0.name == name }.map { [$0] } ?? arms.filter { $0.baseName == name }
   }
 
-  /// Returns whether an arm is exploratory: not compared by default, but only if `comparisons` names it. That holds if
-  /// it adds group logit adjustment, since only the user knows whether the group is a shortcut or a genuine feature.
-  package func isExploratory(_ arm: Arm) -> Bool {
-    arm.alwaysAdjustsForGroups && arms.first?.alwaysAdjustsForGroups == false
-  }
-
   /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.
   fileprivate var defaultComparisons: [PlannedComparison] {
-    let baseNames = comparedArms.map(\.baseName).uniqued()
-    let names = baseNames.count > 1 ? baseNames : comparedArms.map(\.name)
+    let baseNames = arms.map(\.baseName).uniqued()
+    let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
     return names.dropFirst().flatMap { name in
       Study.defaultMetrics(for: source).map { PlannedComparison(metric: $0, reference: names[0], arm: name) }
     }

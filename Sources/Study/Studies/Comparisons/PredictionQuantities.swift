@@ -38,14 +38,22 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
+  /// The two quantities that serve only to choose the model; see `SelectionMetric`.
+  package static let score = Quantity(
+    "score", title: "Score", definition: "(2 × balanced accuracy + worst-case accuracy) / 3")
+
+  package static let logLoss = Quantity(
+    "log_loss", title: "Log loss", definition: "the mean cross-entropy of the calibrated probabilities",
+    range: 0...Double.infinity, isPercentage: false, higherIsBetter: false)
+
   /// The accuracy under a misleading shortcut: the minimum over the classes from which the replacement is taken.
   /// The irrelevant region is the spurious part of an image, such as a ruler or the background.
   package static let robustAccuracy = Quantity(
-    "robust_accuracy", title: "Accuracy with a misleading shortcut",
+    "robust_accuracy", title: "Robust accuracy",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
 
   package static let swapAccuracy = Quantity(
-    "swap_accuracy", title: "Accuracy in swapped backgrounds",
+    "swap_accuracy", title: "Swap accuracy",
     definition: """
       accuracy on a sample of the test images whose objects are pasted into the background of a test image of \
       another class, from which its own object is removed
@@ -56,7 +64,7 @@ extension Quantity {
       """)
 
   package static let swapControlAccuracy = Quantity(
-    "swap_control_accuracy", title: "Accuracy in same-class backgrounds",
+    "swap_control_accuracy", title: "Swap control accuracy",
     definition: "accuracy on the objects of the swap test in the background of another test image of their own class")
 
   package static let accuracyRegionRemoved = Quantity(
@@ -72,7 +80,7 @@ extension Quantity {
     definition: "worst-class accuracy, the lowest of the accuracies on each class, pooled over any folds")
 
   /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
-  /// smaller one is mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
+  /// smaller one is mostly noise, so that it is never the worst group.
   package static let minPatientsPerSubgroup = 3
 
   package static let worstGroupAccuracy = Quantity(

@@ -73,7 +73,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
 
 extension Arm {
   /// Returns the base network for images of a format. It includes the original head, which mitigations may replace.
-  func backbone(for format: ImageFormat) throws -> Network {
+  package func backbone(for format: ImageFormat) throws -> Network {
     var network = try model.network(for: format, layers: targetLayers, globalPool: globalPool)
     network.inputNormalization = inputNormalization
     return network

@@ -36,7 +36,7 @@ extension Study {
     return pruned.filter { !prunable.contains($0) }.map { name in
       """
       experiment \(name): `pruner` has no effect. It stops gradient descent only in the first half of training, after \
-      the warm-up and `delay_epochs`; shorten these, raise `epochs`, or remove `pruner`
+      `grace_period`, the warm-up and `delay_epochs`; shorten these, raise `epochs`, or remove `pruner`
       """
     }
   }

@@ -4,7 +4,7 @@ import Search
 package enum PrunerKind: String, Codable, Sendable, CaseIterable {
   case none
 
-  /// Asynchronous successive halving by the validation accuracy that selects models; see `SuccessiveHalving`.
+  /// Asynchronous successive halving by the `SelectionMetric`; see `SuccessiveHalving`.
   case asha
 }
 
@@ -12,11 +12,11 @@ extension Arm {
   /// Whether a part of the model is trained only after the last epoch, so that no epoch has the model's results.
   private var trainsAfterLastEpoch: Bool { retrainsLastLayer || mitigations.contains(where: \.isEnsemble) }
 
-  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It is `nil`
-  /// without a pruner, for a linear probe, and if a part of the model is trained only after the last epoch.
+  /// The first epoch, counted from 1, after which the grace period and the warm-up have ended, and all mitigations have
+  /// begun. It is `nil` without a pruner, for a linear probe, and if a part of the model is trained only at the end.
   package var firstPrunableEpoch: Int? {
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
-    return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
+    return max(gracePeriod, warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
 
   /// The rungs of successive halving: the epochs after which a trial of this arm can be pruned, counted from 1.

@@ -4,11 +4,8 @@ extension Experiment {
   /// The `alternatives` of all arms: one configuration per combination of an arm's categorical values.
   package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
 
-  /// The arms that are compared by default: all except exploratory ones.
-  var comparedArms: [Arm] { arms.filter { !isExploratory($0) } }
-
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
-  package var isSearch: Bool { comparedArms.contains { $0.sweep != nil || $0.samplesTunedHyperparameters } }
+  package var isSearch: Bool { arms.contains { $0.sweep != nil || $0.samplesTunedHyperparameters } }
 
   /// Returns the number of an arm's trials that are not final.
   package func searchTrialCount(of arm: Arm) -> Int {

@@ -126,10 +126,15 @@ extension DashboardTrial.State {
 
 extension DashboardConclusion {
   /// - Parameter report: the HTML file of the report.
-  package init(_ summary: ExecutiveSummary, report: URL) throws {
-    let (title, lead) = summary.page
+  package init(_ screen: FirstScreen, report: URL) throws {
     self.init(
-      finding: title, sentences: (lead.isEmpty ? [] : [lead]) + summary.models, caveats: summary.caveats,
+      finding: screen.finding.first ?? "", sentences: Array(screen.finding.dropFirst()),
+      table: DashboardTable(screen.table), warnings: screen.warnings,
+      nextStep: "\(screen.nextStep) `\(screen.command())`",
       report: try String(contentsOf: report, encoding: .utf8))
   }
+}
+
+extension DashboardTable {
+  init(_ table: ResultTable) { self.init(caption: table.caption, rows: table.rows) }
 }

@@ -21,7 +21,6 @@ struct LabelFeed {
     let date = try? FileManager.default.attributesOfItem(atPath: path)[.modificationDate] as? Date
     guard date != shownDate else { return [] }
     shownDate = date
-    let summary = ExecutiveSummary(StoredSummary(in: directory.url)?.conclusions ?? [], of: directory.study)
-    return [.labels(summary.table.map { DashboardLabels(caption: $0.caption, rows: $0.rows) })]
+    return [.labels(StoredSummary(in: directory.url).map { DashboardTable($0.firstScreen.table) })]
   }
 }

@@ -57,7 +57,8 @@ extension Experiment {
       shortcut removed, added or swapped. For two classes, `sensitivity: 0.9` sets the \
       [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
       accuracy. `swap_test` is `auto`, which runs the [background swap test](swap-test.md) on photographs, `always` or \
-      `never`.
+      `never`. `metric` [selects epochs, trials and the model](statistics.md#the-score): `score` (default), \
+      `balanced_accuracy`, `auroc`, `worst_group_accuracy` or `loss`.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
   ]
@@ -117,6 +118,7 @@ extension Experiment {
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, fields) in zip(arms, armFields.map(\.fields)) {
       if let error = pruningError(for: arm) { throw try fields.required("pruner").error(error) }
+      if let error = selectionMetricError { throw try fields.required("evaluation").error(error) }
     }
     if let field = fields["final_trials"], !arms.contains(where: \.samplesTunedHyperparameters) {
       throw field.error(

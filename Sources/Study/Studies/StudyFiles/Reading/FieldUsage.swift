@@ -20,6 +20,9 @@ struct FieldUsage {
   /// Throws if all arms that have a field ignore it.
   func requireAllUsed() throws {
     guard let (name, field) = ignored.first(where: { !usedPaths.contains($0.field.path) }) else { return }
+    guard name != "grace_period" else {
+      throw field.error("applies to no arm, since none is pruned; remove it, or set `pruner: asha`")
+    }
     guard name != ArmSetting.globalPool.name else {
       throw field.error("applies to no arm, since none has a built-in transformer such as `dinov2_small`; remove it")
     }

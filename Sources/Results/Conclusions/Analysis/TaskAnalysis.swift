@@ -1,0 +1,74 @@
+import Documents
+import Statistics
+import Studies
+
+/// An experiment as the study file names it, on its latest test set. If it has several labels, each of them is an
+/// `ExperimentAnalysis`, and the values of an arm are means over the labels.
+package struct TaskAnalysis: Sendable {
+  /// One analysis, or one per label.
+  package internal(set) var experiments: [ExperimentAnalysis]
+
+  /// The test set of each label that has results on it, or else that of the first label.
+  private let sets: [TestSet]
+
+  /// The comparisons of the means over the labels; empty for a single label.
+  package internal(set) var meanComparisons: [ArmComparison] = []
+
+  init(_ experiments: [ExperimentAnalysis]) {
+    self.experiments = experiments
+    let all = experiments.flatMap(\.testSets)
+    // A stamped letter misleads only on the study's own test images, so that these answer the question.
+    let external = experiments[0].source.stampedClass == nil ? experiments[0].mainReference.testSets.external : []
+    let latest = external.map(\.name).last(where: all.map(\.name).contains)
+    let tested = all.filter { $0.name == latest && $0.arms.haveValues(of: $0.metric) }
+    // A label without positive test images has no AUROC, and is left out of the means.
+    let complete = tested.filter { $0.overall.quantity == .auroc }
+    sets = [complete, tested].first { !$0.isEmpty } ?? [all[0]]
+    guard hasLabels else { return }
+    let rows = experiments.flatMap { experiment in testSet(of: experiment).map(experiment.verdicts) ?? [] }
+    meanComparisons = [testSet.metric, Metric(.averagePrecision, scope: testSet.overall.scope)].uniqued().flatMap {
+      metric in
+      armNames.compactMap { name in
+        let own = rows.filter { $0.arm.name == name && $0.metric == testSet.metric && $0.test != nil }
+        let role = metric == testSet.metric ? own.first?.role : nil
+        return own.isEmpty
+          ? nil
+          : ArmComparison(
+            own.map { ($0.arm, $0.reference) }, by: metric, experiment: self.name, role: role ?? .secondary)
+      }
+    }
+  }
+
+  package var name: String { experiments[0].settings.baseName }
+  package var hasLabels: Bool { experiments.count > 1 }
+
+  /// The test set of the first label. Its name and its metrics are those of all labels.
+  package var testSet: TestSet { sets[0] }
+
+  /// Returns the test set of a label; `nil` if it was not tested there.
+  package func testSet(of experiment: ExperimentAnalysis) -> TestSet? {
+    experiment.testSets.first { $0.name == testSet.name }
+  }
+
+  /// The names of the arms, beginning with the reference.
+  package var armNames: [String] {
+    ([experiments[0].mainReference] + experiments.flatMap(\.arms)).map(\.name).uniqued()
+  }
+
+  /// The comparison of each other arm with its reference, by the metric of the test set.
+  package var verdicts: [ArmComparison] {
+    hasLabels ? meanComparisons.filter { $0.metric == testSet.metric } : experiments[0].verdicts(on: testSet)
+  }
+
+  /// Returns the values of an arm's models; `nil` if it lacks them for a label that another arm has.
+  func scores(of name: String, by metric: Metric) -> ModelScores? {
+    let tested = sets.filter { $0.arms.haveValues(of: metric) }
+    let arms = tested.compactMap { $0.arms[named: name] }
+    return arms.count == tested.count ? LabelMean(arms.map { [$0] }).mean(of: arms.map { $0.scores(of: metric) }) : nil
+  }
+
+  /// Returns the value of an arm with its interval; `nil` if it has none.
+  package func estimate(of name: String, by metric: Metric) -> Estimate? {
+    hasLabels ? scores(of: name, by: metric)?.mean() : testSet.arms[named: name]?.estimate(of: metric)
+  }
+}

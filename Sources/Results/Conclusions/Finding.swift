@@ -1,0 +1,25 @@
+import Statistics
+import Studies
+import TrialResults
+
+/// Something that an experiment has found. The cases are in the order of their importance.
+package enum Finding: Encodable, Sendable, Equatable {
+  /// Trials are pending.
+  case incomplete(trials: TrialCounts)
+
+  /// No trial has given a model with results.
+  case noModels(trials: TrialCounts)
+
+  /// No arm is significantly better than chance. The value is that of the best arm, and `isBelow` says whether even
+  /// that one is significantly worse than chance.
+  case chance(metric: Metric, value: Double, chance: Double, isBelow: Bool)
+
+  case shortcut(shortcut: Shortcut)
+  case generalizationGap(gap: GeneralizationGap)
+
+  /// The most promising arm against its reference.
+  case comparison(difference: Difference)
+
+  /// The value of an arm, if there is nothing to compare it with.
+  case result(arm: String, metric: Metric, estimate: Estimate)
+}

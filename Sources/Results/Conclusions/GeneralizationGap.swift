@@ -1,0 +1,55 @@
+import Statistics
+import Studies
+import TrialResults
+
+/// A large drop of the chosen arm: from the validation images to the study's own test images, or from these to an
+/// external test set.
+package struct GeneralizationGap: Encodable, Sendable, Equatable {
+  package let experiment: String
+  package let arm: String
+
+  /// The name of the external test set; `nil` for a drop from the validation images.
+  package let testSet: String?
+
+  package let metric: Metric
+  package let drop: Drop
+
+  /// Returns the large drops of an arm, the one on the latest test set first.
+  static func all(of arm: ArmAnalysis, in experiment: ExperimentAnalysis) -> [GeneralizationGap] {
+    let source = experiment.source
+    guard !source.hasMisleadingTestImages else { return [] }
+    return experiment.testSets.reversed().compactMap { set in
+      // The test images of volumes include slices that show nothing, so that only their patients compare with validation.
+      let own = source.format.hasVolumes ? set.accuracy : Metric(.balancedAccuracy)
+      // The ranking of the images may carry over to another hospital although the threshold does not.
+      let all = (set.name == nil ? [own] : [set.overall, set.accuracy]).compactMap { metric in
+        let tested = set.arms[named: arm.name] ?? arm
+        let validation = arm.validationAccuracy(testCount: experiment.searchedCount(with: arm.settings))
+        let (before, after) =
+          set.name == nil ? (validation, arm.scores(of: metric)) : results(of: arm, and: tested, by: metric)
+        return Drop(from: before, to: after.mean(testCount: source.labelCount)).map {
+          GeneralizationGap(experiment: experiment.name, arm: arm.name, testSet: set.name, metric: metric, drop: $0)
+        }
+      }
+      return all.first(where: \.drop.isLarge)
+    }
+  }
+
+  /// Returns an arm's results on two test sets, for the classes that both have, since classes differ in difficulty.
+  private static func results(of own: ArmAnalysis, and external: ArmAnalysis, by metric: Metric) -> (
+    Estimate?, ModelScores
+  ) {
+    let classes = [own, external].map { arm in
+      Set(arm.included.flatMap { arm.tested($0)?.predictions.trueClasses ?? [] })
+    }
+    func scores(of arm: ArmAnalysis, by metric: Metric) -> ModelScores {
+      guard !classes[0].isEmpty, classes[0] != classes[1] else { return arm.scores(of: metric) }
+      return arm.testSets.scores(of: arm.included, by: metric, classes: classes[0].intersection(classes[1]))
+    }
+    // The study's own patients may have one image each.
+    let before = [metric.scope.subtracting(.external), []].lazy.compactMap {
+      scores(of: own, by: Metric(metric.quantity, scope: $0)).mean()
+    }
+    return (before.first, scores(of: external, by: metric))
+  }
+}

@@ -1,0 +1,43 @@
+import Conclusions
+import Statistics
+import Studies
+
+extension StudyReport {
+  /// All comparisons, those by which the model was chosen, and the results of that model.
+  var comparisonSection: Section {
+    let margin = NumberText.short(study.equivalenceMargin * 100)
+    let rules = """
+      The p-values have Holm’s correction: primary comparisons for each other, and the others for all. The intervals \
+      are not corrected. “Equivalent” means that the interval is within ±\(margin) points.
+      """
+    let means = analysis.tasks.map {
+      Block.table(table(of: $0.meanComparisons, caption: "Means over the labels of \($0.name)."))
+    }
+    let choice = "The choice of the model. An arm replaces the default arm only if its verdict here is “better”."
+    return Section(
+      id: "comparisons", title: "Comparisons and the chosen model", style: .expandedInPrint,
+      blocks: stacked { [table(of: $0.comparisons, caption: "All comparisons. \(rules)")] } + means
+        + stacked { [table(of: $0.challenges, caption: choice)] }
+        + stacked { [ModelTable($0)?.table].compactMap(\.self) })
+  }
+
+  private func table(of comparisons: [ArmComparison], caption: String) -> Table {
+    Table(
+      caption: RichText(caption),
+      columns: [
+        .text("metric"), .text("arm"), .text("reference"), .number("difference (95\u{A0}% CI)"),
+        .number("corrected p", isHiddenOnPhones: true), .text("verdict"),
+      ],
+      rows: comparisons.map { comparison in
+        let unit = comparison.metric.quantity.unit
+        return [
+          RichText(comparison.title).noting(comparison.role == .primary ? nil : comparison.role.rawValue),
+          RichText(comparison.arm.name).noting(unit.text(comparison.armMean)),
+          RichText(comparison.reference.name).noting(unit.text(comparison.referenceMean)),
+          RichText(comparison.differenceText.value).noting(comparison.differenceText.interval),
+          RichText(comparison.adjustedP.map(NumberText.probability) ?? "–"),
+          RichText.markingVerdict(comparison.verdict.word).noting(comparison.doubt),
+        ]
+      })
+  }
+}

@@ -1,0 +1,112 @@
+import Attribution
+import Conclusions
+import Datasets
+import Documents
+import Statistics
+import Studies
+import TrialResults
+
+extension StudyReport {
+  /// The tests for shortcuts: edited regions, screened columns, and the results by group and by site.
+  var shortcutSection: Section {
+    let explanations = analysis.experiments.map(\.source.description.explanation).uniqued().prefix(analysis.tasks.count)
+    let example = analysis.experiments.flatMap(\.shortcuts).compactMap(\.column).first
+    let disclaimer = example.map { Block.paragraph(RichText(markingCodeIn: ColumnScreening.disclaimer(example: $0))) }
+    let groups = Block.details(
+      summary: "Results by group and site", stacked { [$0.groupTable] } + stacked { [$0.siteTable] })
+    let tables = stacked { [$0.relianceTable] } + stacked { [$0.columnTable] }
+    return Section(
+      id: "shortcuts", title: "Tests for shortcuts",
+      blocks: explanations.map(Block.note) + tables + [disclaimer, groups].compactMap(\.self))
+  }
+}
+
+extension ExperimentAnalysis {
+  fileprivate var relianceTable: Table {
+    Table(
+      caption: """
+        Accuracy on the internal test set if a region agrees with the class, and if it points to another class. An arm \
+        relies on the region if the drop is significantly more than \(NumberText.short(100 * Drop.tolerance)) points. \
+        These figures do not estimate the accuracy on real images from other sources.
+        """,
+      columns: [
+        .text("arm"), .text("region"), .number("agrees"), .number("misleads"),
+        .number("drop (95\u{A0}% CI)", isHiddenOnPhones: true), .text("relies on it"),
+      ],
+      rows: arms.compactMap { arm in
+        Reliance(of: arm).map { reliance in
+          let drop = reliance.drop
+          return [
+            .arm(arm), RichText(reliance.region(in: source)), RichText(NumberText.percent(drop.before)),
+            RichText(arm.text(of: reliance.metric)).noting(reliance.metric.phrase(in: source)), RichText(drop.sizeText),
+            drop.isLarge ? .strong("yes") : drop.isUndecided ? "undecided" : "not shown",
+          ]
+        }
+      })
+  }
+
+  /// The columns that are associated with the class, except those that only repeat it.
+  fileprivate var columnTable: Table {
+    let rows = columns.filter { $0.column.isNamed && ($0.column.variesWithinClass || $0.column.kind == .property) }
+      .flatMap { analysis -> [[RichText]] in
+        let name = RichText(analysis.column.name)
+        guard !analysis.effects.isEmpty else { return [[name, "", "", "", "", "cannot be tested"]] }
+        return analysis.effects.map { effect in
+          let texts = [
+            effect.arm, effect.value, NumberText.signed(100 * effect.difference, 1), NumberText.probability(effect.p),
+          ]
+          return [name] + texts.map { RichText($0) } + [effect.isSignificant ? .strong("yes") : "not shown"]
+        }
+      }
+    return Table(
+      caption: """
+        Columns and image properties that are associated with the class. The effect is how much more often, in points, \
+        test images with the value get the associated class than other images of their true class.
+        """,
+      columns: [
+        .text("column"), .text("arm"), .text("value"), .number("effect"), .number("corrected p"), .text("relies on it"),
+      ], rows: rows)
+  }
+
+  fileprivate var groupTable: Table {
+    let names = [screening.group] + shortcuts.map(\.column)
+    let rows = columns.filter { names.contains($0.column.name) }.flatMap { analysis in
+      analysis.cells.prefix(200).map { cell in
+        [
+          cell.value.written(withColumn: analysis.column.name), cell.className, "\(cell.imageCount)",
+          "\(cell.patientCount)",
+        ]
+          + arms.map { NumberText.percent(cell.accuracies[$0.name]) }
+      }
+    }
+    return Table(
+      caption: """
+        Accuracy on the internal test set by group and class. Groups with fewer than \(Quantity.minPatientsPerSubgroup) \
+        patients are not considered for the worst-group accuracy.
+        """,
+      columns: [.text("group"), .text("class")] + (["images", "patients"] + arms.map(\.name)).map { .number($0) },
+      rows: rows.map { $0.map { RichText($0) } })
+  }
+
+  fileprivate var siteTable: Table {
+    let quantities: [Quantity] =
+      [.balancedAccuracy, .auroc] + (source.format.classes.count == 2 ? [.sensitivity, .specificity] : [])
+    // A patient is at one site, but can have images in several groups.
+    let rows = screening.columns.filter { $0.kind == .site || $0.name == screening.group }.flatMap { column in
+      let scope = column.kind == .site ? testSets[0].accuracy.scope : []
+      return arms.flatMap { arm in
+        ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope).map { results -> [RichText] in
+          let size = results.count.counted(scope.isEmpty ? "image" : "patient")
+          return [RichText(results.value.written(withColumn: column.name)), .arm(arm), RichText(size)]
+            + quantities.map { .estimate(results.estimate(of: $0), $0.unit) }
+        }
+      }
+    }
+    let design =
+      source.customDataset?.settings.folds == .sites ? " Each site is tested by models that have not seen it." : ""
+    return Table(
+      caption: "Metrics on the internal test set by site and group, with 95\u{A0}% confidence intervals.\(design)",
+      columns: [.text("site or group"), .text("arm"), .number("size")]
+        + Table.Column.metrics(quantities.map { Metric($0) }, in: source), rows: rows)
+  }
+}

@@ -1,0 +1,146 @@
+import Conclusions
+import Documents
+import Statistics
+import Studies
+import TrialResults
+
+/// The words for a `Finding`. Nothing is decided here.
+extension TaskAnalysis {
+  /// Returns the sentences of the leading finding. If an arm is better in spite of it, a last sentence says so.
+  func sentences(about conclusion: Conclusion) -> [String] {
+    let remedies = conclusion.findings.dropFirst().filter {
+      if case .comparison(let difference) = $0 { difference.verdict == .better } else { false }
+    }
+    if case .chance = conclusion.findings[0] { return sentences(about: conclusion.findings[0]) }
+    return sentences(about: conclusion.findings[0]) + remedies.map { sentences(about: $0)[0] }
+  }
+
+  /// Returns a claim, which is followed by its evidence if that is not in the table.
+  func sentences(about finding: Finding) -> [String] {
+    switch finding {
+    case .incomplete(let trials):
+      return ["No verdict yet: \(trials.pending) of \(trials.planned.counted("trial")) pending."]
+    case .noModels(let trials):
+      return ["No trial has given a usable model: \(trials.outcomeSummary)."]
+    case .chance(let metric, let value, let chance, let isBelow):
+      let hasOneArm = armNames.count == 1
+      let claim =
+        isBelow
+        ? "\(hasOneArm ? "The model is" : "All arms are") worse"
+        : "\(hasOneArm ? "The model is not" : "No arm is") significantly better"
+      let figures =
+        "\(hasOneArm ? "Its" : "The best") \(phrase(metric)) is \(NumberText.percent(value)), and guessing gives \(NumberText.shortPercent(chance))."
+      return ["\(claim) than chance.", figures]
+        + (isBelow ? ["Usually, a shortcut misleads, or labels are swapped."] : [])
+    case .shortcut(let shortcut):
+      return sentences(about: shortcut)
+    case .generalizationGap(let gap):
+      let (place, origin) =
+        gap.testSet.map { ($0.inQuotes, "the study’s own test images") } ?? ("the test images", "the validation images")
+      let metric = Metric(gap.metric.quantity, scope: gap.metric.scope.subtracting(.external)).phrase(in: source)
+      return [
+        claim("\(subject([gap.arm])) is far worse on \(place) than on \(origin).", about: gap.experiment),
+        "Its \(metric) falls \(gap.drop.text).",
+      ]
+    case .comparison(let difference):
+      return [sentence(about: difference)]
+    case .result(let arm, let metric, let estimate):
+      return ["The \(phrase(metric)) of \(subject([arm])) is \(metric.quantity.unit.text(estimate.value))."]
+    }
+  }
+
+  private var source: ImageSource { experiments[0].source }
+
+  private func phrase(_ metric: Metric) -> String { (hasLabels ? "mean " : "") + metric.phrase(in: source) }
+
+  private func subject(_ arms: [String]) -> String {
+    arms.map { $0 == "baseline" ? "the baseline" : $0.inQuotes }.list("and")
+  }
+
+  /// Returns a sentence that begins with its label, if there are several.
+  private func claim(_ text: String, about experiment: String) -> String {
+    let label = hasLabels ? experiments.first { $0.name == experiment }?.source.label : nil
+    return label.map { "For the label \($0.inQuotes), \(text)" } ?? text.capitalizedStart
+  }
+
+  private func sentences(about shortcut: Shortcut) -> [String] {
+    let arm = shortcut.arms[0]
+    let start = "\(subject(shortcut.arms)) \(shortcut.arms.count > 1 ? "rely" : "relies") on"
+    let model = shortcut.arms.count > 1 ? subject([arm]) : "it"
+    switch shortcut.evidence {
+    case .region(let reliance):
+      return [
+        claim("\(start) \(reliance.region(in: source)).", about: shortcut.experiment),
+        reliance.evidence(about: model, in: source),
+      ]
+    case .column(let name, let high, let low):
+      let isProperty = experiments.flatMap(\.columns).contains { $0.column.name == name && $0.column.kind == .property }
+      let object = isProperty ? "the \(name) of the images" : "the column \(name.inQuotes)"
+      let counts = [high, low].map {
+        "\(Int(($0.accuracies[arm, default: 0] * Double($0.imageCount)).rounded())) of \($0.imageCount)"
+      }
+      let values = [high, low].map {
+        isProperty ? "with \(name) \($0.value)" : "if \($0.value.written(withColumn: name))"
+      }
+      return [
+        claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
+        "In the class \(high.className.inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but only \(counts[1]) \(values[1]).",
+      ]
+    }
+  }
+
+  private func sentence(about difference: Difference) -> String {
+    let (arm, reference, metric) = (difference.arm.inQuotes, subject([difference.reference]), phrase(difference.metric))
+    let unit = difference.metric.quantity.unit
+    let values = "\(unit.text(difference.armMean)) against \(unit.text(difference.referenceMean))"
+    // A heatmap on the relevant region is not by itself a reason to use a model.
+    let isAdvised = isChosen(difference.arm) && difference.metric.method == nil
+    return switch difference.verdict {
+    case .better: "\(isAdvised ? "Use \(arm): it" : arm) is better than \(reference) in \(metric), with \(values)."
+    case .worse: "\(arm) is worse than \(reference) in \(metric), with \(values)."
+    case .equivalent: "\(arm) is equivalent to \(reference) in \(metric), with \(values)."
+    case .undecided: "This study cannot tell whether \(arm) is better or worse than \(reference) in \(metric)."
+    }
+  }
+}
+
+extension Reliance {
+  func region(in source: ImageSource) -> String { metric == .swapAccuracy ? "the background" : source.shortcut }
+
+  /// Returns the two accuracies as a sentence.
+  /// - Parameter model: the subject, such as "it".
+  func evidence(about model: String, in source: ImageSource) -> String {
+    """
+    \(model.capitalizedStart) gets \(NumberText.percent(drop.before)) right if \(region(in: source)) agrees with the class, \
+    but only \(NumberText.percent(drop.after)) if it points to another class (\(metric.phrase(in: source))).
+    """
+  }
+}
+
+extension Drop {
+  var text: String { "from \(NumberText.percent(before)) to \(NumberText.percent(after))" }
+  var sizeText: String { NumberText.difference(size, interval, .fraction).text }
+}
+
+extension SwapResult.Obstacle {
+  /// The reason as a clause.
+  var text: String {
+    switch self {
+    case .body: "the images look like scans, skin or tissue"
+    case .noObjects: "most images have no object that stands out"
+    case .notRun: "the swap test is off, or needs masks or a transformer"
+    case .fewImages: "two classes need two test images each"
+    }
+  }
+}
+
+extension [MissedClass] {
+  /// Returns what follows the subject in a sentence, such as "finds none of the 40 cases of “rust” in “field”".
+  func clause(place: String, className: (String) -> String) -> String {
+    let named = prefix(2).map { missed in
+      let part = missed.sensitivity == 0 ? "none" : "only \(NumberText.percent(missed.sensitivity))"
+      return "\(part) of the \(missed.count.counted("case")) of \(className(missed.name).inQuotes)"
+    }
+    return "finds \(named.list("and")) \(place)" + (count > named.count ? ", and misses \(count) classes in all" : "")
+  }
+}

@@ -1,0 +1,80 @@
+import Conclusions
+import Documents
+import Studies
+
+/// What a user sees first: one finding, one table, a few warnings and one next step.
+///
+/// `summary.json` stores these texts, and the terminal, `status`, the report and the live page all show them.
+package struct FirstScreen: Codable, Sendable, Equatable {
+  private static let maxWarningCount = 3
+
+  /// The sentences of the finding. The first is the headline.
+  package let finding: [String]
+
+  package let table: ResultTable
+
+  /// The most important warnings, followed by a sentence that counts any others.
+  package let warnings: [String]
+
+  /// The next step as the beginning of a sentence, and its command, with the placeholders `DIRECTORY` and `STUDY`.
+  package let nextStep: String
+  private let command: String
+
+  init(of task: TaskAnalysis, _ conclusion: Conclusion, warnings all: [Warning], in study: Study) {
+    finding = task.sentences(about: conclusion)
+    table = ResultTable(of: task, finding: conclusion.findings[0], in: study)
+    let restCount = all.count - Self.maxWarningCount
+    warnings =
+      all.prefix(Self.maxWarningCount).map(\.text)
+      + (restCount > 0 ? ["The report has \(restCount.counted("more warning"))."] : [])
+    let step = conclusion.nextStep.text(for: task, in: study)
+    nextStep = "Next, \(step.purpose):"
+    command = step.command
+  }
+
+  /// The finding as one text.
+  package var text: String { finding.joined(separator: " ") }
+
+  /// Returns the command of the next step, with the paths that are known.
+  package func command(directory: String? = nil, studyFile: String? = nil) -> String {
+    let paths = ["DIRECTORY": directory, "STUDY": studyFile].compactMapValues { $0?.shellWord }
+    return command.split(separator: " ").map { paths[String($0)] ?? String($0) }.joined(separator: " ")
+  }
+
+  /// Returns the screen for a terminal. Only the command can make a line longer than 100 characters, since it has to be
+  /// copied whole.
+  /// - Parameter names: the patients and files that the warnings refer to.
+  package func lines(directory: String?, studyFile: String?, names: NameTable) -> [String] {
+    let labeled = warnings.enumerated().map {
+      ($0 < Self.maxWarningCount ? "warning: " : "") + names.resolvingReferences(in: $1)
+    }
+    return TerminalText.joined([
+      TerminalText.lines([text], indentation: ""), table.lines, TerminalText.lines(labeled),
+      TerminalText.lines(ofStep: nextStep, command: command(directory: directory, studyFile: studyFile)),
+    ])
+  }
+
+  /// The parts of the report that follow its title, which is the finding.
+  var sections: [Section] {
+    [
+      Section(id: "verdict", title: "Verdict", style: .finding, blocks: [.table(table.table)]),
+      Section(id: "warnings", title: "Warnings", style: .warning, blocks: [.list(warnings)]),
+      Section(
+        id: "next", title: "Next step", style: .finding,
+        blocks: [.paragraph(RichText(markingCodeIn: nextStep) + " " + .code(command))]),
+    ]
+  }
+}
+
+extension StudyReport {
+  /// Returns the lines with which a study ends: the results of its searches and of further experiments, and then the
+  /// `FirstScreen`, which thus stays in view.
+  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
+    guard !isInterim else { return TerminalText.lines([finding]) }
+    let others = zip(analysis.tasks, conclusions).dropFirst().map {
+      $0.sentences(about: $1).joined(separator: " ").attributed(to: [$0.name])
+    }
+    let start = rankings.map(\.lines) + [TerminalText.lines(others + [replicationSummary].compactMap(\.self))]
+    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile, names: names)])
+  }
+}

@@ -1,0 +1,42 @@
+import Conclusions
+import Documents
+import Foundation
+import Studies
+
+extension NextStep {
+  /// Returns the purpose of the step as a phrase, and its command.
+  func text(for task: TaskAnalysis, in study: Study) -> (purpose: String, command: String) {
+    let run = "heatsweep run STUDY --output DIRECTORY"
+    let runAgain = "heatsweep run STUDY --output NEW_DIRECTORY"
+    switch self {
+    case .resume: return ("unless the study is running, resume it", "heatsweep run DIRECTORY")
+    case .retry: return ("run the failed trials again", "heatsweep run DIRECTORY --retry-failed")
+    case .checkImages: return ("look at the images, labels and splits as the models see them", "heatsweep check STUDY")
+    case .changeLearningRate(let rate):
+      let rates = [rate / 30, rate / 5, min(rate * 5, 1)].map { String(format: "%.1g", $0) }.joined(separator: ", ")
+      return ("since the training loss has not fallen, try `learning_rate: [\(rates)]`", runAgain)
+    case .adjust(let column, let isGroup):
+      let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
+      return (
+        "if \(column.inQuotes) should not decide the class, \(setting)add an arm with `mitigation: group_adjustment`",
+        run
+      )
+    case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
+    case .addCounterexamples:
+      // A folder per class cannot hold several labels. Their counterexamples are added to the dataset itself.
+      let command = task.experiments[0].source.label == nil ? "heatsweep run FOLDER --counterexamples IMAGES" : runAgain
+      return ("train with some images from that source, ten or more per class", command)
+    case .trainMoreModels(let field, let count):
+      guard study.subset?.trialsPerArm == nil else { return ("run the full study, without --trials or `subset`", run) }
+      return ("set `\(field): \(count)`, and train the new models", run)
+    case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
+    case .testExternally: return ("test on images from another source", "heatsweep test DIRECTORY FOLDER")
+    case .predict(let arm):
+      let experiment = study.experimentsByBaseName.count > 1 ? " --experiment \(task.name.shellWord)" : ""
+      return (
+        "classify new images",
+        "heatsweep predict DIRECTORY IMAGES\(experiment)\(arm.map { " --arm \($0.shellWord)" } ?? "")"
+      )
+    }
+  }
+}

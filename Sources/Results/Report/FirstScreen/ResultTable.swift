@@ -1,0 +1,165 @@
+import Attribution
+import Conclusions
+import Documents
+import Statistics
+import Studies
+import TrialResults
+
+/// The table of a `FirstScreen`, with a row per arm or per label. An asterisk marks the model that `predict` uses.
+package struct ResultTable: Codable, Sendable, Equatable {
+  /// The titles of the columns, and then the rows.
+  package let rows: [[String]]
+
+  /// The sentences below the table.
+  package let caption: String
+
+  init(of task: TaskAnalysis, finding: Finding, in study: Study) {
+    let isFinished = if case .incomplete = finding { false } else { true }
+    // While trials are pending, test results could decide when the study is stopped.
+    rows =
+      task.hasLabels
+      ? task.labelRows(isFinished: isFinished) : isFinished ? task.armRows(for: finding) : task.progressRows
+    let experiment = study.experimentsByBaseName.count > 1 ? "Experiment \(task.name)." : nil
+    let notes =
+      [task.choiceNote(isFinished: isFinished), experiment] + (isFinished ? [task.sampleNote] + task.verdictNotes : [])
+    caption = notes.compactMap(\.self).joined(separator: " ")
+  }
+
+  package var lines: [String] {
+    // The names line up, whether they are marked or not.
+    let indented = rows.map { row in row.prefix(1).map { $0.hasPrefix("* ") ? $0 : "  \($0)" } + row.dropFirst() }
+    return TerminalText.lines(ofTable: indented) + TerminalText.lines([caption])
+  }
+
+  var table: Table {
+    Table(
+      caption: RichText(caption), columns: rows[0].map { .text($0) },
+      rows: rows.dropFirst().map { $0.map(RichText.markingVerdict) })
+  }
+}
+
+extension TaskAnalysis {
+  private var source: ImageSource { experiments[0].source }
+
+  private func marked(_ arm: String) -> String { isChosen(arm) ? "* \(arm)" : arm }
+
+  fileprivate var progressRows: [[String]] {
+    [["arm", "finished trials"]]
+      + experiments[0].arms.map { [marked($0.name), "\($0.counts.finished) of \($0.counts.planned)"] }
+  }
+
+  /// Returns the metrics that stand beside that of the verdict: what the finding is about, and what the choice rests on.
+  private func otherMetrics(for finding: Finding) -> [Metric] {
+    var metrics: [Metric] = []
+    if case .chance = finding { metrics.append(testSet.overall) }
+    if case .shortcut(let shortcut) = finding, let metric = shortcut.metric { metrics.append(metric) }
+    if verdicts.isEmpty, source.format.classes.count == 2 {
+      metrics += [Quantity.sensitivity, .specificity].map { Metric($0, scope: testSet.accuracy.scope) }
+    } else {
+      metrics.append(testSet.accuracy)
+    }
+    if testSet.name == nil {
+      metrics += verdicts.isEmpty ? experiments[0].worstCaseMetrics : [experiments[0].selectionMetric]
+    }
+    return metrics.uniqued().filter { metric in
+      metric != testSet.metric && testSet.arms.contains { $0.mean(of: metric) != nil }
+    }
+  }
+
+  fileprivate func armRows(for finding: Finding) -> [[String]] {
+    let (metric, others, verdicts) = (testSet.metric, otherMetrics(for: finding), verdicts)
+    let titles =
+      ["arm", metric.phrase(in: source)]
+      + (verdicts.isEmpty ? ["95\u{A0}% CI"] : ["difference (95\u{A0}% CI)", "verdict"])
+    let rows = armNames.compactMap { testSet.arms[named: $0] }.map { arm -> [String] in
+      // The interval of a search's winner does not hold on the images that have chosen it.
+      let interval = metric.quantity.unit.text(arm.isOptimistic ? nil : arm.estimate(of: metric)?.interval) ?? "–"
+      let comparison = verdicts.first { $0.arm.name == arm.name }.map {
+        [$0.differenceText.withoutUnit, $0.verdict.word]
+      }
+      return [marked(arm.name), arm.text(of: metric)]
+        + (verdicts.isEmpty ? [interval] : comparison ?? ["", "reference"]) + others.map(arm.text)
+    }
+    return [titles + others.map { $0.phrase(in: source) }] + rows
+  }
+
+  /// Returns a row per label and their mean, with a column per arm. A single arm also has its average precision.
+  fileprivate func labelRows(isFinished: Bool) -> [[String]] {
+    let hasOneArm = armNames.count == 1
+    let metrics = [testSet.metric] + (hasOneArm ? [Metric(.averagePrecision, scope: testSet.overall.scope)] : [])
+    let columns = armNames.flatMap { arm in metrics.uniqued().map { (arm: arm, metric: $0) } }
+    var rows = [
+      ["label", "positive images"]
+        + columns.map { "\($1.phrase(in: source)) " + (hasOneArm ? "(95\u{A0}% CI)" : "of \($0)") }
+    ]
+    for experiment in experiments {
+      let set = testSet(of: experiment)
+      let positives = set?.arms.compactMap {
+        $0.confusion()?.observationCount(of: experiment.source.format.positiveClass)
+      }.max()
+      let cells = columns.map { arm, metric -> String in
+        let estimate = set?.arms[named: arm]?.estimate(of: metric)
+        guard !hasOneArm else { return metric.quantity.unit.text(withInterval: estimate) }
+        let verdict = set.map(experiment.verdicts)?.first { $0.arm.name == arm && $0.metric == metric && isFinished }?
+          .verdict.word
+        return [metric.quantity.unit.text(estimate?.value), experiment.choice?.arm == arm ? "*" : nil, verdict]
+          .compactMap(\.self).joined(separator: " ")
+      }
+      rows.append([experiment.source.label ?? experiment.name, positives.map(String.init) ?? "–"] + cells)
+    }
+    rows.append(["mean", ""] + columns.map { $1.quantity.unit.text(withInterval: estimate(of: $0, by: $1)) })
+    guard isFinished, !hasOneArm else { return rows }
+    let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
+    return rows + [
+      ["difference", ""] + means.map { $0?.differenceText.withoutUnit ?? "" },
+      ["verdict", ""] + means.map { $0?.verdict.word ?? "" },
+    ]
+  }
+
+  /// Returns the meaning of the asterisk; `nil` if the table has none.
+  fileprivate func choiceNote(isFinished: Bool) -> String? {
+    guard let experiment = experiments.first(where: { $0.choice != nil }), let choice = experiment.choice,
+      !hasLabels || armNames.count > 1
+    else { return nil }
+    let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
+    guard !experiment.challenges.isEmpty, !hasLabels else { return "\(start)." }
+    let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
+    let reason =
+      choice.reason == .better
+      ? "its \(metric) is significantly better than the default arm’s"
+      : "it is the default arm, and no other is shown to have a better \(metric)"
+    let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
+    return "\(start): \(reason)." + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
+  }
+
+  /// The test set and the number of models; `nil` without models.
+  fileprivate var sampleNote: String? {
+    guard let arm = testSet.arms.max(by: { $0.included.count < $1.included.count }), !arm.included.isEmpty else {
+      return nil
+    }
+    let sizes = testSet.arms.map(\.included.count).sorted()
+    let models =
+      (sizes[0] < arm.included.count ? "\(sizes[0]) to " : "") + arm.included.count.counted("model")
+      + (sizes.count > 1 ? " per arm" : "")
+    let folds = source.foldCount.map { $0.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold") }
+    let showsRates = !hasLabels && verdicts.isEmpty && source.format.classes.count == 2
+    return
+      "Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \(testSet.name == nil ? folds ?? models : models)."
+      + (showsRates ? " The positive class is \(source.positiveClassName.inQuotes)." : "")
+  }
+
+  /// The sentences that explain what would look like a contradiction in the table.
+  fileprivate var verdictNotes: [String] {
+    let reference = experiments[0].mainReference
+    let hasOneReference = verdicts.allSatisfy { $0.reference.name == reference.name }
+    let matching =
+      hasOneReference
+      ? [] : ["Each method is compared with the \(reference.settings.baseName.inQuotes) that has the same settings."]
+    let doubts = verdicts.compactMap(\.doubt).uniqued().map { doubt in
+      "For \(verdicts.filter { $0.doubt == doubt }.map(\.arm.quotedName).shortList(maxCount: 3)), \(doubt)."
+    }
+    return matching + doubts
+      + (verdicts.contains(where: \.omitsModels)
+        ? ["Differences use only the seeds and folds that both arms have."] : [])
+  }
+}

@@ -1,0 +1,39 @@
+import Documents
+
+/// Sentences and tables as lines that fit the width of a terminal.
+package enum TerminalText {
+  private static let width = 100
+
+  /// Returns sentences as lines. Each begins a line, and its further lines are indented.
+  package static func lines(_ sentences: [String], indentation: String = "  ") -> [String] {
+    sentences.flatMap { $0.safeForLine.wrapped(toWidth: width, indentation: indentation) }.map(\.withPlainSpaces)
+  }
+
+  /// Returns a next step on one line, or with its command on a line of its own.
+  static func lines(ofStep start: String, command: String) -> [String] {
+    let line = "\(start) \(command)"
+    return line.count <= width ? [line.safeForLine] : lines([start], indentation: "") + ["  \(command.safeForLine)"]
+  }
+
+  /// Returns a table. The columns that do not fit continue below, again beside the first column.
+  /// - Parameter rows: the titles, and then the rows. A stored table whose rows differ in length gives no lines.
+  static func lines(ofTable rows: [[String]]) -> [String] {
+    guard let count = rows.first?.count, count > 1, rows.allSatisfy({ $0.count == count }) else { return [] }
+    func lines(_ columns: [Int]) -> [String] {
+      TextTable(rows.map { row in ([0] + columns).map { row[$0].withPlainSpaces } }, textColumns: count).lines
+    }
+    var parts = [[1]]
+    for column in 2..<count {
+      let last = parts.removeLast()
+      parts += lines(last + [column]).allSatisfy { $0.count <= width } ? [last + [column]] : [last, [column]]
+    }
+    return joined(parts.map(lines))
+  }
+
+  /// Returns some blocks of lines with a blank line between them.
+  static func joined(_ blocks: [[String]]) -> [String] { Array(blocks.filter { !$0.isEmpty }.joined(separator: [""])) }
+}
+
+extension String {
+  fileprivate var withPlainSpaces: String { replacing("\u{A0}", with: " ") }
+}

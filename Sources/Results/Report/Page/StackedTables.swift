@@ -1,0 +1,32 @@
+import Conclusions
+import Documents
+
+extension StudyReport {
+  /// Returns the tables of all experiments and labels. Those with the same caption become one, so that the number of
+  /// tables does not grow with the study.
+  func stacked(_ tables: (ExperimentAnalysis) -> [Table]) -> [Block] {
+    let experiments = analysis.experiments
+    let all = experiments.flatMap { experiment in
+      tables(experiment).filter { !$0.isEmpty }.map { (experiment, table: $0) }
+    }
+    guard experiments.count > 1 else { return all.map { .table($0.table) } }
+    let areLabels = analysis.tasks.count == 1
+    return all.map(\.table.caption).uniqued(by: \.plain).map { caption in
+      let parts = all.filter { $0.table.caption.plain == caption.plain }
+      let columns = parts.flatMap(\.table.columns).uniqued(by: \.identity)
+      let rows = parts.flatMap { experiment, table in
+        let name = areLabels ? experiment.source.label ?? experiment.name : experiment.name
+        let indices = columns.map { column in table.columns.firstIndex { $0.identity == column.identity } }
+        return table.rows.enumerated().map { number, row in
+          [RichText(number == 0 ? name : "")] + indices.map { $0.map { row[$0] } ?? "" }
+        }
+      }
+      return .table(Table(caption: caption, columns: [.text(areLabels ? "label" : "experiment")] + columns, rows: rows))
+    }
+  }
+}
+
+extension Table.Column {
+  /// An arm's column of numbers may have the same title as a column of texts.
+  fileprivate var identity: String { "\(isNumeric) \(title)" }
+}

@@ -1,0 +1,93 @@
+import Attribution
+import Datasets
+import Documents
+import Images
+import Mitigations
+import Models
+import Statistics
+import Studies
+
+extension ImageDataset {
+  /// The images of each subgroup that counts in a `ValidationScore`; empty without a column of groups.
+  package var scoredSubgroups: [[Int]] {
+    guard format.hasGroupColumn else { return [] }
+    return imagesBySubgroup.filter { patientCount(of: $0) >= Quantity.minPatientsPerSubgroup }
+  }
+}
+
+extension Experiment {
+  /// Returns a warning for each method and metric that cannot work as described on these images.
+  /// - Parameter seed: the seed of the experiment's images.
+  func requirementWarnings(folds: [ImageSets], seed: UInt64) -> [DatasetWarning] {
+    let used = folds.map(\.withoutUnselectedSlices)
+    let counts = SampleCounts(used)
+    let ofMethods = alternatives.flatMap(\.mitigations).map(\.type).uniqued().flatMap { kind in
+      kind.sampleRequirements(hasMasks: !source.format.segments.isEmpty).map { ("`\(kind.name)`", $0) }
+    }
+    return maskWarnings(on: used[0], seed: seed)
+      + (ofMethods + requirementsOfEvaluation).compactMap { counts.warning(about: $1, of: $0) }
+  }
+
+  private var requirementsOfEvaluation: [(subject: String, SampleRequirement)] {
+    // Last-layer retraining leaves only half of the validation patients for the score and the threshold.
+    let factor = source.format.hasGroupColumn && alternatives.contains(where: \.retrainsLastLayer) ? 2 : 1
+    let groupSize = Quantity.minPatientsPerSubgroup
+    let omission = "Smaller groups are left out, so that a model can fail on them unnoticed."
+    var all = [
+      ("The worst-group accuracy", SampleRequirement(groupSize, in: [.test], per: .subgroups, otherwise: omission))
+    ]
+    if isSearch || alternatives.contains(where: \.comparesEpochs) {
+      let metric = SelectionMetric(of: self)
+      var needs = [SampleRequirement(factor, in: [.validation], per: .classes, otherwise: "It ignores these classes.")]
+      if metric == .score || metric == .worstGroupAccuracy {
+        needs.append(SampleRequirement(factor * groupSize, in: [.validation], per: .subgroups, otherwise: omission))
+      }
+      if metric == .score, scoresRobustness {
+        needs.append(
+          SampleRequirement(factor, in: [.validation], per: .masksByClass, otherwise: "It may miss a shortcut."))
+      }
+      all += needs.map { ("The \(metric.title)", $0) }
+    }
+    if let sensitivity = evaluation.sensitivity {
+      // The inner folds of a refit hold out each training image once.
+      let hasInnerFolds = alternatives.allSatisfy(\.refit) && source.customDataset?.settings.folds != .sites
+      let need = SampleRequirement(
+        factor * OperatingPoint.minPositiveCount(forSensitivity: sensitivity),
+        in: hasInnerFolds ? [.training, .validation] : [.validation],
+        per: .positiveClass, otherwise: "The sensitivity on new images will be lower.")
+      all.append(("`sensitivity: \(sensitivity)`", need))
+    }
+    if source.format.patients.isRequired {
+      let consequence = "Patients are classified by the mean logits of their images instead."
+      all.append(
+        (
+          "The classifier of patients",
+          SampleRequirement(PatientFormat.minPatientCount, in: [.training], per: .all, otherwise: consequence)
+        ))
+    }
+    return all
+  }
+
+  /// Returns a warning for each mitigation that the masks of the training images leave without effect.
+  private func maskWarnings(on sets: ImageSets, seed: UInt64) -> [DatasetWarning] {
+    guard sets.training.hasMask.contains(true) else { return [] }
+    let cache = MitigationMasks.Cache()
+    // The regions that a localizer predicts are unknown before it is trained.
+    return alternatives.filter { !$0.usesPredictedRegion }.flatMap { arm in
+      arm.mitigations.filter { $0.type.addsLossTerm && $0.maskFraction > 0 }.compactMap {
+        mitigation -> DatasetWarning? in
+        guard let network = try? arm.backbone(for: source.format) else { return nil }
+        let problem = mitigation.implementation.problem(in: network) {
+          MitigationMasks(
+            mitigation.mask, ofTrainingImagesIn: sets, fraction: mitigation.maskFraction,
+            negatives: mitigation.type.negativeMask,
+            predicted: nil, seed: seed, cache: cache)
+        }
+        return problem.map {
+          DatasetWarning(
+            "`\(mitigation.type.name)` has no effect in the arm \(arm.baseName): \($0).", canOverturnConclusion: true)
+        }
+      }
+    }.uniqued()
+  }
+}
