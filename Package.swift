@@ -361,7 +361,8 @@ let tests: [Target] = [
       "Attribution", "Autodiff", "Conclusions", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images",
       "Mitigations", "Models", "Networks", "Randomness", "Report", "Search", "Statistics", "Studies", "StudyTestKit",
       "TestKit", "TrialResults",
-    ]),
+    ],
+    exclude: ["Golden"]),
   .testTarget(
     name: "BenchTests",
     dependencies: ["Benchmarks", "Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults"]),

@@ -251,10 +251,10 @@ struct BrowserTests {
     server.open(study, token: .test)
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.testURL)
-    try browser.waitUntil("document.querySelector('#results details')?.open === false && byID('labels').hidden")
+    try browser.waitUntil("document.querySelector('#results details')?.open === false && byID('verdict').hidden")
     for value in ["71", "72"] {
-      server.publish(.labels(DashboardLabels(caption: "AUROC", rows: [["label", "cce"], ["Edema", value]])))
-      try browser.waitUntil("!byID('labels').hidden && /Edema.\(value)[^]*AUROC/.test(byID('labels').innerText)")
+      server.publish(.labels(DashboardTable(caption: "AUROC", rows: [["label", "cce"], ["Edema", value]])))
+      try browser.waitUntil("!byID('verdict').hidden && /Edema.\(value)[^]*AUROC/.test(byID('verdict').innerText)")
     }
     #expect(browser.consoleErrors == [])
   }
@@ -380,15 +380,20 @@ struct BrowserTests {
     server.publish(
       .conclusion(
         DashboardConclusion(
-          finding: "Models look at the heart.", caveats: ["Every `test` image is a copy of a training image."],
+          finding: "Models look at the heart.",
+          table: DashboardTable(caption: "* Used by predict.", rows: [["arm", "AUROC"], ["* cce", "91 %"]]),
+          warnings: ["Every `test` image is a copy of a training image."], nextStep: "Next, look: `heatsweep check`",
           report: "<!DOCTYPE html><style>\(style)</style><p>all of it</p>")))
     server.close()
     try browser.waitUntil(
       "document.getElementById('connection').textContent.startsWith('The study has ended (complete)')")
     #expect(try browser.evaluate("document.getElementById('name').textContent") == "Models look at the heart.")
     #expect(
-      try browser.evaluate("document.querySelector('#caveats:not([hidden]) li').textContent")
+      try browser.evaluate("document.querySelector('#warnings:not([hidden]) li').textContent")
         == "Every test image is a copy of a training image.")
+    try browser.waitUntil("!byID('verdict').hidden && /cce.91 %[^]*Used by predict/.test(byID('verdict').innerText)")
+    #expect(
+      try browser.evaluate("document.querySelector('#next-step:not([hidden]) code').textContent") == "heatsweep check")
     #expect(try browser.evaluate("document.querySelector('#report a').href.startsWith('blob:')") == true)
     #expect(try browser.evaluate("document.querySelectorAll('#trial-rows tr').length") == SyntheticSweep.trialCount)
     try browser.waitUntil("document.querySelectorAll('#models img').length === 4")

@@ -13,7 +13,7 @@ struct BrokenArmStudy {
   /// The images on which the broken models fail.
   enum Defect: CaseIterable {
     case demoTestImages, demoVariant, demoRobustness
-    case testImages, robustness, boundOfRobustness, regionRemoved, swapTest
+    case testImages, robustness, boundOfRobustness, swapTest
 
     var isInDemo: Bool { [.demoTestImages, .demoVariant, .demoRobustness].contains(self) }
   }
@@ -102,7 +102,6 @@ struct BrokenArmStudy {
       result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: accuracy, flipRate: 1 - accuracy)])
     case .demoRobustness, .robustness: result.robustness = Robustness(.measured(accuracy))
     case .boundOfRobustness: result.robustness = Robustness(.atMost(accuracy, because: .uncheckedObjects))
-    case .regionRemoved: result.robustness = Robustness(.undefined, accuracyRegionRemoved: accuracy)
     case .swapTest:
       let objects = Array(0..<80 / foldCount)
       let outcomes = [1, accuracy].map { accuracy in
@@ -111,6 +110,7 @@ struct BrokenArmStudy {
       }
       result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
     }
+    if [.robustness, .boundOfRobustness].contains(defect) { result.addRobustOutcomes(accuracy: accuracy) }
     return result
   }
 }
@@ -118,5 +118,14 @@ struct BrokenArmStudy {
 extension RandomGenerator {
   fileprivate mutating func element<Element>(of elements: [Element]) -> Element {
     elements[uniform(below: elements.count)]
+  }
+}
+
+extension TrialResult {
+  /// Adds the results of single images with a misleading region, of which the first ones are correct.
+  mutating func addRobustOutcomes(accuracy: Double) {
+    let images = Array(trueClasses.indices)
+    let areCorrect = images.map { Double($0) < (accuracy * Double(images.count)).rounded() }
+    robustness?.outcomes = [.robustAccuracy: ImageOutcomes(areCorrect, of: images, imageCount: images.count)]
   }
 }

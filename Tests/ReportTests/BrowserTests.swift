@@ -27,23 +27,27 @@ struct BrowserTests {
   }
 
   /// On a laptop with 1366 x 768 pixels.
-  @Test func `finding, image and first table fit on the first screen`() throws {
+  @Test func `finding, table and next step fit on the first screen`() throws {
     let (marked, directory) = try PatientStudy(.init(skills: [2, 2], foldCount: 5, markEffects: [4, 0])).write()
     defer { try? FileManager.default.removeItem(at: directory) }
     let arms = PatientStudy(.init(skills: [1, 1, 2, 3, 0.5, 1], externalSkills: [[1, 1, 2, 0, 0.5, 1.2]]))
-    // With a table of groups, the verdict's table comes fourth.
-    for (report, count) in [(SyntheticStudy().report(), 3), (arms.report(), 2), (marked, 4)] {
+    let search = SyntheticStudy(trials: [20], armNames: ["cce"])
+    for report in [SyntheticStudy().report(), arms.report(), marked, search.report()] {
       let bottoms = try Inspection(of: try report.html(), on: .laptop).headlineBottoms
-      #expect(bottoms.count == count && bottoms.prefix(3).allSatisfy { $0 < 768 }, "\(bottoms)")
+      #expect(bottoms.count == 3 && bottoms.allSatisfy { $0 < 768 }, "\(bottoms)")
     }
   }
 
-  @Test func `best configuration of a search and the verdict fit on the first screen`() throws {
+  @Test func `heatmap enlarges on a click, and shrinks on the next`() throws {
     let page = try BrowserPage(width: Medium.laptop.width)
-    try page.load(html: SyntheticStudy(trials: [20], armNames: ["cce"]).report().html())
-    for id in ["model", "verdict"] {
-      #expect(try page.evaluate("document.getElementById('\(id)').getBoundingClientRect().bottom < 768"), "\(id)")
-    }
+    try page.load(html: SyntheticStudy(trials: [3]).report().html())
+    let heatmap = "#heatmaps .plot image"
+    let width = "document.querySelector('\(heatmap)').getBoundingClientRect().width"
+    let original: Double = try page.evaluate(width)
+    try page.click(heatmap)
+    #expect(try page.evaluate(width, as: Double.self) > 1.25 * original)
+    try page.click(heatmap)
+    #expect(try abs(page.evaluate(width, as: Double.self) - original) < 1)
   }
 
   @Test func `inspection finds layout problems`() throws {

@@ -1,54 +1,16 @@
 import Conclusions
+import DatasetSources
+import Datasets
 import Foundation
 import Images
 import Report
 import Statistics
 import Studies
 import Testing
+import TrialResults
 
 /// What a report says about columns that are associated with the class.
 @Suite struct ColumnFindingTests {
-  private struct File: Decodable {
-    struct Column: Decodable {
-      let name: String
-      let effects: [Effect]
-      let cells: [Cell]
-      let adjustments: [Adjustment]
-    }
-
-    struct Effect: Decodable {
-      let arm: String
-      let difference: Double
-      let followed: Bool
-    }
-
-    struct Cell: Decodable {
-      let images: Int
-      let patients: Int
-      let accuracy: [String: Double]
-    }
-
-    struct Adjustment: Decodable {
-      let reference: String
-      let balanced: [String: Double]
-      let overall: [String: Double]
-    }
-
-    let columns: [Column]
-  }
-
-  private func columns(_ report: StudyReport) throws -> [File.Column] {
-    try JSONDecoder().decode(File.self, from: report.summaryJSON()).columns
-  }
-
-  private func text(of report: StudyReport) throws -> String {
-    try #require(ReportTests.Reader.read(report.html())).text.replacing("\u{A0}", with: " ")
-  }
-
-  private func terminal(_ report: StudyReport) -> String {
-    report.unwrappedSummary(directory: "out").joined(separator: "\n")
-  }
-
   /// The first arm follows the marks, and the second is adjusted for them.
   private static func shape(foldCount: Int? = 5) -> PatientStudy.Shape {
     PatientStudy.Shape(
@@ -64,12 +26,13 @@ import Testing
   {
     let study = PatientStudy(Self.shape(foldCount: foldCount))
     let report = study.report()
-    let column = try #require(try columns(report).first)
-    #expect(column.cells.map(\.patients) == [120, 40, 40, 120] && column.cells.map(\.images) == [240, 80, 80, 240])
-    #expect(column.effects.map(\.arm) == ["arm0"] && column.effects[0].followed)
+    let column = try #require(report.experiment.columns.first)
+    #expect(
+      column.cells.map(\.patientCount) == [120, 40, 40, 120] && column.cells.map(\.imageCount) == [240, 80, 80, 240])
+    #expect(report.shortcuts.map(\.column) == ["Marks"] && report.shortcuts.map(\.arms) == [["arm0"]])
 
     // Each image counts once, whatever its fold, and both classes have the same weight.
-    let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracy[arm] ?? .nan } }
+    let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracies[arm] ?? .nan } }
     let (plain, adjusted) = (accuracies[0], accuracies[1])
     let records = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap(\.result)
     let outcomes = records.flatMap { zip($0.trueClasses, $0.predictions).map { $0 == $1 } }
@@ -77,66 +40,75 @@ import Testing
     #expect(abs(pooled - Double(outcomes.count { $0 }) / Double(outcomes.count)) < 1e-9)
     let difference: Double = (plain[0] - plain[1] + plain[3] - plain[2]) / 2
     #expect(abs(column.effects[0].difference - difference) < 1e-9)
-    let adjustment = try #require(column.adjustments.first)
-    let gain: Double = (adjusted.reduce(0, +) - plain.reduce(0, +)) / 4
-    #expect(adjustment.reference == "arm0" && abs(adjustment.balanced["difference", default: 0] - gain) < 1e-9)
-    #expect(adjustment.balanced["lower", default: 0] > 0 && adjustment.overall["lower"] != nil)
-
-    let page = try text(of: report)
-    let parts = [
-      "The arm “arm0” relies on “Marks”: among images of the same class, Marks = Yes changes how often models predict",
-      "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
-      "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
-      "If “Marks” is legitimate evidence, keep “arm0”",
-    ]
-    for part in parts {
-      #expect(page.contains(part), "\(part)")
-    }
-    #expect(report.conclusions[0].choice?.arm == "arm1")
+    let gain = try #require(adjusted.min()) - #require(plain.min())
     #expect(
-      report.conclusions[0].nextSteps == [.testExternally, .keep(arm: "arm0", despite: .worstGroups(column: "Marks"))])
-    #expect(page.contains("Experiment scans, internal test set, by Marks, per patient."))
+      report.differences[0].metric == Metric(.worstGroupAccuracy))
+    // Each seed has its own worst group, whereas folds are pooled.
+    #expect(abs(report.task.verdicts[0].gain - gain) < (foldCount == nil ? 0.01 : 1e-9))
+    #expect(report.findingKinds == [.shortcut, .comparison] && report.verdicts == [.better])
+    #expect(report.choice?.arm == "arm1" && report.nextStep == .testExternally)
   }
 
-  @Test func `groups that no model follows do not count in the score, and their arm is judged only on request`() throws
-  {
+  @Test func `group that no model follows counts in the score, but not in the verdict`() {
     var shape = Self.shape()
     shape.skills = [2, 4]
     shape.markEffects = [0, 0]
-    var study = PatientStudy(shape)
-    #expect(try #require(study.report().conclusions[0].choice?.wonComparison).hardestTest == nil)
-    #expect(try study.report().mainVerdict().arms.isEmpty)
-    study.study.comparisons = [PlannedComparison(metric: Metric(.auroc), reference: "arm0", arm: "arm1")]
-    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
+    let report = PatientStudy(shape).report()
+    #expect(report.shortcuts.isEmpty && report.experiment.worstCaseMetrics == [Metric(.worstGroupAccuracy)])
+    #expect(report.differences[0].metric.quantity == .auroc && report.verdicts == [.better])
+  }
+
+  /// The first arm is the more accurate one, since it sees the color, which is wrong in a tenth of the images.
+  @Test(arguments: [ImageColumn.Kind.property, .category], [false, true])
+  func `followed column changes the choice only as the group`(kind: ImageColumn.Kind, isGroup: Bool) {
+    func color(ofPatient patient: Int) -> Int { patient < 30 ? 1 - patient % 2 : patient % 2 }
+
+    var study = PatientStudy(.init(skills: [3, 2.2], trials: 3, hasMasks: false))
+    for index in 0..<3 {
+      study.records[index].result?.predictions = (0..<300).map(color)
+    }
+    study.addColumn("color", kind: kind, isGroup: isGroup, value: color)
+    let report = study.report()
+    #expect(report.shortcuts.map(\.column) == ["color"])
+    #expect(report.choice?.arm == (isGroup ? "arm1" : "arm0") && report.advisedArms == (isGroup ? ["arm1"] : []))
+    #expect(report.experiment.selectionMetric == Metric(isGroup ? .score : .balancedAccuracy))
+  }
+
+  /// Of 173 ill patients, the first 6 have the border of the healthy ones.
+  @Test(arguments: [(1, true), (6, false)])
+  func `166 of 167 against 1 of 6 is a shortcut`(foundCount: Int, isShortcut: Bool) throws {
+    var study = PatientStudy(.init(skills: [4], trials: 1, patientCount: 346, hasMasks: false))
+    study.addColumn("borders", kind: .property) { $0 < 12 ? 0 : $0 % 2 }
+    study.records[0].result?.predictions = (0..<346).map { (foundCount...6).contains($0 / 2) ? 0 : $0 % 2 }
+    let report = study.report()
+    #expect(report.findingKinds == (isShortcut ? [.shortcut, .result] : [.result]))
+    guard isShortcut else { return }
+    let cells = report.experiment.columns[0].cells.filter { $0.className == "malignant" }
+    #expect(cells.map(\.imageCount) == [6, 167] && cells.map { $0.accuracies["arm0"] } == [1.0 / 6, 166.0 / 167])
+    #expect(report.shortcuts.map(\.evidence) == [.column(name: "borders", high: cells[1], low: cells[0])])
   }
 
   @Test func `without an adjusted arm, the next step says how to add one`() {
     let report = PatientStudy(.init(skills: [2], foldCount: 5, markEffects: [4])).report()
-    #expect(
-      terminal(report).contains("`group: Marks` in `data`, and add `{name: adjusted, mitigation: group_adjustment}`"))
+    #expect(report.nextStep == .adjust(column: "Marks", isGroup: false))
   }
 
-  @Test func `each column that is not followed or cannot be tested gets its reason`() throws {
+  @Test func `copy of the label and sites with their own models are not tested`() throws {
     var study = PatientStudy(.init(skills: [2], foldCount: 5, foldsAreSites: true, markEffects: [0]))
     study.addColumn("dx") { $0 % 2 }
     study.addColumn("typo") { $0 == 0 ? 1 : $0 % 2 }
     study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
-    let text = try text(of: study.report())
-    let parts = [
-      "No arm is shown to rely on “Marks”", "have a single value of “dx”, so that no test is possible",
-      "“typo” is associated with the class, but whether models rely on it cannot be tested: too few test patients",
-      "cannot be tested: each site is tested by other models",
-    ]
-    for part in parts {
-      #expect(text.contains(part), "\(part)")
-    }
-    #expect(!text.contains("should not decide the class"))
+    let report = study.report()
+    let columns = report.experiment.columns
+    #expect(report.experiment.labelCopies == ["dx"] && columns.map(\.column.name) == ["Marks", "typo", "site"])
+    #expect(columns.first?.effects.count == 1 && columns.last?.effects.count == 0)
+    #expect(report.shortcuts.isEmpty && report.nextStep == .testExternally)
   }
 
   @Test func `value that speaks for a class is followed if it makes models predict the other`() throws {
-    let effect = try #require(
-      try columns(PatientStudy(.init(skills: [2], markEffects: [-3])).report()).first?.effects.first)
-    #expect(effect.followed && effect.difference < -0.3)
+    let report = PatientStudy(.init(skills: [2], markEffects: [-3])).report()
+    let effect = try #require(report.experiment.columns.first?.effects.first)
+    #expect(effect.isSignificant && effect.difference < -0.3)
   }
 
   @Test func `worst group is that of the table, without its tiny cells`() throws {
@@ -154,23 +126,14 @@ import Testing
     let metric = Metric(.worstGroupAccuracy)
     study.study.comparisons = [PlannedComparison(metric: metric, reference: "arm0", arm: "arm1")]
     let report = study.report()
-    let cells = try #require(try columns(report).first?.cells)
-    let verdict = try report.mainVerdict()
+    let cells = try #require(report.experiment.columns.first?.cells)
+    let verdict = report.task.verdicts[0]
     // That patient is in one of the table's cells, which changes it by a fortieth at most.
-    let worst = ["arm0", "arm1"].map { arm in cells.compactMap { $0.accuracy[arm] }.min() ?? 0 }
-    let found = [verdict.referenceValue, verdict.arms[0].value].map { $0 ?? .nan }
+    let worst = ["arm0", "arm1"].map { arm in cells.compactMap { $0.accuracies[arm] }.min() ?? 0 }
+    let found = [verdict.referenceMean, verdict.armMean].map { $0 ?? .nan }
     #expect(zip(found, worst).allSatisfy { abs($0 - $1) <= 0.025 } && found[1] > 0.6, "\(found) \(worst)")
-    #expect(verdict.arms[0].outcome == "better" && abs((verdict.arms[0].difference ?? 0) - found[1] + found[0]) < 1e-9)
-    #expect(Set(report.completedRecords.prefix(5).map(metric.value)) == [found[0]])
-  }
-
-  @Test func `threshold of an adjusted model is not said to be chosen`() throws {
-    var study = PatientStudy(.init(skills: [2], markEffects: [0], hasAdjustedArm: true))
-    for index in study.records.indices {
-      study.records[index].result?.operatingPoint = OperatingPoint(threshold: 0.5)
-    }
-    let page = try study.report().html()
-    #expect(page.contains("0.5, set to the frequency of the class") && !page.contains("best balanced accuracy"))
+    #expect(report.verdicts == [.better] && abs(verdict.gain - found[1] + found[0]) < 1e-9)
+    #expect(report.completedRecords.prefix(5).allSatisfy { abs((metric.value(of: $0) ?? 0) - found[0]) < 1e-12 })
   }
 
   @Test func `values that do not fit the images are ignored`() throws {
@@ -178,7 +141,58 @@ import Testing
     study.datasets[0].folds[1].columns = [
       ImageColumn(name: "Marks", kind: .category, values: ["No", "Yes"], indices: [7])
     ]
-    #expect(try columns(study.report()).isEmpty)
-    #expect(try !study.report().html().contains("rely on “Marks”"))
+    let report = study.report()
+    #expect(report.experiment.columns.isEmpty && report.shortcuts.isEmpty)
+    _ = try report.pageText()
+  }
+
+  @Test func `shortcut of a further experiment is a warning`() {
+    var study = PatientStudy(.init(skills: [2], markEffects: [4]))
+    var clean = study.study.experiments[0]
+    clean.name = "clean"
+    study.study.experiments.insert(clean, at: 0)
+    study.records = zip(study.study.trials(), study.records + study.records).map { trial, record in
+      TrialRecord(trial: trial, state: .done, result: record.result, failure: nil, worker: "w", attempts: 1)
+    }
+    study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
+    let report = study.report()
+    #expect(report.conclusions.map { FindingKind($0.findings[0]) } == [.result, .shortcut])
+    #expect(report.warningKinds == [.finding])
+  }
+
+  @Test func `adjusted arm that makes the groups worse is not chosen`() {
+    let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
+    #expect(report.shortcuts.map(\.column) == ["Marks"] && report.choice?.arm == "arm0")
+  }
+
+  /// Returns a study of birds: its classes and values are numbers, and its images have no patients.
+  private static func birds() throws -> PatientStudy {
+    var study = PatientStudy(
+      .init(skills: [2, 2], foldCount: 5, hasMasks: false, markEffects: [4, 0], hasAdjustedArm: true))
+    study.datasets[0].screening = ColumnScreening()
+    study.addColumn("place", values: ["0", "1"], isGroup: true, value: PatientStudy.mark)
+    for fold in study.datasets[0].folds.indices {
+      study.datasets[0].folds[fold].patientNames = []
+    }
+    var dataset = try #require(study.study.experiments[0].source.customDataset)
+    let text = "experiments: [{name: e, data: {table: birds.csv, columns: {label: y}}}]"
+    let source = try StudyFile(text: "name: s\narms: [{name: a}]\n" + text, name: "s.yaml").unresolved.experiments[0]
+      .source
+    dataset.settings.source = try #require(source.customDataset).settings.source
+    dataset.format.classes = ["0", "1"]
+    study.study.experiments[0].source = .custom(dataset)
+    for (index, trial) in study.study.trials().enumerated() {
+      study.records[index].trial = trial
+    }
+    return study
+  }
+
+  @Test func `birds have no patients, and numbers are written with their columns`() throws {
+    let report = try Self.birds().report()
+    #expect(report.finding.contains(/y\s=\s[01].*place\s=\s[01]/), "\(report.finding)")
+    let medical = try report.pageText().components(separatedBy: ". ").filter {
+      $0.contains("patient") || $0.contains("diagnos")
+    }
+    #expect(medical == [])
   }
 }

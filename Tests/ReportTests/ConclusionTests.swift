@@ -20,43 +20,35 @@ import TrialResults
       .init(skills: skills, externalSkills: external, foldCount: 5, hasMasks: false, isLinearProbe: true, swaps: swaps))
   }
 
-  private func conclusion(_ shape: PatientStudy.Shape) -> Conclusion {
-    PatientStudy(shape).report().conclusions[0]
-  }
-
   @Test func `arm that does best under the swap is chosen, and its cost is named`() throws {
-    let conclusion = photographs([[1, 0.5], [1, 0.8125], [1, 0.9375]]).report().conclusions[0]
-    let won = try #require(conclusion.choice?.wonComparison)
-    #expect(conclusion.shortcuts.map(\.test) == [.swap] && conclusion.mainResult == .higherScore(comparison: won))
-    #expect(conclusion.choice?.arm == "arm2" && won.originalGain < -0.03)
-    #expect(won.defaultArm.misledAccuracy == 0.5 && won.challenger.misledAccuracy == 0.9375)
-    #expect(conclusion.caveats.contains(.swapIsNoEstimate))
-    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", despite: .swap)])
+    let report = photographs([[1, 0.5], [1, 0.8125], [1, 0.9375]]).report()
+    #expect(report.shortcuts.map(\.metric) == [.swapAccuracy] && report.verdicts == [.better, .better])
+    #expect(report.differences[1].referenceMean == 0.5 && report.differences[1].armMean == 0.9375)
+    #expect(report.choice?.arm == "arm2" && report.advisedArms == ["arm2"] && report.choice?.reason == .better)
+    #expect(report.firstScreen.table.rows[0].contains("balanced accuracy"))
   }
 
   @Test func `arm that is hardly better is no mitigation`() {
-    let conclusion = photographs([[1, 0.625], [1, 0.6875]]).report().conclusions[0]
-    #expect(conclusion.shortcuts.map(\.test) == [.swap] && conclusion.choice?.reason == .reference)
-    guard case .unmitigated(arm: "arm1", _) = conclusion.mainResult else {
-      Issue.record("\(conclusion.mainResult)")
-      return
-    }
+    let report = photographs([[1, 0.625], [1, 0.6875]]).report()
+    #expect(report.shortcuts.map(\.metric) == [.swapAccuracy] && report.choice?.reason == .default)
+    #expect(report.verdicts == [.undecided(.fewPatients)])
   }
 
   /// The gap of 19 points is significant, but its interval reaches below 10.
   @Test(arguments: [(4.0, "arm1"), (1.6, "arm0")])
   func `gain under the swap counts only if it exceeds the cost`(skill: Double, chosen: String) {
-    let conclusion = photographs([[1, 0.8125], [1, 0.9375]], skill: skill).report().conclusions[0]
-    #expect(conclusion.choice?.arm == chosen && conclusion.shortcuts.isEmpty, "\(conclusion.mainResult)")
+    let report = photographs([[1, 0.8125], [1, 0.9375]], skill: skill).report()
+    #expect(report.choice?.arm == chosen && report.shortcuts.isEmpty)
+    #expect(report.warningKinds.contains(.untested) == (chosen == "arm0"))
   }
 
   @Test func `small gain at a small cost chooses no mitigation`() {
-    #expect(photographs([[1, 0.9375], [1, 1]], skill: 3).report().conclusions[0].choice?.reason == .reference)
+    #expect(photographs([[1, 0.9375], [1, 1]], skill: 3).report().choice?.reason == .default)
   }
 
   @Test func `loss that the control shares is no reliance, but still a failure`() {
-    let conclusion = photographs([[0.625, 0.5625], [1, 1]]).report().conclusions[0]
-    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.wonComparison?.decidingTest == .swap)
+    let report = photographs([[0.625, 0.5625], [1, 1]]).report()
+    #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm1")
   }
 
   @Test func `photographs without objects get no all-clear`() {
@@ -65,26 +57,24 @@ import TrialResults
       study.records[index].result?.swap = .skipped(because: .noObjects)
     }
     let report = study.report()
-    let conclusion = report.conclusions[0]
-    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
-    #expect(conclusion.qualifications == [.untestedBackground(obstacle: .noObjects)])
-    let lines = report.unwrappedSummary()
-    #expect(lines[0].hasPrefix("Keep “arm0”") && lines[1].hasPrefix("The background was not tested"), "\(lines)")
+    #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm0" && report.warningKinds == [.untested])
   }
 
   @Test func `external test that speaks against the choice is the headline, and changes nothing`() {
     let swaps = [[1, 0.5], [1, 1]]
-    let conclusion = photographs(swaps, external: [[4, 1], [4, 4]]).report().conclusions[0]
-    #expect(conclusion.choice == photographs(swaps).report().conclusions[0].choice)
-    #expect(conclusion.testSet == "hospital0" && conclusion.nextSteps == [.predictInstead(arm: "arm0")])
-    guard case .contradicted(let better) = conclusion.mainResult else {
-      Issue.record("\(conclusion.mainResult)")
-      return
-    }
-    #expect(better.arm == "arm0" && better.reference == "arm1" && better.gain > 0.15)
+    let report = photographs(swaps, external: [[4, 1], [4, 4]]).report()
+    #expect(report.choice?.arm == "arm1" && report.choice == photographs(swaps).report().choice)
+    #expect(report.findingKinds[0] == .generalizationGap && report.gaps.map(\.testSet) == ["hospital0"])
+    #expect(report.warningKinds.contains(.harm) && report.advisedArms.isEmpty)
   }
 
-  @Test func `best configuration of a search is a mitigation, although it is of another round than the reference's`() {
+  @Test func `reference that holds up on external images where the chosen arm fails is the next step`() {
+    let report = photographs([[1, 0.5], [1, 1]], external: [[4, 1]]).report()
+    #expect(report.choice?.arm == "arm1" && report.verdicts == [.worse])
+    #expect(report.nextStep == .predict(arm: "arm0"))
+  }
+
+  @Test func `winners of different rounds are compared`() throws {
     let swaps = [[1, 0.5], [1, 0.9375]]
     var study = PatientStudy(.init(foldCount: 5, trials: 10, hasMasks: false, swaps: swaps))
     for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2]).enumerated() {
@@ -93,8 +83,10 @@ import TrialResults
         study.records[index].result?.epochs[epoch].setValidationAccuracy((5..<15).contains(index) ? 0.6 : 0.9)
       }
     }
-    let choice = study.report().conclusions[0].choice
-    #expect(choice?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
+    let experiment = study.report().experiment
+    let challenge = try #require(experiment.challenges.first)
+    #expect(experiment.members(of: challenge.arm).map(\.trial.id) == study.records.suffix(5).map(\.trial.id))
+    #expect(challenge.gain > 0.1 && challenge.verdict == .undecided(.optimistic))
   }
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {
@@ -102,34 +94,29 @@ import TrialResults
     for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2, 1e-1]).enumerated() {
       study.records[index].trial = trial
     }
-    let before = study.report().conclusions[0]
-    #expect(study.study.experiments[0].isSearch && before.nextSteps == [.predictInstead(arm: "arm1")])
+    let before = study.report()
+    #expect(study.study.experiments[0].isSearch && before.nextStep == .predict(arm: "arm1"))
     // Only the chosen models become as good as those of the other arm.
     var stored = try #require(study.external[0].predictions["scans"])
     for trial in try #require(before.choice).trials {
       stored.logits[trial] = stored.logits[trial.replacing("arm0", with: "arm1")]
     }
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
-    let mainResult = study.report().conclusions[0].mainResult
-    if case .contradicted = mainResult { Issue.record("\(mainResult)") }
+    #expect(study.report().nextStep == .predict(arm: nil))
   }
 
   @Test func `each external test set has its own figure and its own harm`() {
-    let conclusion = conclusion(.init(externalSkills: [[1.5, 0], [20, 20]]))
-    #expect(conclusion.externalResults.map(\.testSet) == ["hospital0", "hospital1"])
-    #expect(conclusion.externalResults.map { $0.value > 0.999 } == [false, true])
-    #expect(conclusion.testSet == "hospital1" && conclusion.differences.map(\.outcome) == [.equivalent])
-    let harms = conclusion.caveats.flatMap { caveat -> [Difference] in
-      if case .harm(let differences) = caveat { differences } else { [] }
-    }
-    #expect(harms.map { [$0.arm, $0.testSet] } == [["arm1", "hospital0"]])
+    let report = PatientStudy(.init(externalSkills: [[1.5, 0], [20, 20]])).report()
+    let sets = report.experiment.testSets.dropFirst()
+    #expect(sets.map { $0.arms[0].mean(of: $0.metric) == 1 } == [false, true])
+    #expect(sets.flatMap(report.experiment.verdicts).map(\.verdict) == [.worse, .equivalent])
+    #expect(report.task.testSet.name == "hospital1" && Set(report.warningKinds) == [.harm])
   }
 
-  @Test(arguments: [(-0.3, true), (0.8, true), (3, false)])
-  func `model that fails on external images is not sent on to predict`(skill: Double, isLost: Bool) {
-    let conclusion = conclusion(.init(skills: [3, 3], externalSkills: [[skill, skill]]))
-    #expect(conclusion.nextSteps == [isLost ? .trainOnExternalImages : .predict])
-    #expect(conclusion.leadingCaveats.contains { if case .externalLoss = $0 { true } else { false } } == isLost)
+  @Test(arguments: [(-0.3, NextStep.addCounterexamples), (0.8, .addCounterexamples), (3, .predict(arm: nil))])
+  func `model that fails on external images is not sent on to predict`(skill: Double, step: NextStep) {
+    let report = PatientStudy(.init(skills: [3, 3], externalSkills: [[skill, skill]])).report()
+    #expect(report.nextStep == step && report.gaps.map(\.testSet) == (skill < 3 ? ["hospital0"] : []))
   }
 
   @Test func `failure on an external test set is the headline, and has its own tables`() throws {
@@ -139,25 +126,15 @@ import TrialResults
     stored.logits = stored.logits.mapValues { _ in ClassLogits(alwaysBenign, classCount: 2) }
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
     let report = study.report()
-    let lines = report.unwrappedSummary()
     #expect(
-      lines[0].contains(/^All arms are far worse on “hospital0”: AUROC falls .*“arm0” and from .*“arm1”/), "\(lines)")
-    #expect(lines[1] == "The arm “arm0” finds none of the 150 cases of “malignant” in “hospital0”.")
+      report.findingKinds.prefix(2) == [.generalizationGap, .chance] && report.warningKinds == [.harm])
+    #expect(report.task.testSet.arms[0].missedClasses.map(\.name) == ["malignant"])
     let captions = try report.html().matches(of: /<caption>(.*?)<\/caption>/).map { String($0.1) }
-    for table in ["confusion matrix", "the most confident errors"] {
+    for table in ["Confusion matrix", "most confident errors"] {
       for testSet in ["external test set “hospital0”", "internal test set"] {
-        #expect(captions.contains { $0.contains("\(testSet), \(table)") }, "\(testSet), \(table)")
+        #expect(captions.contains { $0.contains(testSet) && $0.contains(table) }, "\(testSet), \(table)")
       }
     }
-  }
-
-  @Test func `headline has at most two lines, however long the names are`() {
-    var study = PatientStudy(.init(markEffects: [4, 4]))
-    study.addColumn(
-      String(repeating: "A long name ", count: 3), values: ["Never marked", "Marked by a pen"], value: PatientStudy.mark
-    )
-    let lines = study.report().summary()
-    #expect(lines[0].contains("relies on") && lines.dropFirst().prefix { $0.hasPrefix("  ") }.count <= 1, "\(lines)")
   }
 
   @Test func `sensitivity is that of the positive class, wherever it stands`() throws {
@@ -176,45 +153,41 @@ import TrialResults
     #expect((95...97).contains(stride(from: 0, to: 200, by: 2).count { sensitive(logits[$0]).classIndex == 0 }))
   }
 
-  @Test func `caveat keeps a name with a period, in the terminal and in status`() {
+  @Test func `warning about an external test set keeps a name with a period`() {
     var study = PatientStudy(.init(externalSkills: [[1.5, 1.5]]))
     study.external[0].name = "St. Mary"
     study.external[0].warnings = [DatasetWarning("2 images do not count.", details: "They are a and b.")]
     let report = study.report()
-    let line = "caveat: External test set “St. Mary”: 2 images do not count."
-    #expect(report.summary().contains(line) && report.findings.statusSentences(hasVerdict: true).contains(line))
+    #expect(report.warningKinds == [.dataset] && report.warnings.first?.details == "They are a and b.")
+    #expect(report.firstScreen.warnings == ["Test set “St. Mary”: 2 images do not count."])
   }
 
   @Test func `pairs that differ in instruction set or build are named, unlike replicates that do`() {
-    func caveats(machine: (_ arm: Int, _ replicate: Int) -> MachineInfo) -> [String] {
+    func warnings(machine: (_ arm: Int, _ replicate: Int) -> MachineInfo) -> [Warning.Kind] {
       var study = PatientStudy(.init(patientCount: 40))
       for index in study.records.indices {
         study.records[index].result?.machine = machine(index / 5, index % 5)
       }
-      return study.report().unwrappedSummary().filter { $0.contains("pairs were trained") }
+      return study.report().warningKinds
     }
 
     func machine(isWide: Bool, build: String = "a1") -> MachineInfo {
       MachineInfo(cpu: "A CPU", instructionSet: isWide ? "avx512" : "avx2", threads: 1, build: build)
     }
 
-    #expect(caveats { _, replicate in machine(isWide: replicate < 2, build: "\(replicate)") } == [])
-    #expect(
-      caveats { arm, replicate in machine(isWide: arm == 1 && replicate < 2) }
-        == ["caveat: The models of 2 of 5 pairs were trained with different instruction sets, avx2 and avx512."])
-    #expect(
-      caveats { arm, _ in machine(isWide: true, build: "a\(arm)") }
-        == ["caveat: The models of 5 of 5 pairs were trained by different builds of heatsweep, a0 and a1."])
+    #expect(warnings { _, replicate in machine(isWide: replicate < 2, build: "\(replicate)") } == [])
+    #expect(warnings { arm, replicate in machine(isWide: arm == 1 && replicate < 2) } == [.mixed])
+    #expect(warnings { arm, _ in machine(isWide: true, build: "a\(arm)") } == [.mixed])
   }
 
   @Test func `heatmaps that pooling confines are not credited to a loss`() {
     var study = PatientStudy(.init())
     study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.camVariance)]
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "arm0", arm: "arm1")]
-    #expect(study.report().conclusions[0].caveats.contains(.pooledHeatmaps(arms: ["arm1"])))
+    #expect(study.report().warningKinds.contains(.heatmaps))
   }
 
-  @Test func `sweep over a weight begins with the front of its configurations`() throws {
+  @Test func `sweep over a weight shows the front of its configurations`() throws {
     let swaps = [[1, 0.5], [1, 0.625], [1, 0.875]]
     var study = PatientStudy(.init(skills: [4, 1, 2], foldCount: 5, hasMasks: false, swaps: swaps))
     study.study.experiments[0].arms[2].mitigations[0].weight = 7
@@ -223,7 +196,7 @@ import TrialResults
     }
     let (report, directory) = try study.write()
     defer { try? FileManager.default.removeItem(at: directory) }
-    #expect(try report.html().firstMatch(of: /<figure id="([^"]*)"/)?.1 == "scans-pareto")
+    #expect(try report.html().contains(#"<figure id="scans-pareto""#))
     let rows = try CSVTable(path: directory.appending(path: "figures/scans-pareto.csv").path).rows.map(\.cells)
     #expect(rows.map { Array($0[1...3]) } == [["arm0", "5", "true"], ["arm1", "5", "false"], ["arm2", "5", "true"]])
     for (row, swap) in zip(rows, swaps) {

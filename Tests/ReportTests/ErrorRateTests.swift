@@ -1,95 +1,135 @@
 import Conclusions
 import Foundation
+import Randomness
 import Report
+import Statistics
 import TestKit
 import Testing
 
-/// How often the report of trained models finds something where there is nothing, and where there is something. With
+/// How often the report of a random design finds something where there is nothing, and where there is something. With
 /// `--thorough`, the tests print the rates that the manual's `statistics.md` lists.
 @Suite struct ErrorRateTests {
-  private enum Finding: CaseIterable {
-    case armsDiffer, defaultIsReplaced, differsFromChance, shortcutOrFall
+  private enum Claim: CaseIterable {
+    case armsDiffer, defaultIsReplaced, aboveChance, intervalExcludesChance, shortcut, generalizationGap
   }
 
-  private func falseFindings(of study: NullStudy) -> Set<Finding> {
-    let conclusions = study.report.conclusions
-    var findings = Set(conclusions.flatMap { falseFindings(in: $0, of: study) })
-    if conclusions[0].labels?.meanDifferences.isEmpty == false { findings.insert(.armsDiffer) }
-    guard let mean = conclusions[0].labels?.means.first?.auroc.interval else { return findings }
-    // With several labels, the headline holds their mean against chance.
-    let differs = study.design.signal == 0 && !(mean.lower...mean.upper).contains(0.5)
-    return findings.subtracting([.differsFromChance]).union(differs ? [.differsFromChance] : [])
+  /// Returns whether each claim that would be false in a study is made.
+  private func falseClaims(in study: NullStudy) -> [Claim: Bool] {
+    let report = study.report
+    let task = report.analysis.tasks[0]
+    let findings = report.conclusions[0].findings
+    var claims: [Claim: Bool] = [
+      .generalizationGap: findings.contains { if case .generalizationGap = $0 { true } else { false } }
+    ]
+    if study.design.testsReliance || study.design.groupAgreement != nil {
+      claims[.shortcut] = task.experiments.contains { !$0.shortcuts.isEmpty }
+    }
+    if study.design.armCount > 1 {
+      claims[.armsDiffer] = report.comparisons.contains { [.better, .worse].contains($0.verdict) }
+      claims[.defaultIsReplaced] = report.choices.contains { $0.reason == .better }
+    }
+    guard study.design.signal == 0 else { return claims }
+    claims[.aboveChance] = !findings.contains { if case .chance = $0 { true } else { false } }
+    if !task.testSet.arms[0].isOptimistic, let interval = task.estimate(of: "arm0", by: task.testSet.overall)?.interval
+    {
+      claims[.intervalExcludesChance] = !(interval.lower...interval.upper).contains(1 / Double(study.design.classCount))
+    }
+    return claims
   }
 
-  private func falseFindings(in conclusion: Conclusion, of study: NullStudy) -> Set<Finding> {
-    var findings: Set<Finding> = []
-    if conclusion.differences.contains(where: { [.better, .worse].contains($0.outcome) }) {
-      findings.insert(.armsDiffer)
+  /// Expects that a rate is at most a limit, within two standard errors, and returns it as a text.
+  private func expectRate(of events: [Bool], atMost limit: Double, _ subject: String) -> String {
+    let (count, total) = (Double(events.count(where: \.self)), Double(events.count))
+    guard total >= 30 else { return "–" }
+    #expect(count <= limit * total + 2 * (limit * (1 - limit) * total).squareRoot(), "\(subject)")
+    return String(format: "%.1f", 100 * count / total)
+  }
+
+  @Test func `each kind of claim is rarely false, in any group of designs`() {
+    let studies = (0..<(isThorough ? 5000 : 400)).map { seed in
+      let design = NullDesign(seed: seed)
+      return (groups: design.groups + ["all"], claims: falseClaims(in: NullStudy(design, seed: seed)))
     }
-    if conclusion.choice?.reason == .better { findings.insert(.defaultIsReplaced) }
-    if !conclusion.shortcuts.isEmpty { findings.insert(.shortcutOrFall) }
-    switch conclusion.mainResult {
-    case .contradicted: findings.insert(.armsDiffer)
-    case .worseThanGuessing: findings.insert(.differsFromChance)
-    case .accuracy(let estimate), .bestConfiguration(let estimate):
-      if study.design.signal == 0, estimate.interval != nil { findings.insert(.differsFromChance) }
-    default: break
+    print("| designs | studies | \(Claim.allCases.map { "\($0)" }.joined(separator: " | ")) |")
+    for group in Set(studies.flatMap(\.groups)).sorted() {
+      let members = studies.filter { $0.groups.contains(group) }
+      let rates = Claim.allCases.map { claim in
+        expectRate(
+          of: members.compactMap { $0.claims[claim] }, atMost: group == "all" ? 0.05 : 0.08, "\(group): \(claim)")
+      }
+      print("| \(group) | \(members.count) | \(rates.joined(separator: " | ")) |")
     }
-    for caveat in conclusion.allCaveats {
-      switch caveat {
-      case .harm: findings.insert(.armsDiffer)
-      case .worseThanGuessing: findings.insert(.differsFromChance)
-      case .externalLoss, .fallFromValidation: findings.insert(.shortcutOrFall)
-      default: break
+  }
+
+  /// A fixed model gives normally distributed logits, so that its true metrics are known.
+  @Test func `intervals cover the true metrics of a good model`() throws {
+    var random = RandomGenerator(seed: 1)
+    var misses: [String: [Bool]] = [:]
+    for design in (0..<(isThorough ? 40_000 : 4000)).map(NullDesign.init)
+    where design.classCount == 2 && !design.hasFolds {
+      let distance = 4 * random.uniform()
+      var images: [(patient: Int, classIndex: Int, logit: Float)] = []
+      for (patient, own) in design.patientCounts[0].enumerated().flatMap({ repeatElement($0, count: $1) }).enumerated()
+      {
+        let common = design.correlation.squareRoot() * random.normal()
+        for index in 0...random.uniform(below: design.maxImagesPerPatient) + (design.hasTiles ? 1 : 0) {
+          let classIndex = design.hasTiles ? index % 2 : own
+          let noise = common + (1 - design.correlation).squareRoot() * random.normal()
+          images.append((patient, classIndex, Float(noise + distance * (Double(classIndex) - 0.5))))
+        }
+      }
+      let (patients, classes) = (images.map(\.patient), images.map(\.classIndex))
+      let predictions = try #require(
+        ClassifierPredictions(
+          classCount: 2, trueClasses: classes, predictedClasses: images.map { $0.logit > 0 ? 1 : 0 },
+          logits: images.flatMap { [0, $0.logit] }))
+      let metrics = [
+        ("AUROC", predictions.linearizedAUROC(patients: patients), 2.squareRoot()),
+        ("balanced accuracy", predictions.accuracy(strata: classes), 2),
+      ]
+      for (name, metric, scale) in metrics {
+        let scores = ModelScores(
+          byReplicate: [0: try #require(metric).clustered(by: patients)], foldCount: nil, observationCount: images.count
+        )
+        let interval = try #require(scores.mean()?.interval)
+        let isMissed = !(interval.lower...interval.upper).contains(NormalDistribution.upperTail(-distance / scale))
+        for group in design.groups + ["all"] { misses["\(name), \(group)", default: []].append(isMissed) }
       }
     }
-    return findings
-  }
-
-  @Test(arguments: NullDesign.Kind.allCases) func `few studies have any false finding`(kind: NullDesign.Kind) {
-    let (count, limit) = isThorough ? (1000, 90) : (40, 7)
-    let studies = (0..<count).map { falseFindings(of: NullStudy(kind, seed: $0)) }
-    let wrongCount = studies.count { !$0.isEmpty }
-    let parts = Finding.allCases.map { finding in "\(finding) \(studies.count { $0.contains(finding) })" }
-    print("\(kind): \(wrongCount) of \(count) (\(parts.joined(separator: ", ")))")
-    #expect(wrongCount <= limit)
+    for (name, events) in misses.sorted(by: { $0.key < $1.key }) {
+      print("\(name): \(expectRate(of: events, atMost: name.hasSuffix("all") ? 0.05 : 0.08, name)) % missed")
+    }
   }
 
   private func findings(of study: NullStudy) -> (standard: Bool, own: Bool) {
-    let report = study.report
     // Of several labels, the first one has the effect.
-    let evidence = report.analysis.evidence.sorted { $0.experiment.name < $1.experiment.name }[0]
+    let experiment = study.report.analysis.experiments[0]
     guard !study.design.testsReliance else {
-      return (
-        StandardTest.findsReliance(of: evidence.experiment.mainReference), !report.conclusions[0].shortcuts.isEmpty
-      )
+      return (StandardTest.findsReliance(of: experiment.mainReference), !experiment.shortcuts.isEmpty)
     }
-    let rows = evidence.verdicts[evidence.verdicts.count - 1].rows
+    let verdicts = experiment.verdicts(on: experiment.testSets[experiment.testSets.count - 1])
     return (
-      StandardTest.findsDifference(rows[0].comparison, testCount: rows.count * study.design.labelCount),
-      rows[0].outcome == .better
+      StandardTest.findsDifference(verdicts[0], testCount: verdicts.count * study.design.labelCount),
+      verdicts[0].verdict == .better
     )
   }
 
   /// The effect shrinks after each study in which the standard test finds it, and grows nine times as much otherwise.
   /// So it settles where the power of that test is 90 % (Kaernbach, 1991).
-  @Test(arguments: NullDesign.Kind.allCases.filter { $0 != .searchInFolds })
-  func `effect that a standard test finds is found`(kind: NullDesign.Kind) {
-    let (warmup, count) = isThorough ? (50, 400) : (10, 20)
+  @Test(arguments: ["one split", "random folds", "many similar images", "labels", "seeds", "edited images"])
+  func `effect that a standard test finds is mostly found`(group: String) {
+    let (warmup, count) = isThorough ? (50, 200) : (10, 20)
+    let designs = (0...).lazy.map(NullDesign.init).filter {
+      $0.canShowEffect && $0.groups.contains(group) && $0.testsReliance == (group == "edited images")
+    }
     var effect = 0.8
-    let results = (0..<warmup + count).map { seed in
-      let found = findings(of: NullStudy(kind, seed: seed, effect: effect))
+    let results = zip(0..<warmup + count, designs).map { seed, design in
+      let found = findings(of: NullStudy(design, seed: seed, effect: effect))
       effect *= exp((found.standard ? -1 : 9) * (seed < warmup ? 0.05 : 0.01))
       return found
     }.suffix(count)
-    let standard = results.count(where: \.standard)
-    let own = results.count(where: \.own)
-    print("\(kind): effect \(effect), standard test \(standard) of \(count), report \(own)")
-    // The aim is 80 % against 90 %. With a few sites, no effect brings the standard test that far.
-    #expect(own >= (isThorough ? min(count * 8 / 10, standard * 8 / 9) : count * 6 / 10))
-    guard isThorough else { return }
-    let falseCount = (0..<count).count { findings(of: NullStudy(kind, seed: $0, effect: 0)).standard }
-    print("\(kind): standard test without an effect \(falseCount) of \(count)")
-    #expect(falseCount <= count * 9 / 100)
+    let (standard, own) = (results.count(where: \.standard), results.count(where: \.own))
+    print("\(group): effect \(effect), standard test \(standard) of \(count), report \(own)")
+    #expect(own >= count * 6 / 10)
   }
 }

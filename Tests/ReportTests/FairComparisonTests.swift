@@ -7,34 +7,24 @@ import Testing
 
 /// How often the reports of random designs make each kind of claim, if the truth is known.
 @Suite struct FairComparisonTests {
-  /// The claims of a report, from `summary.json`.
-  private struct Claims: Decodable {
-    struct Column: Decodable {
-      let effects: [Effect]
-    }
+  /// The claims of a report.
+  private struct Claims {
+    let betterArms: [String]
+    let followedValues: [String]
+    let reliesOnBackground: Bool
+    let choice: ModelChoice?
 
-    struct Effect: Decodable {
-      let value: String
-      let followed: Bool
-    }
-
-    let verdicts: [VerdictFile.Verdict]
-    let columns: [Column]
-    let conclusions: [Conclusion]
-
-    init(of study: RandomStudy) throws {
+    init(of study: RandomStudy) {
       let report = study.report
-      let decoder = JSONDecoder()
-      decoder.keyDecodingStrategy = .convertFromSnakeCase
-      self = try decoder.decode(Claims.self, from: report.summaryJSON())
-      #expect(conclusions == report.conclusions)
+      betterArms = report.differences.filter { $0.verdict == .better }.map(\.arm)
+      followedValues = report.experiment.columns.flatMap(\.effects).filter(\.isSignificant).map(\.value)
+      reliesOnBackground = report.shortcuts.contains { $0.metric == .swapAccuracy }
+      choice = report.choice
+      if study.study.seed <= 50 { report.checkFirstScreen() }
     }
 
-    var betterArms: [String] { verdicts[0].arms.filter { $0.outcome == "better" }.map(\.arm) }
-    var followedValues: [String] { columns.flatMap(\.effects).filter(\.followed).map(\.value) }
-    var bestRate: Double? { conclusions[0].choice?.settings["learning_rate"]?.number }
-    var replacesDefault: Bool { conclusions[0].choice?.reason == .better }
-    var reliesOnBackground: Bool { conclusions[0].shortcuts.contains { $0.test == .swap } }
+    var bestRate: Double? { choice?.settings["learning_rate"]?.number }
+    var replacesDefault: Bool { choice?.reason == .better }
   }
 
   private typealias Outcome = (study: RandomStudy, claims: Claims)
@@ -42,7 +32,7 @@ import Testing
   private func outcomes(of effect: RandomStudy.Effect, count: UInt64) throws -> [Outcome] {
     try (1...count).map { seed in
       let study = try RandomStudy(seed: seed, effect: effect)
-      return (study, try Claims(of: study))
+      return (study, Claims(of: study))
     }
   }
 
@@ -78,21 +68,10 @@ import Testing
   @Test(arguments: RandomStudy.Effect.allCases)
   func `every display names the model that predict loads`(effect: RandomStudy.Effect) throws {
     for (study, claims) in try outcomes(of: effect, count: isThorough ? 20 : 4) {
-      let loaded = claims.conclusions[0].models(among: study.records).map(\.trial)
-      guard let first = loaded.first else { continue }
-      let report = study.report
-      let stored = ExecutiveSummary(claims.conclusions, of: study.study)
-      let models = loaded.count == 1 ? "trial \(first.id)" : "an ensemble of \(loaded.count) models"
-      let displays = [
-        report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.text] + stored.models,
-        [try report.html()],
-      ]
-      for text in displays.map({ $0.joined(separator: "\n") }) {
-        let advised = ["Use “", "Keep “", "export use “", "export currently use “"].flatMap { start in
-          text.components(separatedBy: start).dropFirst().map { String($0.prefix { $0 != "”" }) }
-        }
-        #expect(Set(advised) == [first.arm.name] && text.contains(models), "seed \(study.study.seed)")
-      }
+      guard let choice = claims.choice else { continue }
+      let loaded = choice.models(among: study.records).map(\.trial)
+      #expect(Set(loaded.map(\.id)) == Set(choice.trials) && Set(loaded.map(\.arm.name)) == [choice.arm])
+      #expect(try study.report.html().contains("* \(choice.arm)<"), "seed \(study.study.seed)")
     }
   }
 
@@ -105,7 +84,7 @@ import Testing
       case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
       case .background:
         return claims.reliesOnBackground
-          && claims.conclusions[0].choice?.arm == study.study.experiments[0].arms.last?.name
+          && claims.choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.
         let highest = study.records.filter(\.isIncluded).map(\.trial.arm.learningRate).max() ?? 0

@@ -13,21 +13,17 @@ import TrialResults
 
 /// Figures, tables and their captions say what the results hold.
 @Suite struct FigureDataTests {
-  private func text(of report: StudyReport) throws -> String {
-    try #require(ReportTests.Reader.read(report.html())).text.replacing("\u{A0}", with: " ")
-  }
-
   @Test func `figures of an earlier report are removed, and other files are kept`() throws {
     let (_, directory) = try PatientStudy(.init(skills: [1, 3], trials: 2, patientCount: 40)).write()
     defer { try? FileManager.default.removeItem(at: directory) }
     let folder = directory.appending(path: "figures")
-    try #require(FileManager.default.fileExists(atPath: folder.appending(path: "finding.svg").path))
+    try #require(FileManager.default.fileExists(atPath: folder.appending(path: "scans-maps.svg").path))
     for name in ["mine.svg", "mine.csv"] {
       try Data("<svg/>".utf8).write(to: folder.appending(path: name))
     }
     try PatientStudy(.init(skills: [1], trials: 1, patientCount: 40)).report().write(to: directory)
     let names = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path))
-    #expect(names.isDisjoint(with: ["finding.svg", "finding.csv"]))
+    #expect(names.isDisjoint(with: ["scans-maps.svg", "scans-maps.csv"]))
     #expect(names.isSuperset(of: ["mine.svg", "mine.csv", "scans-roc.svg", "scans-roc.csv"]))
   }
 
@@ -68,7 +64,7 @@ import TrialResults
   }
 
   @Test func `winner of a search is not said to be unpaired because of its learning rate`() throws {
-    let page = try text(of: report(arms: ["{name: fixed}", "{name: search, weight_decay: {low: 0.001, high: 0.1}}"]))
+    let page = try report(arms: ["{name: fixed}", "{name: search, weight_decay: {low: 0.001, high: 0.1}}"]).pageText()
     #expect(page.contains("independent groups, because only the winner of a search is compared."))
   }
 
@@ -85,37 +81,20 @@ import TrialResults
     #expect(html.contains(#"-00</th><td class="number">–</td><td>failed"#))
   }
 
-  @Test func `site without training images is not said to be trained on`() throws {
-    var study = PatientStudy(.init(skills: [2], trials: 1, patientCount: 40))
-    study.addColumn("site", kind: .site, values: ["Bonn", "Lyon"]) { $0 / 20 }
-    #expect(try text(of: study.report()).contains("trained on other images of these sites"))
-    let training = ImageColumn(name: "site", kind: .site, values: ["Bonn", "Lyon"], indices: [0, 0])
-    study.datasets[0].screening.columns = [
-      ScreenedColumn(training, classes: [0, 1], classCount: 2, patients: [0, 1], isAssociated: false)
-    ]
-    let page = try text(of: study.report())
-    #expect(page.contains("No training image is from “Lyon”.") && !page.contains("other images of these sites"))
-  }
-
-  @Test(arguments: [1, 2]) func `threshold is not rounded to 1, nor given as that of patients`(slices: Int) throws {
-    var study = PatientStudy(.init(skills: [2], trials: 1, patientCount: 20, slicesPerPatient: slices))
+  @Test func `threshold is not rounded to 1`() throws {
+    var study = PatientStudy(.init(skills: [2], trials: 1, patientCount: 20))
     study.records[0].result?.operatingPoint = OperatingPoint(threshold: 0.9962)
-    let page = try text(of: study.report())
-    #expect(page.contains("above a probability of 0.9962,"))
-    #expect(page.contains("This threshold is for single images") == (slices > 1))
+    #expect(try study.report().html().contains(">0.9962<"))
   }
 
-  @Test func `worst group of pooled folds has no standard deviation and no quartiles`() throws {
+  @Test func `worst group of pooled folds has no scatter`() throws {
     var study = PatientStudy(.init(skills: [1, 1, 1], foldCount: 3, trials: 3, patientCount: 60, hasMasks: false))
     for (fold, images) in study.datasets[0].folds.enumerated() {
       study.datasets[0].folds[fold].groups = images.files.map { _ in "all" }
     }
-    let html = try study.report().html()
-    let means = try #require(html.firstMatch(of: /mean and standard deviation over.*?<\/table>/)).0
-    // Each arm has a deviation of its test accuracy.
-    #expect(means.contains("Worst-group accuracy") && means.count { $0 == "±" } == 3)
-    let row = try #require(html.firstMatch(of: /worst_group_accuracy<\/span>.*?<\/tr>/)).0
-    #expect(row.contains("%") && !row.contains("["))
+    let arm = study.report().experiment.arms[0]
+    let metric = Metric(.worstGroupAccuracy)
+    #expect(arm.mean(of: metric) != nil && !arm.hasScatter(in: metric) && arm.hasScatter(in: .testAccuracy))
   }
 
   @Test func `heatmap of an image without an irrelevant region has no fraction`() {
@@ -140,5 +119,16 @@ import TrialResults
       study: study.study, studyText: "", records: study.records, images: [image], examples: [],
       datasets: study.datasets, versions: SyntheticStudy.versions)
     #expect(try report.html().contains("mask_fraction,has_shortcut%0Abenign,,%0A"))
+  }
+
+  @Test func `marker of a ROC curve is the operating point of its models`() throws {
+    let study = PatientStudy(.init(skills: [2], trials: 1))
+    let result = try #require(study.records[0].result)
+    let pairs = Array(zip(result.trueClasses, result.predictions))
+    let rates = [1, 0].map { name in NumberText.percent(Double(pairs.count { $0 == (name, name) }) / 150) }
+    let html = try study.report().html()
+    let figure = try #require(html.firstMatch(of: /(?s)<figure id="scans-roc">.*?<\/figure>/)).0
+    let titles = figure.matches(of: /<title>(arm0: [^<]*)/).map { String($0.1) }
+    #expect(titles == ["arm0: sensitivity \(rates[0]), specificity \(rates[1])"])
   }
 }

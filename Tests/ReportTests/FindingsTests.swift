@@ -1,4 +1,5 @@
 import Attribution
+import Conclusions
 import Foundation
 import Mitigations
 import Networks
@@ -7,7 +8,7 @@ import Studies
 import StudyTestKit
 import Testing
 
-/// ExecutiveSummary derived from known numbers.
+/// Verdicts and methods, derived from known numbers.
 @Suite struct FindingsTests {
   /// A model by its heatmap fraction in the heart and the number of its 300 heatmaps that are empty.
   struct Model {
@@ -37,33 +38,16 @@ import Testing
     return (0..<count).map { _ in mean + spread * noise.normal() }
   }
 
-  /// Returns the sentence of the verdict.
-  private func title(_ study: SyntheticStudy) -> String {
-    (study.report().findings.sentences.last ?? "").replacing("\u{A0}", with: " ")
-  }
-
-  private func comparison(_ study: SyntheticStudy) throws -> [String: Any] {
-    let summary = try JSONSerialization.jsonObject(with: study.report().summaryJSON()) as? [String: Any]
-    return try #require((summary?["comparisons"] as? [[String: Any]])?.first)
-  }
-
-  private func text(_ study: SyntheticStudy) throws -> String {
-    try #require(ReportTests.Reader.read(study.report().html())).text.replacingOccurrences(of: "\u{A0}", with: " ")
-  }
-
-  @Test func `title states a significant effect`() throws {
+  @Test func `better heatmaps are a finding, but no reason to use an arm`() throws {
     let control = Self.fractions(12, around: 0.37, seed: 1)
     let study = Self.study(control, control.enumerated().map { $1 + 0.46 + 0.001 * Double($0) })
-    #expect(title(study) == "“guided” raises the fraction of the heatmap in the heart from 37 % to 84 %.")
-    let comparison = try comparison(study)
-    let rankTest = try #require(comparison["rank_test"] as? [String: Any])
-    #expect(comparison["test"] as? String == "models")
-    #expect(rankTest["test"] as? String == "wilcoxon_signed_rank" && rankTest["pairs"] as? Int == 12)
-    #expect(comparison["is_significant"] as? Bool == true)
+    let report = study.report()
+    let difference = report.differences[0]
+    #expect(report.conclusions[0].findings == [.comparison(difference: difference)] && difference.verdict == .better)
+    #expect(abs(try #require(difference.difference) - 0.4655) < 1e-9 && report.advisedArms.isEmpty)
     // 2 of the 2^12 assignments of signs.
-    let p = try #require(comparison["p"] as? Double)
+    let p = try #require(difference.p)
     #expect(abs(p - 2 / 4096) < 1e-12)
-    #expect(try text(study).contains("+46.6 points (+46.3 to +46.8)"))
   }
 
   /// The accuracies of the default study, in which the interval of the Hodges–Lehmann estimate contains 0. The expected
@@ -71,64 +55,62 @@ import Testing
   @Test func `interval agrees with the verdict if half of the pairs are tied`() throws {
     let values = [0, 0.17, 0.25, 0.25, 0, 0.25, 0, 0, 0, 0, 0.2667, 0, 0.25, 0.25]
     let study = Self.study(values.map { _ in 0.0 }, values)
-    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
-    #expect(try text(study).contains("+12.0 points (+4.7 to +19.4)"))
-    #expect(abs(try #require(try comparison(study)["p"] as? Double) - 0.003539) < 1e-6)
+    let difference = study.report().differences[0]
+    #expect(abs(try #require(difference.p) - 0.003539) < 1e-6 && difference.verdict == .better)
+    #expect(abs(try #require(difference.differenceLower) - 0.047) < 5e-4)
+    #expect(abs(try #require(difference.differenceUpper) - 0.194) < 5e-4)
   }
 
   @Test func `row says so if only the correction leaves it undecided`() throws {
     let values = [0.45, 0.41, 0.49, 0.39, 0.47, 0.38, 0.46, 0.44]
     var study = Self.study(values.map { _ in 0.4 }, values)
-    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
+    #expect(study.report().verdicts == [.better])
     study.study.comparisons.append(PlannedComparison(metric: .testAccuracy, reference: "control", arm: "guided"))
-    #expect(study.report().unwrappedSummary().contains { $0.contains("undecided after correction for 2 comparisons") })
+    let report = study.report()
+    #expect(report.verdicts == [.undecided(.fewModels)] && report.firstScreen.table.caption.contains("correction"))
   }
 
-  @Test func `underpowered study states the effect and the models that it needs`() throws {
+  @Test func `underpowered study is followed by more models`() throws {
     let study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
-    #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 49 points in "), "\(title(study))")
-    #expect(try study.report().mainVerdict().arms.map(\.needs) == ["about 6 models per arm"])
-    #expect(study.report().unwrappedSummary().last?.contains("`trials_per_arm: 6`") == true)
+    let report = study.report()
+    #expect(report.verdicts == [.undecided(.fewModels)])
+    #expect(report.nextStep == .trainMoreModels(field: "trials_per_arm", count: 10))
   }
 
   @Test func `underpowered subset is followed by the full study`() {
     var study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
     study.study.subset = StudySubset(trialsPerArm: 4, imagesPerSplit: nil, fullExperiments: study.study.experiments)
-    #expect(study.report().unwrappedSummary().last?.contains("run the full study, without --trials") == true)
+    #expect(study.report().firstScreen.nextStep.contains("without --trials"))
   }
 
   @Test func `small difference is equivalent within the margin`() throws {
     let control = Self.fractions(24, around: 0.31, seed: 3)
     let noise = Self.fractions(24, around: 0, spread: 0.02, seed: 4)
     let study = Self.study(control, zip(control, noise).map { $0 + $1 })
-    #expect(title(study) == "Keep “control”: “guided” is equivalent in the fraction of the heatmap in the heart.")
+    #expect(study.report().verdicts == [.equivalent])
     var strict = study
     strict.study.equivalenceMargin = 0.002
-    #expect(try strict.report().mainVerdict().arms.map(\.outcome) == ["undecided"])
-    #expect(try text(study).contains("points (−"))
+    #expect(strict.report().verdicts == [.undecided(.fewModels)])
   }
 
-  @Test(arguments: [(20, "undecided"), (100, "equivalent")])
-  func `seeds that agree show equivalence only on enough test images`(imageCount: Int, outcome: String) throws {
+  @Test(arguments: [(20, Verdict.undecided(.fewPatients)), (100, .equivalent)])
+  func `seeds that agree show equivalence only on enough test images`(imageCount: Int, verdict: Verdict) throws {
     let values = Self.fractions(6, around: 0.3, seed: 1)
     var study = Self.study(values, values)
     study.study.experiments[0].images.test = imageCount
-    let row = try study.report().mainVerdict().arms[0]
-    #expect(row.outcome == outcome && row.lower == nil && row.upper == nil)
-    #expect(row.needs == (imageCount < 100 ? "a test set of about 100 images" : nil))
+    for index in study.records.indices {
+      study.records[index].result?.test?.imageCount = imageCount
+    }
+    let difference = study.report().differences[0]
+    #expect(difference.verdict == verdict && difference.differenceLower == nil && difference.differenceUpper == nil)
   }
 
-  @Test func `effect that depends on exclusions is not significant`() throws {
+  @Test func `effect that depends on exclusions is undecided`() throws {
     // The remaining models of the guided arm are far better, but half of its trials diverged.
     let control = Self.fractions(16, around: 0.37, seed: 5)
     let study = Self.study(control, control.enumerated().map { $0 % 2 == 0 ? nil : $1 + 0.45 })
-    #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 45 points"))
-    #expect(try study.report().mainVerdict().arms.map(\.needs) == ["fewer excluded models (now 8 of 16)"])
-    let comparison = try comparison(study)
-    let rankTest = try #require(comparison["rank_test"] as? [String: Any])
-    #expect(rankTest["pairs"] as? Int == 8 && comparison["is_significant"] as? Bool == true)
-    #expect(try #require(comparison["worst_rank_p_holm"] as? Double) > 0.05)
-    #expect(try text(study).contains("8 of 16 trials of arm guided excluded (8 diverged)"))
+    let report = study.report()
+    #expect(report.verdicts == [.undecided(.lostModels)] && report.warningKinds == [.incomplete])
   }
 
   @Test func `decrease due to empty heatmaps is explained`() throws {
@@ -137,33 +119,26 @@ import Testing
     let study = Self.study(
       control.map { Model(fraction: $0 * 0.95, empty: 15) },
       zip(control, noise).map { Model(fraction: ($0 + $1) * 0.4, empty: 180) })
-    let needs = try study.report().mainVerdict().arms.map(\.needs)
-    #expect(needs == ["fewer empty heatmaps, which cause the difference"])
+    #expect(study.report().verdicts == [.undecided(.emptyHeatmaps)])
   }
 
-  @Test func `arm with many empty heatmaps is named beside the finding`() {
-    func caveats(emptyCount: Int) -> [String] {
-      let fractions = Self.fractions(8, around: 0.3, seed: 6)
-      let models = [6, emptyCount].map { count in fractions.map { Model(fraction: $0, empty: count) } }
-      return Self.study(models[0], models[1]).report().caveats.filter { $0.contains("empty") }
-    }
-
-    #expect(caveats(emptyCount: 15).isEmpty)
-    let start = "Many heatmaps are empty: 47.0\u{A0}% in arm guided (HiResCAM). "
-    #expect(caveats(emptyCount: 141).map { $0.hasPrefix(start) } == [true])
+  @Test(arguments: [(15, []), (141, [Warning.Kind.heatmaps])])
+  func `arm with many empty heatmaps has a warning`(emptyCount: Int, warnings: [Warning.Kind]) {
+    let fractions = Self.fractions(8, around: 0.3, seed: 6)
+    let models = [6, emptyCount].map { count in fractions.map { Model(fraction: $0, empty: count) } }
+    #expect(Self.study(models[0], models[1]).report().warningKinds == warnings)
   }
 
-  @Test func `title names the cost of an improvement`() throws {
+  @Test func `cost of an improvement is a warning`() throws {
     var study = SyntheticStudy(trials: [12])
     for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
       study.records[index].result?.test?.accuracy = 0.9 - 0.001 * Double(index)
     }
-    let sentence =
-      /Use “heatmap”: it raises accuracy with a misleading shortcut .*, but lowers test accuracy by \d+ points\./
-    #expect(title(study).wholeMatch(of: sentence) != nil, "\(title(study))")
+    let report = study.report()
+    #expect(report.verdicts == [.better] && report.warningKinds.contains(.harm))
   }
 
-  @Test func `title states accuracies`() throws {
+  @Test func `more accurate arm is advised`() throws {
     var study = SyntheticStudy(trials: [12], armNames: ["control", "guided"])
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "control", arm: "guided")]
     for index in study.records.indices {
@@ -172,24 +147,23 @@ import Testing
       result.test?.accuracy = (index < 12 ? 0.1 : 0.9) + 0.001 * Double(index % 12)
       study.records[index].result = result
     }
-    #expect(title(study) == "Use “guided”: it raises test accuracy from 11 % to 91 %.")
-    // A single comparison needs no correction.
-    #expect(try text(study).contains("Differences are called significant if p is below 0.05"))
+    let report = study.report()
+    #expect(report.verdicts == [.better] && report.advisedArms == ["guided"])
   }
 
   @Test func `training is only plotted if accuracies vary`() throws {
     var study = SyntheticStudy(trials: [12])
     study.study.experiments[0].minValidationAccuracy = 0
-    #expect(try text(study).contains("one line per model"))
-    #expect(try !text(study).contains("accuracy threshold for inclusion"))
+    #expect(try study.report().pageText().contains("one line per model"))
+    #expect(try !study.report().pageText().contains("accuracy threshold for inclusion"))
     study.study.experiments[0].minValidationAccuracy = 0.9
-    #expect(try text(study).contains("Dashed: accuracy threshold for inclusion."))
+    #expect(try study.report().pageText().contains("Dashed: accuracy threshold for inclusion."))
     for index in study.records.indices {
       for epoch in study.records[index].result?.epochs.indices ?? 0..<0 {
         study.records[index].result?.epochs[epoch].setValidationAccuracy(1)
       }
     }
-    #expect(try !text(study).contains("one line per model"))
+    #expect(try !study.report().pageText().contains("one line per model"))
   }
 
   @Test func `arm with two references is labeled with each`() throws {
@@ -216,19 +190,16 @@ import Testing
   @Test func `arms with different learning rates are compared as independent groups`() throws {
     var study = Self.study(Self.fractions(12, around: 0.3, seed: 8), Self.fractions(12, around: 0.7, seed: 9))
     study.study.experiments[0].arms[1] = study.study.experiments[0].arms[1].sampling(learningRates: 1e-5...1e-4)
-    let rankTest = try #require(try comparison(study)["rank_test"] as? [String: Any])
-    #expect(rankTest["test"] as? String == "mann_whitney" && rankTest["pairs"] is NSNull)
-    #expect(try text(study).contains("guided and control are compared as independent groups"))
+    let comparison = study.report().comparisons[0]
+    #expect(!comparison.isMatched && comparison.gain > 0)
   }
 
   @Test func `p-values are corrected over all planned comparisons`() throws {
     var study = SyntheticStudy.evidence(trials: 8)
-    let summary = try #require(
-      JSONSerialization.jsonObject(with: study.report().summaryJSON()) as? [String: Any])
-    let comparisons = try #require(summary["comparisons"] as? [[String: Any]])
+    let comparisons = study.report().comparisons.filter { $0.role == .primary }
     #expect(comparisons.count == study.study.plannedComparisons.count)
-    let raw = comparisons.compactMap { $0["p"] as? Double }
-    let adjusted = comparisons.compactMap { $0["p_holm"] as? Double }
+    let raw = comparisons.compactMap(\.test?.p)
+    let adjusted = comparisons.compactMap(\.adjustedP)
     #expect(raw.count == comparisons.count && adjusted.count == raw.count)
     let smallest = try #require(raw.min())
     #expect(abs(try #require(adjusted.min()) - min(1, smallest * Double(raw.count))) < 1e-12)
@@ -237,15 +208,15 @@ import Testing
     study.study.comparisons = [
       PlannedComparison(experiment: "size", metric: .testAccuracy, reference: "mse", arm: "cce")
     ]
-    let one = try comparison(study)
-    #expect(one["p"] as? Double == one["p_holm"] as? Double)
+    let one = try #require(study.report().differences.first { $0.arm == "cce" })
+    #expect(one.p != nil && one.p == one.pHolm)
   }
 
   @Test func `confounded settings are limitations`() throws {
     var study = Self.study([0.3, 0.31, 0.32, 0.33], [0.4, 0.41, 0.42, 0.43])
     study.study.experiments[0].arms[1].epochs = 2
     study.study.experiments[0].arms[1].batchNorm = .frozen
-    let text = try text(study)
+    let text = try study.report().pageText()
     #expect(
       text.contains(
         """
@@ -265,7 +236,7 @@ import Testing
     for (index, formula) in formulas.enumerated() {
       study.study.experiments[0].arms[index + 1].mitigation?.type = MitigationKind(formula: try Formula(formula))
     }
-    let text = try text(study)
+    let text = try study.report().pageText()
     #expect(text.contains("In paper, the formula was \(formulas[0]) for each image, where “map” is the class"))
     #expect(text.contains("In energy-weak, the formula was \(formulas[1]) for each image, where “contrast” is"))
     #expect(text.components(separatedBy: formulas[1]).count > 2)
@@ -295,7 +266,7 @@ import Testing
       #expect(text.contains(citation ?? "heatsweep’s own"), "\(text)")
     }
     #expect(Set(Reference.all.map(\.citation)).count == Reference.all.count)
-    #expect(try text(SyntheticStudy(trials: [2])).contains("Callanan, J., Garcia-Cabrera, C."))
+    #expect(try SyntheticStudy(trials: [2]).report().pageText().contains("Callanan, J., Garcia-Cabrera, C."))
   }
 
   @Test func `every citation has a reference`() throws {
@@ -311,7 +282,7 @@ import Testing
       return arm
     }
     study.study.comparisons += Metric.all.map { PlannedComparison(metric: $0, reference: "mse", arm: "paper") }
-    let text = try text(study)
+    let text = try study.report().pageText()
     let methods = try #require(text.range(of: "Models were trained in"))
     let references = try #require(text.range(of: "References"))
     let citations = Set(

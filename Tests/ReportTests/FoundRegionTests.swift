@@ -38,12 +38,12 @@ import TrialResults
       regions: examples.regions, datasets: study.datasets, versions: SyntheticStudy.versions)
   }
 
-  @Test func `regions stand beside the heatmaps of both arms, before the verdict`() throws {
+  @Test func `regions stand beside the heatmaps of both arms`() throws {
     let html = try Self.report().html()
     let start = try #require(html.firstRange(of: #"id="heatmaps""#)).upperBound
-    let section = html[start..<(try #require(html[start...].firstRange(of: #"id="verdict""#)).lowerBound)]
-    #expect(section.contains("pseudo-masks") && section.contains("heatsweep masks FOLDER --web"))
-    #expect(["Regions", "arm0", "arm1"].allSatisfy { section.contains("\($0), test image 0") })
+    let section = html[start..<(try #require(html[start...].firstRange(of: "</section>")).lowerBound)]
+    #expect(section.contains("pseudo-mask") && section.contains("heatsweep masks FOLDER --web"))
+    #expect(["benign", "arm0", "arm1"].allSatisfy { section.contains("<title>\($0)</title><desc>test image 0") })
     #expect(section.ranges(of: #"class="outline""#).count == 12)
   }
 }

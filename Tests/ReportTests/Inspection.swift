@@ -24,7 +24,7 @@ struct Inspection: Decodable {
   var figures: Int
   var drawings: Int
 
-  /// Number of tables of the statistical evidence.
+  /// Number of tables of the comparisons.
   var tables: Int
 
   /// Drawings and images without a visible size.
@@ -40,10 +40,10 @@ struct Inspection: Decodable {
 
   var singlePointCharts: [String]
 
-  /// Lower edges of the title, the groups, the heatmaps and the verdict's table, in pixels.
+  /// Lower edges of the title, the verdict's table and the next step, in pixels.
   var headlineBottoms: [Double]
 
-  /// Width by which the first table of the statistical evidence must be scrolled, in pixels.
+  /// Width by which the first table of the comparisons must be scrolled, in pixels.
   var tableOverflow: Double
 
   /// Texts with a contrast below 4.5.
@@ -109,15 +109,15 @@ struct Inspection: Decodable {
           }
         });
       }
-      const table = document.querySelector("#evidence .table");
+      const table = document.querySelector("#comparisons .table");
       return JSON.stringify({
         viewport: innerWidth, width: document.documentElement.scrollWidth, figures: \#
     document.querySelectorAll("figure").length,
-        drawings: drawings.length, tables: document.querySelectorAll("#evidence .table").length, emptyDrawings, \#
+        drawings: drawings.length, tables: document.querySelectorAll("#comparisons .table").length, emptyDrawings, \#
     clippedTexts,
         overlappingTexts, invalidTicks, singlePointCharts, errors, tableOverflow: table ? table.scrollWidth - \#
     table.clientWidth : 0,
-        headlineBottoms: [...document.querySelectorAll("h1, #groups, #heatmaps .panels, #verdict > :first-child")] \#
+        headlineBottoms: [...document.querySelectorAll("h1, #verdict, #next")] \#
     .map((element) => element.getBoundingClientRect().bottom),
       });
     })()

@@ -17,22 +17,16 @@ import TrialResults
     let skills = random.permutation(of: 3).map { Double($0) }
     let gain = seed.isMultiple(of: 2) ? 0 : 0.7
     var study = PatientStudy(.init(skills: skills + skills.map { $0 + gain }, hasMasks: false, seed: seed + 1))
-    let text = """
-      {name: s, learning_rate: [1e-3, 1e-2, 0.1], arms: [{name: a}, {name: b, optimizer: sgd}],
-        experiments: [{name: e, scenario: size, images: {training: 8, validation: 4, test: 4}}]}
-      """
-    let arms = try StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms
-    for index in study.records.indices {
-      study.records[index].trial.arm = arms[index / 5]
-    }
+    try study.replaceArms(by: "learning_rate: [1e-3, 1e-2, 0.1], arms: [{name: a}, {name: b, optimizer: sgd}]")
+    let arms = study.study.experiments[0].arms
     let reports = [[0, 1, 2, 3, 4, 5], [2, 1, 0, 5, 4, 3]].map { order in
       study.study.experiments[0].arms = order.map { arms[$0] }
       return study.report()
     }
-    let differences = reports.map { $0.conclusions[0].differences.sorted { $0.arm < $1.arm } }
-    #expect(reports[0].title == reports[1].title && differences[0] == differences[1])
+    let differences = reports.map { $0.differences.sorted { $0.arm < $1.arm } }
+    #expect(reports[0].finding == reports[1].finding && differences[0] == differences[1])
     for difference in differences[0].suffix(3) {
-      #expect(difference.reference == "a" + difference.arm.dropFirst() && (difference.outcome == .better) == (gain > 0))
+      #expect(difference.reference == "a" + difference.arm.dropFirst() && (difference.verdict == .better) == (gain > 0))
     }
   }
 
@@ -49,9 +43,9 @@ import TrialResults
       (0..<300).flatMap { [0, $0.isMultiple(of: oneFoundIn) ? 1 : -1] }, classCount: 2)
     study.external = [ExternalTest(name: "other", dataset: ExternalDataset(path: "other"))]
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
-    let title = study.report().title
-    #expect(
-      title.contains("far worse") == isLoss && title.contains("on its only class falls from 50 %") == isLoss, "\(title)"
-    )
+    let report = study.report()
+    #expect(report.gaps.map(\.drop.before) == (isLoss ? [0.5] : []))
+    // On a single class, guessing can give any accuracy.
+    #expect(report.findingKinds == (isLoss ? [.generalizationGap, .result] : [.result]))
   }
 }

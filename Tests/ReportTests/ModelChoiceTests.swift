@@ -1,6 +1,7 @@
 import Conclusions
 import Foundation
 import Report
+import Statistics
 import Studies
 import TestKit
 import Testing
@@ -9,43 +10,52 @@ import TrialResults
 /// The default arm is used unless another one has a significantly higher score.
 @Suite struct ModelChoiceTests {
   @Test(arguments: BrokenArmStudy.Defect.allCases)
-  func `broken model is never chosen, whatever the plan and the external tests`(defect: BrokenArmStudy.Defect) throws {
+  func `broken arm is used only as a default that the design cannot test`(defect: BrokenArmStudy.Defect) throws {
     var replacedCount = 0
     // With seed 21, the better arm is significantly less accurate on the original images.
     let seeds: [UInt64] = isThorough ? Array(1...150) : Array(1...11) + [21]
     for seed in seeds {
       let study = BrokenArmStudy(seed: seed, defect: defect)
       let report = study.report(isTestedExternally: false)
-      let choice = try #require(report.conclusions[0].choice)
-      #expect(!study.brokenArms.contains(choice.arm), "seed \(seed): \(report.title)")
-      let reason = choice.reason == .better ? "It beats “" : "It is the reference, and no arm"
-      #expect(report.summary().contains { $0.hasPrefix(reason) }, "seed \(seed)")
+      let choice = try #require(report.choice)
+      if study.brokenArms.contains(choice.arm) {
+        let sound = report.experiment.challenges.filter { !study.brokenArms.contains($0.arm.name) }
+        // Demos are compared over their models alone, of which they need six.
+        let isUntestable = sound.allSatisfy {
+          $0.gain > 0 && $0.verdict.reason == .fewModels && $0.test?.patientVariance == nil
+        }
+        #expect(choice.reason == .default && isUntestable, "seed \(seed): \(sound.map(\.verdict))")
+      }
+      report.checkFirstScreen()
       guard choice.reason == .better else { continue }
       replacedCount += 1
-      #expect(
-        report.title.contains("\(choice.isOptimistic ? "of" : "Use") “\(choice.arm)”")
-          || report.conclusions[0].metric == .hirescamInside, "seed \(seed): \(report.title)")
-      #expect(study.report(isTestedExternally: true).conclusions[0].choice == choice, "seed \(seed)")
+      #expect(study.report(isTestedExternally: true).choice == choice, "seed \(seed)")
     }
     #expect(replacedCount > 0)
   }
 
-  /// Returns the conclusion of a study that plans to compare the accuracy on the original images, in which `arm0` is
+  /// Returns the report of a study that plans to compare the accuracy on the original images, in which `arm0` is
   /// the best.
-  private func conclusion(skills: [Double], robustness: [Robustness.MisledAccuracy]) -> Conclusion {
+  private func report(skills: [Double], robustness: [Robustness.MisledAccuracy]) -> StudyReport {
     var study = PatientStudy(.init(skills: skills))
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "arm0", arm: "arm1")]
     for index in study.records.indices {
       study.records[index].result?.robustness = Robustness(robustness[index / 5])
+      if case .measured(let accuracy) = robustness[index / 5] {
+        study.records[index].result?.addRobustOutcomes(accuracy: accuracy)
+      }
     }
-    return study.report().conclusions[0]
+    return study.report()
   }
 
-  @Test func `score is the mean of the two accuracies`() throws {
-    let choice = conclusion(skills: [20, 1.1], robustness: [.measured(0.1), .measured(0.7)]).choice
-    let won = try #require(choice?.wonComparison)
-    #expect(choice?.arm == "arm1" && abs(won.defaultArm.score - 0.55) < 1e-9 && won.originalGain < -0.2)
-    #expect(abs(won.challenger.score - (won.challenger.balancedAccuracy + 0.7) / 2) < 1e-9)
+  @Test func `score counts the balanced accuracy twice, and the worst case once`() throws {
+    let report = report(skills: [20, 2], robustness: [.measured(0.1), .measured(0.7)])
+    let won = try #require(report.experiment.challenges.first)
+    let accuracy = try #require(won.arm.mean(of: Metric(.balancedAccuracy)))
+    let score: Double = (2 * accuracy + 0.7) / 3
+    #expect(abs(try #require(won.referenceMean) - 0.7) < 1e-9)
+    #expect(abs(try #require(won.armMean) - score) < 1e-9)
+    #expect(report.choice?.arm == "arm1" && report.verdicts == [.worse] && report.advisedArms.isEmpty)
   }
 
   @Test(arguments: [
@@ -54,17 +64,18 @@ import TrialResults
   func `arm that is hardly better, or was not tested where the default fails, is not chosen`(
     robustness: [Robustness.MisledAccuracy]
   ) {
-    #expect(conclusion(skills: [4, 4], robustness: robustness).choice?.reason == .reference)
+    #expect(report(skills: [4, 4], robustness: robustness).choice?.reason == .default)
   }
 
   @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {
-    #expect(conclusion(skills: [1.5, -0.1], robustness: [.measured(0), .measured(0.5)]).choice?.arm == "arm0")
-    #expect(conclusion(skills: [-0.1, 1.5], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
+    #expect(report(skills: [1.5, -0.1], robustness: [.measured(0), .measured(0.5)]).choice?.arm == "arm0")
+    #expect(report(skills: [-0.1, 4], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
   }
 
-  @Test func `one model per arm chooses a model, but decides nothing about the methods`() {
-    let conclusion = PatientStudy(.init(skills: [0.8, 3], trials: 1)).report().conclusions[0]
-    #expect(conclusion.choice?.arm == "arm1" && conclusion.differences[0].outcome != .better)
+  @Test func `one model per arm decides nothing`() {
+    let report = PatientStudy(.init(skills: [0.8, 3], trials: 1)).report()
+    #expect(report.choice?.reason == .default && report.verdicts == [.undecided(.fewModels)])
+    #expect(report.nextStep == .trainMoreModels(field: "trials_per_arm", count: 10))
   }
 
   @Test func `arm that has lost the hard folds is compared on the others`() {
@@ -73,6 +84,35 @@ import TrialResults
     for index in study.records.indices {
       study.records[index].result?.robustness = Robustness(.measured(index % 5 < 2 ? 0 : 1))
     }
-    #expect(study.report().conclusions[0].choice?.reason == .reference)
+    #expect(study.report().choice?.reason == .default)
+  }
+
+  @Test(arguments: [
+    (SelectionMetric.score, "arm1"), (.balancedAccuracy, "arm2"), (.worstGroupAccuracy, "arm3"), (.auroc, "arm4"),
+    (.loss, "arm5"),
+  ])
+  func `metric of the study file chooses the model`(metric: SelectionMetric, chosen: String) {
+    // The errors in 20 pairs of patients of the small group and in 80 of the large one.
+    let errors = [(16, 36), (4, 2), (5, 0), (3, 12), (16, 36), (6, 2)]
+    var study = PatientStudy(
+      .init(skills: errors.map { _ in 1 }, trials: 1, patientCount: 200, hasMasks: false, isLinearProbe: true))
+    study.study.experiments[0].evaluation.metric = metric
+    study.addColumn("Marks", isGroup: true) { $0 < 40 ? 1 : 0 }
+    let format = study.study.experiments[0].source.format
+    let classes = (0..<200).map { $0 % 2 }
+    for (arm, (few, many)) in errors.enumerated() {
+      let predictions = classes.enumerated().map { (20 - few..<20 + many).contains($0 / 2) ? 1 - $1 : $1 }
+      // Only “arm4” ranks all patients correctly, and only “arm5” is confident.
+      let margin: Float = arm == 5 ? 2.5 : 0.2
+      let logits = (arm == 4 ? classes : predictions).flatMap { index -> [Float] in [0, index == 1 ? margin : -margin] }
+      study.records[arm].result?.predictions = predictions
+      study.records[arm].result?.logits = ClassLogits(logits, classCount: 2)
+      study.records[arm].result?.predictionMetrics = ClassifierPredictions(
+        classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: logits
+      ).map { PredictionMetrics($0, format: format) }
+    }
+    let report = study.report()
+    #expect(report.choice?.arm == chosen && report.choice?.reason == .better && report.advisedArms == [chosen])
+    report.checkFirstScreen()
   }
 }

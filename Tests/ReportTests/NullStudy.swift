@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Documents
 import Foundation
 import Images
 import Randomness
@@ -24,6 +25,7 @@ struct NullStudy {
     let isForValidation: Bool
 
     let hasMask: Bool
+    let group: Int
     var features: [Double]
   }
 
@@ -38,22 +40,19 @@ struct NullStudy {
   private var records: [TrialRecord] = []
   private var externalLogits: [String: ClassLogits] = [:]
 
-  /// - Parameter effect: how much the background or the second arm's features say about the class, in a design that
-  ///   can show it; `nil` for none, in any design.
-  init(_ kind: NullDesign.Kind, seed: Int, effect: Double? = nil, inAllLabels: Bool = false) {
-    var random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "\(kind)"))
-    var design = NullDesign(kind, &random)
-    while effect != nil, !design.canShowEffect {
-      design = NullDesign(kind, &random)
-    }
+  /// - Parameter effect: how much the background, or else the second arm's features, say about the class.
+  init(_ design: NullDesign, seed: Int, effect: Double = 0, inAllLabels: Bool = false) {
     self.design = design
-    self.random = random
+    random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "study"))
     for (part, counts) in design.patientCounts.enumerated() {
       addPatients(counts, to: part)
     }
     addPatients(design.externalCounts, to: nil)
     study.experiments = (0..<design.labelCount).map(experiment)
-    if kind == .tunedArms { study.experiments[0].finalTrials = 5 }
+    let imagesByLabel = Dictionary(
+      uniqueKeysWithValues: study.experiments.map(\.name).map { ($0, $0 == "scans0" ? images : imagesOfAnotherLabel()) }
+    )
+    if design.training == .searchWithFinalTrials { study.experiments[0].finalTrials = 5 }
     var seen: [Int: [Image]] = [:]
     let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
     var queue = study.trials(takingLearningRatesInTurn: rates)
@@ -64,7 +63,9 @@ struct NullStudy {
       if trial.replicate == 0 { seen = [:] }
       let hasEffect =
         design.testsReliance || (trial.arm.name == "arm1" && (inAllLabels || trial.experiment.name == "scans0"))
-      seen[network] = seen[network] ?? imagesOfAnotherNetwork(effect: hasEffect ? effect ?? 0 : 0)
+      seen[network] =
+        seen[network]
+        ?? seenByAnotherNetwork(imagesByLabel[trial.experiment.name] ?? [], effect: hasEffect ? effect : 0)
       let result = train(trial, on: seen[network] ?? [])
       records.append(TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1))
       guard !trial.isFinal, queue.first?.armID != trial.armID,
@@ -96,7 +97,7 @@ struct NullStudy {
     test.add(stored, of: study.experiments[0], records: records)
     return StudyReport(
       study: study, studyText: "", records: records, images: [], examples: [],
-      datasets: study.experiments.map { DatasetRecord(experiment: $0.name, folds: folds) },
+      datasets: study.experiments.map { record(of: $0, folds: folds) },
       externalTests: others.isEmpty ? [] : [test],
       versions: SyntheticStudy.versions, expectsMoreResults: true)
   }
@@ -107,45 +108,60 @@ struct NullStudy {
     (0..<Self.featureCount).map { _ in random.normal() / 2.squareRoot() }
   }
 
+  /// Returns the noise of an image, given that of its patient.
+  private mutating func noise(around patient: [Double]) -> [Double] {
+    let correlation = design.correlation
+    return zip(patient, noise()).map { correlation.squareRoot() * $0 + (1 - correlation).squareRoot() * $1 }
+  }
+
   private mutating func addPatients(_ counts: [Int], to part: Int?) {
     for (classIndex, count) in counts.enumerated() {
       for number in 0..<count {
+        let patient = (images.last?.patient ?? -1) + 1
         let hasMask = random.uniform() < design.maskFraction
-        var features = noise()
-        features[classIndex % Self.objectFeatureCount] += design.signal / 2.squareRoot() * (hasMask ? 0.6 : 1)
-        let image = Image(
-          patient: (images.last?.patient ?? -1) + 1, classIndex: classIndex, part: part,
-          isForValidation: number % 5 == 1,
-          hasMask: hasMask, features: features)
-        let count = 1 + random.uniform(below: design.maxImagesPerPatient)
-        images +=
-          design.kind == .tilesOfSlides ? tiles(of: image, count: count + 5) : Array(repeating: image, count: count)
+        let group = (classIndex + (random.uniform() < design.groupAgreement ?? 1 ? 0 : 1)) % 2
+        let common = noise()
+        for index in 0...random.uniform(below: design.maxImagesPerPatient) + (design.hasTiles ? 1 : 0) {
+          let features = noise(around: common)
+          images.append(
+            Image(
+              patient: patient, classIndex: design.hasTiles ? index % 2 : classIndex, part: part,
+              isForValidation: number % 5 == 1, hasMask: hasMask, group: group, features: features))
+        }
       }
     }
   }
 
-  /// Returns images of both classes, which have a part of their noise in common.
-  private mutating func tiles(of slide: Image, count: Int) -> [Image] {
-    let common = noise()
-    return (0..<count).map { number in
-      var tile = slide
-      tile.classIndex = number % 2
-      tile.features = zip(common, noise()).map(+)
-      tile.features[tile.classIndex] += design.signal
-      return tile
+  /// Returns the images with the classes shuffled among the patients of each part, unless the labels overlap.
+  private mutating func imagesOfAnotherLabel() -> [Image] {
+    guard !design.hasTiles, random.uniform() >= design.labelOverlap else { return images }
+    var classes: [Int: Int] = [:]
+    let parts = Dictionary(grouping: images.uniqued(by: \.patient)) { [design] in
+      2 * ($0.part ?? -1) + (design.hasSites && $0.isForValidation ? 1 : 0)
+    }
+    for patients in parts.valuesInKeyOrder {
+      for (image, other) in zip(patients, random.permutation(of: patients.count)) {
+        classes[image.patient] = patients[other].classIndex
+      }
+    }
+    return images.map { original in
+      var image = original
+      image.classIndex = classes[image.patient] ?? 0
+      return image
     }
   }
 
-  /// Half of the variance of the features is the same in all networks. The images of a patient are very much alike.
-  private mutating func imagesOfAnotherNetwork(effect: Double) -> [Image] {
+  /// Half of the variance of the features is the same in all networks.
+  private mutating func seenByAnotherNetwork(_ images: [Image], effect: Double) -> [Image] {
     // Larger studies get smaller effects, so that all have about the same power.
     let size = effect * pow(20 / design.balancedCount, 0.4)
     let affected = (design.testsReliance ? Self.objectFeatureCount : 0)..<Self.featureCount
-    let ownNoise = design.kind == .tilesOfSlides ? 0.7 : 0.2
-    let byPatient = images.map { _ in noise() }
+    let byPatient = (0...(images.last?.patient ?? 0)).map { _ in noise() }
     return images.map { image in
       var seen = image
-      seen.features = zip(image.features, byPatient[image.patient]).map { $0 + $1 + ownNoise * random.normal() }
+      seen.features = zip(image.features, noise(around: byPatient[image.patient])).map(+)
+      seen.features[image.classIndex % Self.objectFeatureCount] +=
+        design.signal / 2.squareRoot() * (image.hasMask ? 0.6 : 1)
       for (number, index) in affected.enumerated() {
         // Each class has its own pattern of signs, which is the opposite of its neighbor's.
         let sign = (image.classIndex + ((image.classIndex / 2) >> (number % 5))).isMultiple(of: 2) ? 1.0 : -1
@@ -157,13 +173,32 @@ struct NullStudy {
 
   private func list(_ images: [Image]) -> TestImages {
     let patients = design.maxImagesPerPatient > 1 ? images.map(\.patient) : []
-    return TestImages(
-      files: images.indices.map { "\($0).png" }, patients: patients, patientNames: patients.map { "\($0)" })
+    var list = TestImages(
+      files: images.enumerated().map { "\($1.patient)-\($0).png" }, patients: patients,
+      patientNames: patients.map { "\($0)" })
+    guard design.groupAgreement != nil else { return list }
+    list.columns = [groupColumn(of: images)]
+    list.groups = list.columns[0].texts
+    return list
+  }
+
+  private func groupColumn(of images: [Image]) -> ImageColumn {
+    ImageColumn(name: "scanner", kind: .group, values: ["A", "B"], indices: images.map(\.group))
+  }
+
+  private func record(of experiment: Experiment, folds: [TestImages]) -> DatasetRecord {
+    var record = DatasetRecord(experiment: experiment.name, folds: folds)
+    guard design.groupAgreement != nil else { return record }
+    let column = ScreenedColumn(
+      groupColumn(of: images), classes: images.map(\.classIndex), classCount: design.classCount,
+      patients: images.map(\.patient), isAssociated: true)
+    record.screening = ColumnScreening(columns: [column], group: column.name)
+    return record
   }
 
   private func split(_ images: [Image], fold: Int) -> (training: [Image], validation: [Image], test: [Image]) {
     func validates(_ image: Image) -> Bool {
-      design.kind == .sites ? image.isForValidation : image.part == (fold + 1) % design.patientCounts.count
+      design.hasSites ? image.isForValidation : image.part == (fold + 1) % design.patientCounts.count
     }
 
     let others = images.filter { $0.part != nil && $0.part != fold }
@@ -176,20 +211,20 @@ struct NullStudy {
     }
     let format = ImageFormat(
       height: 32, width: 32, classes: (0..<design.classCount).map { "class\($0)" },
-      segments: design.kind == .fewMasks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
+      segments: design.edit == .masks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
     var dataset = CustomDataset(
       settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1, format: format, counts: counts[0],
       digest: "")
     dataset.foldCounts = design.hasFolds ? counts : nil
-    dataset.settings.folds = design.foldCount.map { design.kind == .sites ? .sites : .random($0) }
+    dataset.settings.folds = design.foldCount.map { design.hasSites ? .sites : .random($0) }
     dataset.hasRareClasses = Set(design.patientCounts[0]).count > 1
-    if design.kind == .labels {
+    if design.labelCount > 1 {
       dataset.settings.label = "\(label)"
       dataset.labelSet = LabelSet(name: "scans", labels: (0..<design.labelCount).map(String.init), omitted: [])
     }
     let arms = (0..<design.armCount).map { number in
       var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
-      if design.kind != .seedsOfManyArms, design.kind != .tunedArms { arm.optimizer = .lbfgs }
+      if design.training == .linearProbe || design.training == .search { arm.optimizer = .lbfgs }
       return arm
     }
     return Experiment(
@@ -237,7 +272,7 @@ struct NullStudy {
       result.robustness = Robustness(.measured(exchanged.accuracy))
       result.robustness?.outcomes = [.robustAccuracy: exchanged.images]
     }
-    if design.kind == .swapTest {
+    if design.edit == .swap {
       let both = [true, false].map { outcomes(of: Array(test.indices), inBackgroundsOfOwnClass: $0).images }
       result.swap = .tested(control: both[0], swapped: both[1])
     }

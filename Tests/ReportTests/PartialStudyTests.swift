@@ -1,4 +1,5 @@
 import Attribution
+import Conclusions
 import Report
 import Studies
 import StudyTestKit
@@ -13,15 +14,20 @@ import TrialResults
     return html
   }
 
+  /// Returns the report, whose page must be well-formed.
+  private func report(_ study: SyntheticStudy) throws -> StudyReport {
+    let report = study.report()
+    _ = try report.pageText()
+    return report
+  }
+
   @Test func `study without records`() throws {
     var study = SyntheticStudy(trials: [3, 2])
     study.records = []
     study.images = []
     study.examples = []
-    let html = try html(study)
-    #expect(html.contains("10 of 10 trials pending"))
-    #expect(html.contains("No data yet."))
-    #expect(html.contains("“heatmap” has no models to compare: 3 pending."))
+    let report = try report(study)
+    #expect(report.findingKinds == [.incomplete] && report.analysis.counts.pending == 10 && report.choices.isEmpty)
   }
 
   /// Coordinators reject such results, but a report must not depend on that.
@@ -51,7 +57,9 @@ import TrialResults
       study.records[index].state = .pending
       study.records[index].result = nil
     }
-    #expect(try html(study).contains("12 of 24 trials pending"))
+    let report = try report(study)
+    #expect(report.analysis.counts.pending == 12 && report.nextStep == .resume)
+    #expect(report.comparisons.allSatisfy { $0.verdict == .undecided(.pending) })
   }
 
   @Test func `subset of a study`() throws {
@@ -75,22 +83,12 @@ import TrialResults
       study.records[index].state = .diverged
       study.records[index].result?.test = nil
     }
-    let html = try html(study)
-    #expect(html.contains("6 of 6 trials of arm heatmap excluded (6 diverged). The arm is not compared."))
-    let reason = "“heatmap” has no models to compare: 6 diverged."
-    #expect(html.contains(reason))
-    let summary = String(decoding: try study.report().summaryJSON(), as: UTF8.self)
-    #expect(summary.contains("\"comparisons\" : []") || summary.contains("\"comparisons\" : [\n\n  ]"))
-    #expect(summary.contains(reason))
+    let report = try report(study)
+    #expect(report.verdicts == [.undecided(.noValues)] && report.warningKinds == [.incomplete])
   }
 
   @Test func `study with one arm`() throws {
-    let html = try html(SyntheticStudy(trials: [5], armNames: ["cce"]))
-    #expect(
-      html.contains(
-        "The model partly relies on the body around the heart: accuracy falls from 99\u{A0}%"
-      ))
-    #expect(!html.contains("No comparisons are planned."))
+    #expect(try report(SyntheticStudy(trials: [5], armNames: ["cce"])).findingKinds == [.shortcut, .result])
   }
 
   @Test func `every trial diverged`() throws {
@@ -101,21 +99,13 @@ import TrialResults
       study.records[index].result?.test = nil
       study.records[index].result?.testByClass = [:]
     }
-    let html = try html(study)
-    #expect(html.contains("All trials are excluded: 6 diverged."))
+    let report = try report(study)
+    #expect(report.conclusions[0].findings == [.noModels(trials: report.analysis.counts)] && report.choice == nil)
   }
 
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
-    var study = SyntheticStudy(trials: [count])
-    // On more images, the better model would be chosen, however few there are.
-    for index in study.records.indices {
-      study.records[index].result?.test?.imageCount = 8
-    }
-    let report = study.report()
-    #expect(
-      report.findings.sentences.last?.hasPrefix("Undecided: “heatmap” leads “cce” by ") == true, "\(report.title)")
-    #expect(try report.mainVerdict().arms.map(\.needs) == ["about 7 models per arm"])
+    #expect(SyntheticStudy(trials: [count]).report().verdicts == [.undecided(.fewModels)])
   }
 
   @Test func `undefined metric is reported`() throws {
@@ -126,10 +116,8 @@ import TrialResults
     for index in study.records.indices {
       study.records[index].result?.test?[.gradcam]?.means[.onMarker] = nil
     }
-    let html = try html(study)
-    #expect(
-      html.contains("Experiment marker: gradcam_on_marker is undefined for all included models."))
-    #expect(!html.contains("Experiment size: gradcam_on_marker is undefined"))
+    let undefined = try report(study).comparisons.filter { $0.verdict == .undecided(.noValues) }
+    #expect(undefined.map(\.experiment) == ["marker"] && undefined.map(\.metric) == [.gradcamOnMarker])
   }
 
   @Test func `non-finite and equal values`() throws {
@@ -144,7 +132,7 @@ import TrialResults
       ]
     }
     let html = try html(study)
-    #expect(html.contains("Keep “cce”: “heatmap” is "))
+    #expect(study.report().differences[0].difference == 0)
     #expect(!html.contains("\"nan\"") && !html.contains("\"inf\""))
   }
 
@@ -158,20 +146,13 @@ import TrialResults
     var study = SyntheticStudy(trials: [4, 4])
     study.records[1].state = .unreadable
     study.records[1].result = nil
-    let html = try html(study)
-    let line =
-      "1 trial excluded because the stored results cannot be read: size-cce-01."
-    #expect(html.contains(line) && study.report().warnings.contains(line))
-    #expect(html.contains("16 trials in 2 experiments, 14 included, 1 below the accuracy threshold, 1 unreadable"))
-    #expect(!html.contains("The study is unfinished"))
+    let report = try report(study)
+    #expect(report.analysis.counts.unreadable == 1 && report.analysis.counts.pending == 0)
+    #expect(report.missingTrials.contains { $0.contains("size-cce-01") })
 
     // It doesn't count as a failure of its arm.
-    func exclusionCount(_ html: String) -> Int {
-      html.matches(of: /1 of 4 trials of arm cce excluded/).count
-    }
-
     study.records[1].state = .failed
-    #expect(try exclusionCount(self.html(study)) > exclusionCount(html))
+    #expect([report, study.report()].map { $0.experiment.arms[0].counts.excluded } == [0, 1])
   }
 
   /// The threshold includes the models that rely on a shortcut and excludes those that don't.
@@ -183,23 +164,9 @@ import TrialResults
       study.records[index].result?.epochs[4].setValidationAccuracy(isMitigated ? 0.93 : 0.96)
       study.records[index].result?.test?.accuracy = isMitigated ? 0.78 : 0.41
     }
-    let warning =
-      """
-      Experiment size: models excluded due to low accuracy: 4 of 4 in arm heatmap (required: validation accuracy of at \
-      least 95\u{A0}%).
-      """
-    let caveat =
-      """
-      The excluded models have a higher test accuracy than the others, 78.0\u{A0}% against 41.0\u{A0}%. The \
-      included models may rely on a shortcut that the validation images share.
-      """
-    #expect(study.report().caveats.contains(caveat) && study.report().warnings == [warning])
-    #expect(try html(study).contains(caveat))
-    // The excluded models also have the lower test accuracy.
-    for index in study.records.indices {
-      study.records[index].result?.test?.accuracy = index < 4 ? 0.9 : 0.5
-    }
-    #expect(study.report().warnings == [warning])
+    let report = try report(study)
+    #expect(report.warningKinds.contains(.incomplete) && report.missingTrials.count == 1)
+    #expect(report.verdicts == [.undecided(.noValues)])
   }
 }
 
@@ -237,12 +204,5 @@ import TrialResults
       study.study.experiments[index].arms[0].targetLayers = ["pool5"]
     }
     #expect(try study.report().html().contains("heatmaps have only 3 x 4 \(warning)"))
-  }
-
-  @Test func `several arms have a table of means and standard deviations`() throws {
-    let study = SyntheticStudy(trials: [4], armNames: ["cce", "heatmap", "other"])
-    let html = try study.report().html()
-    #expect(html.contains("mean and standard deviation over the included models"))
-    #expect(html.contains("\u{A0}% ± "))
   }
 }

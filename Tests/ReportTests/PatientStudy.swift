@@ -8,6 +8,7 @@ import Search
 import Statistics
 import Studies
 import StudyTestKit
+import Testing
 import TrialResults
 
 /// A study on the user's own images, with generated predictions for each test image and without training.
@@ -113,11 +114,24 @@ struct PatientStudy {
     let byFold = datasets[0].folds.map { $0.patientNames.map { Int($0) ?? 0 } }
     for (fold, patients) in byFold.enumerated() {
       datasets[0].folds[fold].columns.append(column(of: patients))
+      if isGroup { datasets[0].folds[fold].groups = column(of: patients).texts }
     }
     let all = Array(byFold.joined())
     datasets[0].screening.columns.append(
       ScreenedColumn(column(of: all), classes: all.map { $0 % 2 }, classCount: 2, patients: all, isAssociated: true))
     if isGroup { datasets[0].screening.group = name }
+  }
+
+  /// Gives the results to as many other arms.
+  /// - Parameter fields: those of a study file that define the arms.
+  mutating func replaceArms(by fields: String) throws {
+    let experiment = "{name: e, scenario: size, images: {training: 8, validation: 4, test: 4}}"
+    let file = try StudyFile(text: "{name: s, \(fields), experiments: [\(experiment)]}", name: "s.yaml")
+    let arms = file.unresolved.experiments[0].arms
+    study.experiments[0].arms = arms
+    for index in records.indices {
+      records[index].trial.arm = arms[index / shape.trials]
+    }
   }
 
   /// A patient's class is the last bit of the number in the name.
@@ -239,41 +253,29 @@ struct PatientStudy {
   }
 }
 
-/// The verdicts in `summary.json`.
-struct VerdictFile: Decodable {
-  struct Verdict: Decodable {
-    let metric: String
-    let reference: String
-    let referenceValue: Double?
-    let margin: Double
-    let arms: [Row]
-  }
-
-  struct Row: Decodable {
-    let arm: String
-    let value: Double?
-    let difference: Double?
-    let lower: Double?
-    let upper: Double?
-    let outcome: String
-    let needs: String?
-  }
-
-  let verdicts: [Verdict]
-}
-
 extension StudyReport {
-  func mainVerdict() throws -> VerdictFile.Verdict {
-    let decoder = JSONDecoder()
-    decoder.keyDecodingStrategy = .convertFromSnakeCase
-    return try decoder.decode(VerdictFile.self, from: summaryJSON()).verdicts[0]
-  }
-
-  /// The findings with plain spaces.
-  var title: String { finding.replacing("\u{A0}", with: " ") }
-
-  /// The summary for a terminal, with a line for each sentence or command, however long it is.
-  func unwrappedSummary(directory: String? = nil) -> [String] {
-    summary(directory: directory).joined(separator: "\n").replacing("\n  ", with: " ").components(separatedBy: "\n")
+  /// Creates the report of a study whose labels “A”, “B” and so on have the results of some studies of the same shape.
+  init(labels: [PatientStudy]) throws {
+    let names = "ABCDEFG".prefix(labels.count).map(String.init)
+    var study = Study(name: "scans", seed: 1, experiments: [])
+    var datasets: [DatasetRecord] = []
+    for (name, label) in zip(names, labels) {
+      var experiment = label.study.experiments[0]
+      var dataset = try #require(experiment.source.customDataset)
+      dataset.settings.label = name
+      dataset.labelSet = LabelSet(name: "scans", labels: names, omitted: [])
+      dataset.format.classes = ["no \(name)", name]
+      experiment.name = "scans-\(name)"
+      experiment.source = .custom(dataset)
+      study.experiments.append(experiment)
+      var record = DatasetRecord(experiment: experiment.name, folds: label.datasets[0].folds)
+      record.screening = label.datasets[0].screening
+      datasets.append(record)
+    }
+    var records = labels.flatMap(\.records)
+    for (index, trial) in zip(records.indices, study.trials()) {
+      records[index].trial = trial
+    }
+    self.init(of: study, records: records, datasets: datasets)
   }
 }

@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Studies
@@ -29,44 +30,37 @@ import Testing
       versions: SyntheticStudy.versions)
   }
 
-  private func comparisons(_ report: StudyReport) throws -> [[String: Any]] {
-    let summary = try #require(JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
-    return try #require(summary["comparisons"] as? [[String: Any]])
-  }
-
-  private func adjustedValues(_ report: StudyReport) throws -> [Double?] {
-    try comparisons(report).map { $0["p_holm"] as? Double }
-  }
+  private func adjustedValues(_ report: StudyReport) -> [Double?] { report.comparisons.map(\.adjustedP) }
 
   @Test func `exploratory comparisons do not weaken planned ones, and are corrected for all`() throws {
     let edited = report(metrics, planned: Array(metrics.prefix(1)))
-    #expect(try comparisons(edited).map { $0["is_exploratory"] as? Bool } == [false, true, true])
-    let values = try adjustedValues(edited)
-    #expect(try values.prefix(1) == adjustedValues(report(Array(metrics.prefix(1)))).prefix(1))
-    #expect(try values.dropFirst() == adjustedValues(report(metrics)).dropFirst())
+    #expect(edited.comparisons.map(\.role) == [.primary, .exploratory, .exploratory])
+    let values = adjustedValues(edited)
+    #expect(values.prefix(1) == adjustedValues(report(Array(metrics.prefix(1)))).prefix(1))
+    #expect(values.dropFirst() == adjustedValues(report(metrics)).dropFirst())
     let html = try edited.html()
     #expect(html.contains("2 comparisons added when the results were known: gradcam_inside of heatmap vs. cce"))
     #expect(html.contains("on 2026-01-01"))
-    #expect(edited.caveats.allSatisfy { !$0.contains("main comparison") })
+    #expect(!edited.warningKinds.contains(.optimistic))
   }
 
   @Test func `removed comparison still counts in the correction`() throws {
     let edited = report(Array(metrics.prefix(1)), planned: metrics)
-    let comparison = try #require(try comparisons(edited).first)
-    let p = try #require(comparison["p"] as? Double)
-    let adjusted = try #require(comparison["p_holm"] as? Double)
+    let comparison = try #require(edited.comparisons.first)
+    let p = try #require(comparison.test?.p)
+    let adjusted = try #require(comparison.adjustedP)
     #expect(abs(adjusted - min(3 * p, 1)) <= 1e-12 * adjusted)
     #expect(try edited.html().contains("2 comparisons removed when the results were known: gradcam_inside of heatmap"))
   }
 
-  @Test func `main finding about an exploratory comparison has a caveat`() {
+  @Test func `main finding about an exploratory comparison has a warning`() {
     let edited = report([.gradcamInside], planned: [.testAccuracy])
-    #expect(edited.caveats.contains { $0.hasPrefix("The main comparison was added when its result was known.") })
+    #expect(edited.warningKinds.contains(.optimistic))
   }
 
   @Test func `unchanged plan is not mentioned`() throws {
     let edited = report(metrics, planned: metrics)
-    #expect(try adjustedValues(edited) == adjustedValues(report(metrics)))
+    #expect(adjustedValues(edited) == adjustedValues(report(metrics)))
     #expect(try !edited.html().contains("when the results were known"))
   }
 }

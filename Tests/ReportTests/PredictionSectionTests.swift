@@ -11,8 +11,8 @@ import TrialResults
 /// Metrics of predictions and confusion matrices in the report and in `summary.json`.
 @Suite struct PredictionSectionTests {
   /// A study with predictions for 40 images of some classes, of which a tenth is wrong.
-  private func study(classes: Int, trials: Int = 3) -> SyntheticStudy {
-    var study = SyntheticStudy(trials: [trials])
+  private func study(classes: Int) -> SyntheticStudy {
+    var study = SyntheticStudy(trials: [3])
     let names = (1...classes).map { "class \($0)" }
     let format = ImageFormat(height: 128, width: 128, classes: names, segments: [])
     let dataset = CustomDataset(
@@ -37,14 +37,15 @@ import TrialResults
 
   @Test func `report has tables by arm and class`() throws {
     let text = try #require(ReportTests.Reader.read(study(classes: 3).report().html())).text
-    for part in ["Classification metrics", "AUROC", "87.5\u{A0}%", "class and arm", "81.2\u{A0}%"] {
+    for part in ["AUROC", "87.5\u{A0}%", "81.2\u{A0}%"] {
       #expect(text.contains(part), "\(part)")
     }
   }
 
   @Test func `single model has the interval over the images`() throws {
-    let text = try #require(ReportTests.Reader.read(study(classes: 2, trials: 1).report().html())).text
-    #expect(text.contains("72.0\u{A0}% to 98.0\u{A0}%"))
+    let report = PatientStudy(.init(skills: [1.5], trials: 1, patientCount: 40)).report()
+    let interval = try #require(report.task.estimate(of: "arm0", by: Metric(.auroc))?.interval)
+    #expect((0.1...0.4).contains(interval.upper - interval.lower))
   }
 
   @Test(arguments: [(2, "predicted classes"), (10, "predicted classes"), (20, "most frequent wrong")])
@@ -97,8 +98,8 @@ import TrialResults
     #expect(named == ["image1.png", "image0.png"])
   }
 
-  @Test func `results without predictions have no section`() throws {
+  @Test func `results without predictions have no confusion matrix`() throws {
     let text = try #require(ReportTests.Reader.read(SyntheticStudy(trials: [3]).report().html())).text
-    #expect(!text.contains("Classification metrics"))
+    #expect(!text.contains("Confusion matrix"))
   }
 }

@@ -40,21 +40,21 @@ import Testing
     let html = try SyntheticStudy().report().html()
     let page = try #require(Reader.read(html))
     for heading in [
-      "Other experiments", "Images and shortcuts", "Statistical evidence", "Figures: experiment size",
+      "Other experiments", "Tests for shortcuts", "Comparisons and the chosen model", "All metrics",
+      "Figures: experiment size",
       "Figures: experiment marker", "Study design",
       "Excluded trials", "Methods and references", "Reproducibility", "Study file",
     ] {
       #expect(page.text.contains(heading), "\(heading)")
     }
-    // The main finding; for both experiments heatmaps, gallery, distributions, learning rates, training,
+    // For both experiments heatmaps, gallery, distributions, learning rates, training,
     // gradient norms and example images; and the marker interventions of the second. Both arms are equally accurate,
     // so that there is no trade-off.
-    #expect(page.elements.count { $0 == "figure" } == 16)
-    #expect(page.elements.count { $0 == "figcaption" } == 16)
+    #expect(page.elements.count { $0 == "figure" } == 15)
+    #expect(page.elements.count { $0 == "figcaption" } == 15)
     #expect(page.text.contains("10\u{A0}% warm-up, cosine decay"))
     #expect(page.text.contains("worker exited with signal 9"))
     #expect(page.text.contains("the loss is not finite in epoch 2, step 31"))
-    #expect(page.text.contains("it raises accuracy with a misleading shortcut from 68\u{A0}% to 96\u{A0}%"))
   }
 
   @Test func `page is self-contained and has no scripts`() throws {
@@ -106,7 +106,7 @@ import Testing
       #expect(!rows.isEmpty && rows.allSatisfy { $0.hasPrefix("<th scope=\"row\"") })
     }
     let identifiers = page.attributes.filter { $0.name == "id" }.map(\.value)
-    #expect(identifiers.contains("evidence") && Set(identifiers).count == identifiers.count)
+    #expect(identifiers.contains("comparisons") && Set(identifiers).count == identifiers.count)
   }
 
   @Test func `page over the size limit omits images and says so`() throws {

@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Statistics
@@ -14,26 +15,6 @@ import TrialResults
     }
 
     let arms: [Arm]
-    let comparisons: [Entry]
-  }
-
-  /// An item of `comparisons`.
-  private struct Entry: Decodable, Equatable {
-    let metric: String
-    let referenceMean: Double
-    let armMean: Double
-    let difference: Double
-    let differenceLower: Double?
-    let p: Double
-    let pHolm: Double
-
-    enum CodingKeys: String, CodingKey {
-      case metric, difference, p
-      case referenceMean = "reference_mean"
-      case armMean = "arm_mean"
-      case differenceLower = "difference_lower"
-      case pHolm = "p_holm"
-    }
   }
 
   /// A study of a demo dataset in which the arm “mitigated” has a mean robust accuracy of 21 %, and a median of 6 %.
@@ -54,17 +35,10 @@ import TrialResults
     try JSONDecoder().decode(SummaryFile.self, from: report.summaryJSON())
   }
 
-  private func text(_ report: StudyReport) throws -> String {
-    try #require(ReportTests.Reader.read(report.html())).text.replacing("\u{A0}", with: " ")
-  }
-
-  @Test func `skewed values have their mean in headline, caveat, tables and figures`() throws {
+  @Test func `skewed values have their mean in finding, tables and figures`() throws {
     let report = Self.skewedStudy().report()
-    #expect(report.title.hasSuffix("from 0 % to 21 %."), "\(report.title)")
-    let caveats = report.caveats.map { $0.replacing("\u{A0}", with: " ") }
-    #expect(caveats.contains { $0.contains("to 21 % if it indicates a wrong class") }, "\(caveats)")
-    #expect(report.unwrappedSummary().contains { $0.hasPrefix("mitigated") && $0.contains(" 21.0 %") })
-    let page = try text(report)
+    #expect(report.firstScreen.table.rows[2][1] == "21.0\u{A0}%" && report.finding.contains("21.0\u{A0}%"))
+    let page = try report.pageText()
     #expect(page.contains("20 models, mean 21.0 %"))
     // Only single models and quartiles have the value of the median.
     #expect(page.replacing("[6.0 %", with: "").replacing(/-\d+: 6\.0 %/, with: "").contains(/[^\d]6\.0 %/) == false)
@@ -77,13 +51,11 @@ import TrialResults
     let guided: [FindingsTests.Model?] = [nil] + (1..<10).map { _ in FindingsTests.Model(fraction: 0.95) }
     let report = FindingsTests.study(control.map { FindingsTests.Model(fraction: $0) }, guided).report()
     // The mean of the models that have a partner is 20.5 %.
-    #expect(report.title.hasSuffix("from 27 % to 95 %."), "\(report.title)")
     let file = try summary(report)
-    let mean = file.comparisons[0].referenceMean
+    let mean = try #require(report.differences[0].referenceMean)
     #expect(abs(mean - 0.2745) < 1e-12)
-    #expect(try report.mainVerdict().referenceValue == mean)
     #expect(file.arms[0].means["hirescam_inside"]?["mean"] == mean)
-    #expect(try report.html().contains("Differences use only the replicates that both arms have."))
+    #expect(report.firstScreen.table.caption.contains("that both arms have"))
   }
 
   @Test func `repeated fold counts once in every mean`() throws {
@@ -94,18 +66,17 @@ import TrialResults
     let expected: Double = (firstFold + values[1] + values[2]) / 3
     let report = study.report()
     let file = try summary(report)
-    let comparison = try #require(file.comparisons.first { $0.metric == "auroc" })
-    #expect(abs(comparison.referenceMean - expected) < 1e-12)
-    #expect(abs(comparison.armMean - comparison.referenceMean - comparison.difference) < 1e-12)
-    #expect(file.arms[0].means["auroc"]?["mean"] == comparison.referenceMean)
+    let comparison = report.task.verdicts[0]
+    let mean = try #require(comparison.referenceMean)
+    #expect(abs(mean - expected) < 1e-12 && file.arms[0].means["auroc"]?["mean"] == mean)
+    #expect(abs(try #require(comparison.armMean) - mean - comparison.gain) < 1e-12)
   }
 
   @Test func `comparisons by a metric are those of the report, with its correction`() throws {
     let reports = [SyntheticStudy(trials: [12, 12]).report(), PatientStudy(.init(foldCount: 5)).report()]
     for (report, metric) in zip(reports, [Metric.hirescamInside, Metric(.auroc)]) {
-      let planned = try summary(report).comparisons.filter { $0.metric == metric.name }
-      let json = try JSONEncoder().encode(MetricComparisons(report, by: [metric]))
-      let compared = try JSONDecoder().decode([Entry].self, from: json)
+      let planned = report.comparisons.filter { $0.metric == metric }.map(Difference.init)
+      let compared = MetricComparisons(report, by: [metric]).results
       #expect(!planned.isEmpty && compared == planned)
     }
   }
@@ -113,18 +84,18 @@ import TrialResults
   @Test func `unplanned metric gets the report's test, corrected for all comparisons`() throws {
     var study = SyntheticStudy(trials: [12])
     let result = try #require(MetricComparisons(study.report(), by: [.gradcamInside]).results.first)
-    let p = try #require(result.effect?.p)
+    let p = try #require(result.p)
     // The study has three default comparisons.
-    #expect(!result.isPlanned && result.adjustedP == min(4 * p, 1))
+    #expect(result.role == .secondary && result.pHolm == min(4 * p, 1))
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "cce", arm: "heatmap")]
-    let planned = try summary(study.report()).comparisons[0]
-    #expect(planned.p == p && planned.difference == result.effect?.difference.value)
+    let planned = study.report().differences[0]
+    #expect(planned.p == p && planned.difference == result.difference)
   }
 
   @Test func `experiment without the metric is named`() {
     let comparisons = MetricComparisons(SyntheticStudy(trials: [4, 4]).report(), by: [Metric(.accuracyMarkerSwapped)])
-    #expect(comparisons.results.map(\.experiment.name) == ["marker"])
-    #expect(comparisons.warnings.contains { $0.hasPrefix("Experiment size: heatmap is not compared with cce. ") })
+    #expect(comparisons.results.map(\.experiment) == ["marker"])
+    #expect(comparisons.warnings.contains { $0.hasPrefix("Experiment size,") })
     let single = MetricComparisons(SyntheticStudy(trials: [2], armNames: ["cce"]).report(), by: [.testAccuracy])
     #expect(single.warnings == ["Experiment size is not compared: it has only one arm."])
   }

@@ -6,7 +6,7 @@ import StudyTestKit
 import Testing
 import TrialResults
 
-/// The first sentence about a search agrees with the model that `export` and `predict` use.
+/// The finding about a search agrees with the model that `export` and `predict` use.
 struct SearchVerdictTests {
   /// Returns the report of a search on four classes.
   /// - Parameters:
@@ -43,43 +43,42 @@ struct SearchVerdictTests {
   }
 
   private func hasMixedObjectives(_ report: StudyReport) -> Bool {
-    report.caveats.contains { $0.hasPrefix("The search of “a” may have missed the best settings") }
+    report.warningKinds.contains(.mixed)
   }
 
   private static let range = "lr_schedule: constant\nlearning_rate: {low: 1e-5, high: 1e-1}"
 
   @Test func `search with one arm gives the test result of its winner, not the mean or the maximum`() throws {
     let report = try report(Self.range, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
-    #expect(report.title.hasPrefix("In the best configuration, test accuracy is 75.0 %"), "\(report.title)")
+    #expect(report.task.estimate(of: "a", by: .testAccuracy)?.value == 0.75 && report.findingKinds == [.result])
   }
 
   @Test func `search is guessing only if its winner is too`() throws {
     let others = [(validation: 0.25, test: 0.125), (0.25, 0.125), (0.25, 0.125)]
-    #expect(try report(Self.range, others + [(0.5, 0.625)]).title.hasPrefix("In the best configuration, "))
-    #expect(try report(Self.range, others + [(0.5, 0.25)]).title.contains("not clearly better than guessing"))
+    #expect(try report(Self.range, others + [(0.5, 0.625)]).findingKinds == [.result])
+    #expect(try report(Self.range, others + [(0.5, 0.25)]).findingKinds == [.chance, .result])
   }
 
-  @Test(arguments: [(0.75, "Use “a-sgd”, the best in validation: "), (0.25, "Keep “a-adamw”: ")])
-  func `undecided list names the value that has won on validation images`(validation: Double, start: String) throws {
+  @Test(arguments: [(0.75, "a-sgd"), (0.25, "a-adamw")])
+  func `undecided list names the value that has won on validation images`(validation: Double, chosen: String) throws {
     let adamw = [0.75, 0.875, 0.625, 0.875].map { (validation: 0.5, test: $0) }
     let sgd = [0.875, 0.625, 0.75, 0.75].map { (validation: validation, test: $0) }
-    let title = try report("optimizer: [adamw, sgd]", adamw + sgd).title
-    #expect(title.hasPrefix(start), "\(title)")
+    let report = try report("optimizer: [adamw, sgd]", adamw + sgd)
+    #expect(report.choice?.arm == chosen && report.choice?.reason == .default && report.advisedArms.isEmpty)
   }
 
   @Test func `models that are clearly below chance are called worse than guessing`() {
-    #expect(
-      PatientStudy(.init(skills: [-1.5])).report().title.hasPrefix("The models are worse than guessing: AUROC is 1"))
-    #expect(PatientStudy(.init(skills: [0])).report().title.hasPrefix("The models are not clearly better"))
+    #expect(PatientStudy(.init(skills: [-1.5])).report().findingKinds[0] == .belowChance)
+    #expect(PatientStudy(.init(skills: [0])).report().findingKinds[0] == .chance)
     let improved = PatientStudy(.init(skills: [-3, -1])).report()
-    #expect(improved.title.hasPrefix("Use “arm1”") && improved.caveats[0].hasPrefix("The arm “arm1” is worse than"))
+    #expect(improved.findingKinds[0] == .belowChance && improved.verdicts == [.better] && improved.advisedArms.isEmpty)
   }
 
   @Test func `default arm that has lost models says so, and one without any is replaced`() {
-    let partial = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2])).report().conclusions[0]
-    #expect(partial.choice?.arm == "arm0" && partial.caveats.contains(.missingFolds(count: 2, total: 5)))
-    let choice = PatientStudy(.init(foldCount: 5, failed: Set(0..<5))).report().conclusions[0].choice
-    #expect(choice?.arm == "arm1" && choice?.reason == .validation)
+    let partial = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2])).report()
+    #expect(partial.choice?.arm == "arm0" && partial.warningKinds == [.incomplete, .incomplete])
+    let choice = PatientStudy(.init(foldCount: 5, failed: Set(0..<5))).report().choice
+    #expect(choice?.arm == "arm1" && choice?.reason == .default)
   }
 
   /// Returns searches of three configurations. The first one wins, and has the given skill.
@@ -101,8 +100,8 @@ struct SearchVerdictTests {
   @Test func `searches are compared by their winners`() {
     var study = searches(winners: [4, 2], others: [0, 1.9])
     study.external = []
-    let conclusion = study.report().conclusions[0]
-    #expect(conclusion.choice?.trials == ["scans-arm0-00"] && conclusion.differences.map(\.outcome) == [.worse])
+    let report = study.report()
+    #expect(report.choice?.trials == ["scans-arm0-00"] && report.verdicts == [.worse])
   }
 
   @Test func `reliance of a search is that of its winner`() {
@@ -111,17 +110,18 @@ struct SearchVerdictTests {
     for index in study.records.indices {
       study.records[index].result?.robustness = Robustness(.measured(index == 0 ? 0.99 : 0))
     }
-    #expect(study.report().title.hasPrefix("The model shows no clear reliance"))
+    let report = study.report()
+    #expect(report.shortcuts.isEmpty && Reliance(of: report.experiment.chosenArm)?.drop.after == 0.99)
   }
 
   @Test func `winner of a cross-validation is optimistic, and gets a verdict only on external images`() {
     var study = searches(winners: [4, 1], others: [0, 0], foldCount: 3)
     let external = study.report()
-    #expect(external.conclusions[0].differences.map(\.outcome) == [.worse] && !external.title.contains("optimistic"))
+    #expect(external.verdicts == [.worse] && !external.warningKinds.contains(.optimistic))
     study.external = []
     let report = study.report()
-    #expect(report.conclusions[0].differences.map(\.outcome) == [.undecided(need: .externalTest)])
-    #expect(report.title.contains("optimistic") && !report.comparisons.contains(where: \.isSignificant))
+    #expect(report.verdicts == [.undecided(.optimistic)])
+    #expect(report.warningKinds.contains(.optimistic) && report.comparisons.allSatisfy { $0.verdict.reason != nil })
   }
 
   @Test func `replication compares all models of its searches`() throws {
@@ -129,7 +129,7 @@ struct SearchVerdictTests {
     let fields = ["", "published: [{experiment: e, metric: test_accuracy, p: 0.01, \(groups)}]"]
     let accuracies = [0.25, 0.5, 0.5, 0.75].map { (validation: $0, test: $0) }
     let means = try fields.map {
-      try report("\(Self.range)\noptimizer: [adamw, sgd]\n\($0)", accuracies + accuracies).mainVerdict().referenceValue
+      try report("\(Self.range)\noptimizer: [adamw, sgd]\n\($0)", accuracies + accuracies).differences[0].referenceMean
     }
     #expect(means == [0.75, 0.5])
   }
@@ -144,34 +144,32 @@ struct SearchVerdictTests {
       study.records[index].result?.epochs[0].setValidationAccuracy(0.5)
     }
     let report = study.report()
-    let text = try report.html().replacing("\u{A0}", with: " ")
-    #expect(
-      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("an ensemble of 4 models"), "\(text)")
-    #expect(report.conclusions[0].caveats.contains(.missingFolds(count: 4, total: 5)))
+    #expect(try #require(report.experiment.columns.first?.effects.first).difference > 0.7)
+    #expect(report.choice?.trials.count == 4 && report.warningKinds.contains(.incomplete))
   }
 
   @Test func `pruned trials are counted, but neither chosen nor excluded`() throws {
     let report = try report(Self.range + "\npruner: asha", [(0.5, 0.5), (0.875, .nan), (0.25, .nan), (0.75, 0.625)])
-    #expect(report.conclusions[0].choice?.trials == ["e-a-03"] && report.warnings.isEmpty, "\(report.warnings)")
+    #expect(report.choice?.trials == ["e-a-03"] && report.warnings.isEmpty, "\(report.warnings)")
     let html = try report.html()
     #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
     #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))
   }
 
   @Test(arguments: [("pruner: asha", true), ("sampler: bayesian", true), ("sampler: sobol", false)])
-  func `search whose objective has changed has a caveat`(field: String, usesResults: Bool) throws {
-    func hasCaveat(robustTrials: Set<Int>) throws -> Bool {
+  func `search whose objective has changed has a warning`(field: String, usesResults: Bool) throws {
+    func hasWarning(robustTrials: Set<Int>) throws -> Bool {
       let accuracies = Array(repeating: (validation: 0.75, test: 0.75), count: 4)
       let report = try report("\(Self.range)\n\(field)", accuracies) { trial, _ in robustTrials.contains(trial) }
       return hasMixedObjectives(report)
     }
 
-    #expect(try hasCaveat(robustTrials: [2, 3]) == usesResults)
-    #expect(try !hasCaveat(robustTrials: []) && !hasCaveat(robustTrials: [0, 1, 2, 3]))
+    #expect(try hasWarning(robustTrials: [2, 3]) == usesResults)
+    #expect(try !hasWarning(robustTrials: []) && !hasWarning(robustTrials: [0, 1, 2, 3]))
   }
 
   @Test func `new evaluation of a pruned search does not change its objective`() throws {
-    func hasCaveat(robustEpochs: ClosedRange<Int>) throws -> Bool {
+    func hasWarning(robustEpochs: ClosedRange<Int>) throws -> Bool {
       let accuracies: [(validation: Double, test: Double)] = [(0.75, 0.75), (0.75, 0.75), (0.5, .nan), (0.5, .nan)]
       let report = try report("\(Self.range)\npruner: asha\nepochs: 3", accuracies, epochCount: 3) { trial, epoch in
         !accuracies[trial].test.isNaN && robustEpochs.contains(epoch)
@@ -180,8 +178,8 @@ struct SearchVerdictTests {
     }
 
     // An evaluation measures the last epoch of the finished trials, which the pruner has never compared.
-    #expect(try !hasCaveat(robustEpochs: 3...3))
-    #expect(try hasCaveat(robustEpochs: 1...3))
+    #expect(try !hasWarning(robustEpochs: 3...3))
+    #expect(try hasWarning(robustEpochs: 1...3))
   }
 
   @Test func `table of the best has every searched setting, within the width of a terminal`() throws {
@@ -198,7 +196,7 @@ struct SearchVerdictTests {
     for name in [
       "learning_rate", "weight_decay", "label_smoothing", "optimizer", "augmentation.rotation", "mitigation",
     ] {
-      #expect(lines.contains { $0.hasPrefix(name + " ") && $0.count <= 100 }, "\(name): \(lines)")
+      #expect(lines.contains { $0.split(separator: " ").contains(name[...]) && $0.count <= 100 }, "\(name): \(lines)")
     }
     let html = try report.html()
     #expect(html.contains("adamw or sgd (random)") && html.contains("none or energy loss"))

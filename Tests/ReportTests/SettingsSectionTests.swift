@@ -41,19 +41,14 @@ struct SettingsSectionTests {
   }
 
   @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
-    let conclusion = try report().conclusions[0]
-    #expect(conclusion.choice?.arm == "sgd-batch_size_16")
-    let summary = try report().unwrappedSummary().joined(separator: " ")
-    #expect(summary.contains("4 models (optimizer: sgd, batch_size: 16), with a validation score of 80.0 %."))
-    #expect(summary.contains("Balanced accuracy: 80.0 % on validation images, 62.5 % on test images"), "\(summary)")
+    let report = try report()
+    let choice = try #require(report.choice)
+    #expect(choice.arm == "sgd-batch_size_16" && choice.trials.count == 4 && abs(choice.value - 0.8) < 1e-9)
+    #expect(choice.settings["batch_size"]?.number == 16 && report.experiment.chosenArm.mean(of: .testAccuracy) == 0.625)
   }
 
-  @Test func `search is shown before the verdict, with the model that is exported`() throws {
+  @Test func `only a search has a section on its settings`() throws {
     let html = try report().html()
-    let best = try #require(html.range(of: #"id="model""#)).upperBound
-    let verdict = try #require(html.range(of: #"id="verdict""#)).lowerBound
-    try #require(best < verdict)
-    #expect(html[best..<verdict].contains("The commands predict and export use “sgd-batch_size_16”"))
     #expect(html.contains(#"id="e-settings""#))
     #expect(try !SyntheticStudy(trials: [3]).report().html().contains(#"id="settings""#))
   }
@@ -73,8 +68,7 @@ struct SettingsSectionTests {
 
   @Test func `cancelled trial is named, and its pair is left out`() throws {
     let report = try report(cancelling: "e-adamw-batch_size_16-01")
-    #expect(report.warnings.contains { $0.contains("(too slow): e-adamw-batch_size_16-01.") })
-    #expect(try plainText(report).contains("3 matched pairs"))
-    #expect(try !plainText(self.report()).contains("3 matched pairs"))
+    #expect(report.missingTrials.contains { $0.contains("(too slow): e-adamw-batch_size_16-01.") })
+    #expect(report.task.verdicts.filter { $0.test?.unitCount == 3 }.map(\.arm.name) == ["adamw-batch_size_16"])
   }
 }

@@ -1,3 +1,4 @@
+import Conclusions
 import DatasetSources
 import Datasets
 import Demos
@@ -11,7 +12,7 @@ import StudyTestKit
 import Testing
 import TrialResults
 
-/// ExecutiveSummary of studies without planned comparisons, for all kinds of datasets.
+/// Findings of studies without planned comparisons, for all kinds of datasets.
 @Suite struct ShortcutFindingTests {
   /// The accuracies of an arm.
   struct Models {
@@ -74,28 +75,16 @@ import TrialResults
       [Segment(value: 0, name: "background", region: .inside), Segment(value: 1, name: "1", region: .marker)])
   }
 
-  /// Returns the sentence of the verdict.
-  private func title(_ study: SyntheticStudy) -> String {
-    (study.report().findings.sentences.last ?? "").replacing("\u{A0}", with: " ")
-  }
-
   @Test func `decoy benchmark is compared with validation accuracy`() throws {
     let source = ImageSource.decoys(
       try DecoyImages(dataset: "fashion-mnist", hasDecoys: true, folder: nil, images: (200, 100, 100)))
     let study = Self.study(
       source, [("plain", Models(test: 0.41, robust: 0.05)), ("mitigated", Models(test: 0.81, robust: 0.8))])
-    #expect(title(study) == "Use “mitigated”: it raises accuracy with a misleading shortcut from 5 % to 80 %.")
-    #expect(try cells(study).contains(["99.0 %", "5.1 %", "relies on it"]))
-  }
-
-  /// The texts between the tags of the page.
-  private func cells(_ study: SyntheticStudy) throws -> [String] {
-    let page = try study.report().html().replacing("\u{A0}", with: " ")
-    return page.components(separatedBy: "<").map { String($0.drop { $0 != ">" }.dropFirst()) }.filter { !$0.isEmpty }
-  }
-
-  private func caveats(_ study: SyntheticStudy) -> [String] {
-    study.report().caveats.map { $0.replacing("\u{A0}", with: " ") }.filter { !$0.hasPrefix("The intervals leave out") }
+    let report = study.report()
+    let reliance = try #require(Reliance(of: report.experiment.mainReference))
+    #expect(
+      abs(reliance.drop.before - 0.99) < 1e-9 && report.shortcuts.map(\.evidence) == [.region(reliance: reliance)])
+    #expect(report.advisedArms == ["mitigated"])
   }
 
   @Test func `best arm is recommended`() throws {
@@ -105,55 +94,47 @@ import TrialResults
         ("plain", Models(robust: 0.3)), ("twin", Models(robust: 0.3)), ("mitigated", Models(robust: 0.77)),
         ("half", Models(robust: 0.4)), ("harmful", Models(robust: 0.1)),
       ])
-    #expect(
-      title(study)
-        == "Use “mitigated”: it raises accuracy with a misleading shortcut from 30 % to 77 %; "
-        + "“harmful” is 20 points worse."
-    )
-    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["equivalent", "better", "better", "worse"])
-    #expect(caveats(study).first?.hasPrefix("The arm “mitigated” partly relies on the marked artifact") == true)
-    // These results have no value for each image.
-    #expect(study.report().caveats.contains { $0.hasPrefix("The intervals leave out the uncertainty from the test") })
+    let report = study.report()
+    #expect(report.verdicts == [.equivalent, .better, .better, .worse] && report.advisedArms == ["mitigated"])
+    // These results have no value for each image, and the chosen arm still relies on the region.
+    #expect(report.warningKinds == [.incomplete] && report.shortcuts.flatMap(\.arms) == ["plain", "mitigated"])
   }
 
   @Test func `incomplete masks leave the reliance undetermined`() throws {
     let unreliability = Robustness.Unreliability.missedShortcut
     let models = Models(robust: 0.95, unreliability: unreliability)
     let study = Self.study(try Self.stamps(), [("plain", models), ("mitigated", models)])
-    #expect(title(study) == "Keep “plain”: “mitigated” is equivalent in test accuracy.")
-    #expect(
-      caveats(study) == ["Whether the arm “plain” relies on the marked artifact is unknown: \(unreliability.text)."])
+    let report = study.report()
+    #expect(report.differences[0].metric == .testAccuracy && report.verdicts == [.equivalent])
+    #expect(report.shortcuts.isEmpty && report.warningKinds.contains(.untested))
   }
 
-  @Test func `class that models never find is the headline`() throws {
+  @Test func `class that models never find is a warning`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.95, robust: 0.99))])
     for index in study.records.indices {
       study.records[index].result?.trueClasses = (0..<100).map { $0 < 95 ? 0 : 1 }
       study.records[index].result?.predictions = Array(repeating: 0, count: 100)
     }
-    let headline = study.report().findings.sentences.first?.replacing("\u{A0}", with: " ")
-    #expect(headline == "The arm “plain” finds none of the 5 cases of “malignant” in the internal test set.")
+    let report = study.report()
+    #expect(
+      report.experiment.chosenArm.missedClasses.map(\.name) == ["malignant"] && report.warningKinds.contains(.harm))
   }
 
-  @Test func `models that have learned little get no conclusion about reliance`() throws {
+  @Test func `models that have learned little are tested for their reliance too`() throws {
     for robust in [0.62, 0.3] {
       var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
       // With a range of learning rates, a single arm would be a search.
       study.study.experiments[0].arms[0].searchSpace = SearchSpace()
-      #expect(title(study) == "Test accuracy is 60.1 %.")
-      #expect(caveats(study).first?.hasSuffix("is unknown: its accuracy is only 60 % (chance: 50 %).") == true)
+      #expect(study.report().shortcuts.isEmpty == (robust > 0.6))
     }
   }
 
   @Test func `a finding about masks does not cover other shortcuts`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.99))])
-    let warning = DatasetWarning(
-      "Color alone predicts the class.", canOverturnConclusion: true, testSetBias: "color alone reveals the class")
+    let warning = DatasetWarning("Color alone predicts the class.", canOverturnConclusion: true)
     let report = StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: [],
-      datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions)
-    #expect(report.title.hasPrefix("The model shows no clear reliance on the marked artifact: accuracy is 98 %"))
-    #expect(report.caveats == ["Accuracy on images from elsewhere may be far lower: color alone reveals the class."])
+      of: study.study, records: study.records, datasets: [DatasetRecord(experiment: "photos", warnings: [warning])])
+    #expect(report.findingKinds == [.result] && report.warningKinds == [.dataset])
   }
 
   /// All models are tested on the same masks.
@@ -161,13 +142,12 @@ import TrialResults
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("mitigated", Models(robust: 0.98))])
     let robustness = Robustness(.unreliable(.fewMasks))
     study.records[3].result?.robustness = robustness
-    #expect(caveats(study).isEmpty)
-    for index in study.records.indices {
+    #expect(study.report().differences[0].metric == .robustAccuracy)
+    for index in study.records.indices.dropFirst() {
       study.records[index].result?.robustness = robustness
     }
-    #expect(
-      caveats(study).first?.hasSuffix("is unknown: too few test images of a class have a mask that marks a region.")
-        == true)
+    let report = study.report()
+    #expect(report.differences[0].metric == .testAccuracy && report.warningKinds.contains(.untested))
   }
 
   @Test func `reliance on background is told with its arm and an upper bound`() throws {
@@ -177,29 +157,30 @@ import TrialResults
       study.records[index].result?.robustness = Robustness(
         .atMost(index < 10 ? 0.25 : 0.96, because: .uncheckedObjects))
     }
-    let cells = try cells(study)
-    #expect(cells.contains(["98.1 %", "at most 25.0 %", "relies on it"]))
-    #expect(cells.contains(["at most 96.0 %", "unknown"]))
-    #expect(try study.report().html().contains("Unknown: fewer than 100 images of a class have a mask"))
+    let report = study.report()
+    #expect(report.shortcuts.map(\.arms) == [["plain"]] && report.warningKinds.contains(.untested))
+    #expect(report.firstScreen.table.rows.dropFirst().map { $0[1] } == ["≤\u{A0}25.0\u{A0}%", "≤\u{A0}96.0\u{A0}%"])
   }
 
   @Test func `images without masks have no robust accuracy`() throws {
     let source = try Self.photos("", [])
     let study = Self.study(source, [("plain", Models(test: 0.8)), ("other", Models(test: 0.9))])
     #expect(study.study.plannedComparisons.map(\.metric).contains(.robustAccuracy) == false)
-    #expect(title(study) == "Use “other”: it raises test accuracy from 80 % to 90 %.")
+    #expect(study.report().advisedArms == ["other"])
     // Nothing is wrong with such images.
-    #expect(caveats(study).isEmpty)
+    #expect(!study.report().warningKinds.contains(.untested))
     #expect(try study.report().html().contains("cannot be determined: no image has a mask. To find out, set"))
     #expect(!study.study.plannedComparisons.map(\.metric).contains(.hirescamInside))
   }
 
-  @Test func `undefined metric is distinguished from missing models`() throws {
+  @Test func `planned metric that is undefined gives way to the accuracy`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models()), ("other", Models())])
-    study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "other")]
-    #expect(title(study).hasSuffix("cannot be determined: these test images allow no test with a misleading shortcut."))
-    study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "plain", arm: "other")]
-    #expect(title(study) == "No verdict: Grad-CAM heatmap outside the marked artifact is undefined for “other”.")
+    for metric in [Metric.robustAccuracy, .gradcamInside] {
+      study.study.comparisons = [PlannedComparison(metric: metric, reference: "plain", arm: "other")]
+      let report = study.report()
+      #expect(report.comparisons.first { $0.metric == metric }?.verdict == .undecided(.noValues))
+      #expect(report.differences[0].metric == .testAccuracy)
+    }
   }
 
   /// Ten trials per arm are the default.
@@ -210,72 +191,34 @@ import TrialResults
     #expect(PatientStudy(.init(foldCount: 5, patientCount: 10)).study.statisticalPowerWarning == nil)
   }
 
-  @Test func `finding about heatmaps follows that about the shortcut, which is then no caveat`() throws {
+  @Test func `finding about heatmaps follows that about the shortcut, which is then no warning`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("guided", Models(robust: 0.03))])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "plain", arm: "guided")]
-    let shortcut =
-      "The arm “plain” relies on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
-    #expect(study.report().title.hasPrefix(shortcut + " ") && caveats(study) == [])
+    let report = study.report()
+    #expect(report.findingKinds == [.shortcut, .comparison] && report.differences[0].metric == .hirescamInside)
+    #expect(!report.warningKinds.contains(.finding))
   }
 
   /// A missing measurement doesn't mean that there is no shortcut.
-  @Test func `finding about accuracy has a caveat if the shortcut was not tested`() throws {
+  @Test func `finding about accuracy has a warning if the shortcut was not tested`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models()), ("mitigated", Models())])
     #expect(
-      caveats(study).first?.hasPrefix("Whether the arm “plain” relies on the marked artifact is unknown:") == true)
-    // The reference's shortcut is no caveat for the better arm.
+      study.report().warningKinds.contains(.untested))
+    // The reference's shortcut is no warning for the better arm.
     let mitigated = Self.study(
       try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
-    #expect(caveats(mitigated) == [])
+    #expect(!mitigated.report().warningKinds.contains(.untested))
   }
 
-  @Test func `terminal has the further experiments that fit, and counts the others`() throws {
-    var study = SyntheticStudy.evidence(trials: 6)
-    // The table of more arms would take the room of all further experiments.
-    study.study.experiments[0].arms = Array(study.study.experiments[0].arms.prefix(3))
-    let report = study.report()
-    let lines = report.unwrappedSummary()
-    let shown = ["marker", "weak", "strong", "weights"].count { name in
-      lines.contains { $0.hasPrefix("Experiment “\(name)”: ") }
-    }
-    let counted = lines.joined().firstMatch(of: /The report has (\d) more experiment/).flatMap { Int($0.1) } ?? 0
-    #expect(shown > 0 && shown + counted == 4 && report.summary().count <= 22, "\(lines)")
+  @Test func `terminal has the further experiments before the first screen`() throws {
+    let report = SyntheticStudy(trials: [6, 6]).report()
+    #expect(
+      report.conclusions.map(\.experiment) == ["size", "marker"] && report.summary()[0].hasPrefix("Experiment marker: ")
+    )
+    report.checkFirstScreen()
   }
 
-  @Test func `terminal shows the table of the verdict`() throws {
-    var study = Self.study(
-      try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97)), ("lost", Models())])
-    for index in study.records.indices where study.records[index].trial.arm.name == "lost" {
-      study.records[index].state = .diverged
-      study.records[index].result = nil
-    }
-    let rows = study.report().unwrappedSummary()[6...10].map { $0.split(separator: #/ {2,}/#).map(String.init) }
-    #expect(rows[0] == ["Accuracy with a misleading shortcut on the internal test set (10 seeds):"])
-    #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
-    #expect(rows[2] == ["plain", "2.2 %", "reference"])
-    #expect(rows[3] == ["mitigated", "97.2 %", "+95.0 points (same for all seeds)", "better"])
-    #expect(rows[4] == ["lost", "–", "–", "undecided"])
-    #expect(try study.report().html().contains("“lost” has no models to compare: 10 diverged."))
-  }
-
-  @Test func `accuracies are sorted by intervention`() throws {
-    var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
-
-    func columns() throws -> [String] {
-      // Without the markup, a table's header is a list of words.
-      let page = try study.report().html().replacing(/<[^>]*>/, with: "|").replacing(/\|+/, with: "|")
-      return page.split(separator: "|").map(String.init)
-    }
-
-    #expect(try columns().contains(["arm", "unchanged", "misleading", "conclusion"]))
-    for index in study.records.indices {
-      study.records[index].result?.robustness?.accuracyRegionRemoved = 0.6
-      study.records[index].result?.robustness?.accuracyRegionAdded = 0.5
-    }
-    #expect(try columns().contains(["arm", "unchanged", "misleading", "removed", "on all images"]))
-  }
-
-  @Test func `serious dataset warnings are caveats`() throws {
+  @Test func `only serious problems of a dataset are warnings`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
     let copies = "30 images have the same pixels as one in another part"
     let patients = "There is no column `patient`"
@@ -285,11 +228,8 @@ import TrialResults
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions)
-    #expect(report.caveats.suffix(1) == [copies])
-    #expect(report.unwrappedSummary().contains("caveat: \(copies)"))
-    let sections = try report.html().components(separatedBy: "<h2>")
-    #expect(sections[1].hasPrefix("Caveats") && sections[1].contains(copies))
-    let notes = try #require(sections.first { $0.hasPrefix("Dataset notes") })
+    #expect(report.warnings.filter { $0.kind == .dataset }.map(\.text) == [copies])
+    let notes = try #require(report.html().components(separatedBy: "<h2>").first { $0.hasPrefix("Notes") })
     #expect(notes.contains("Class b has 3 patients") && !notes.contains(copies))
     #expect(
       study.study.lines(for: [DatasetRecord(experiment: "photos", warnings: warnings)].warnings, in: "my photos.yaml")
@@ -313,5 +253,23 @@ import TrialResults
     let page = try report.html()
     #expect(page.contains(summary) && !page.contains("4.png"))
     #expect(report.names.resolvingReferences(in: page).contains("a/4.png: the file is empty"))
+  }
+
+  @Test func `generated images with a misleading marker show the shortcut without exchanged regions`() throws {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: corner, arms: [{name: a}, {name: b, optimizer: sgd}]}]
+      """
+    let study = try StudyFile(text: text, name: "s.yaml").unresolved
+    let records = study.trials().map { trial in
+      var result = SyntheticStudy.result(inside: 0.5)
+      result.robustness = nil
+      result.test?.accuracy = 1
+      result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.25, flipRate: 0.75)])
+      return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
+    }
+    let report = StudyReport(of: study, records: records)
+    #expect(report.shortcuts.map(\.metric) == [Metric(.accuracyMarkerSwapped)] && report.nextStep == .addMitigation)
   }
 }

@@ -19,8 +19,9 @@ import TrialResults
     var robustness = Robustness(.measured(balancedAccuracy(outcomes, classes: masked.map { result.trueClasses[$0] })))
     robustness.outcomes = [.robustAccuracy: ImageOutcomes(outcomes, of: masked, imageCount: areCorrect.count)]
     study.records[0].result?.robustness = robustness
-    let title = study.report().title
-    #expect(title.contains("no clear reliance") && title.contains("on \(masked.count) masked images"), "\(title)")
+    let report = study.report()
+    let drop = try #require(Reliance(of: report.experiment.chosenArm)).drop
+    #expect(abs(drop.size) < 1e-9 && report.shortcuts.isEmpty)
   }
 
   @Test func `sites that a metric leaves out are named with their accuracy`() {
@@ -31,8 +32,7 @@ import TrialResults
       study.records[index].result?.predictionMetrics = nil
     }
     let report = study.report()
-    #expect(report.title.contains("AUROC leaves out 2 sites where it is undefined: accuracy on these 120 images is 0"))
-    #expect(report.summary().contains { $0.hasPrefix("AUROC  ") && $0.hasSuffix("n = 180") }, "\(report.summary())")
+    #expect(report.warnings.contains { $0.kind == .incomplete && $0.text.contains(/2 of 5 sites.* 0\s%/) })
   }
 
   @Test(arguments: [(nil, 3), (3, 7)] as [(Int?, Int)])
@@ -66,31 +66,29 @@ import TrialResults
   @Test(arguments: [(300, nil, false), (270, 0.5, false), (3, 0.05, true)] as [(Int, Double?, Bool)])
   func `empty heatmaps win nothing on the user's images`(emptyCount: Int, ofOthers: Double?, isBetter: Bool) throws {
     var study = ShortcutFindingTests.study(
-      try ShortcutFindingTests.stamps(), [("arm0", .init()), ("arm1", .init())], trials: 5)
+      try ShortcutFindingTests.stamps(), [("arm0", .init()), ("arm1", .init())], trials: 6)
     let quantity = Metric.Quantity.onRegion("marker")
     study.study.comparisons = [
       PlannedComparison(metric: Metric(.hirescam, quantity), reference: "arm0", arm: "arm1")
     ]
     for index in study.records.indices {
-      let (mean, others, empty) = index < 5 ? (0.5, 0.5, 0) : (0.05, ofOthers, emptyCount)
+      let (mean, others, empty) = index < 6 ? (0.5, 0.5, 0) : (0.05, ofOthers, emptyCount)
       study.records[index].result?.test?[.hirescam] = MapMetrics(
         [quantity: mean], excludingEmpty: [quantity: others], imageCount: 300, emptyCount: empty)
     }
-    let outcome = study.report().conclusions[0].differences[0].outcome
-    #expect(outcome == (isBetter ? .better : .undecided(need: .fewerEmptyHeatmaps)))
+    #expect(study.report().verdicts == [isBetter ? .better : .undecided(.emptyHeatmaps)])
   }
 
-  @Test func `perfect result on four patients is no verdict, and no reason to doubt the labels`() {
+  @Test func `perfect result on four patients may be chance`() {
     let report = PatientStudy(.init(skills: [20], trials: 1, patientCount: 4, hasMasks: false)).report()
-    #expect(report.title == "AUROC is 100 %, but the test set is too small to rule out guessing.")
-    #expect(report.conclusions[0].nextSteps == [.testExternally])
+    #expect(report.conclusions[0].findings[0] == .chance(metric: Metric(.auroc), value: 1, chance: 0.5, isBelow: false))
   }
 
   @Test func `one ill patient decides no sensitivity, however many models agree`() {
     var study = PatientStudy(.init(skills: [-20, 20], patientCount: 3))
     study.study.comparisons = [PlannedComparison(metric: Metric(.sensitivity), reference: "arm0", arm: "arm1")]
-    let difference = study.report().conclusions[0].differences[0]
-    #expect(difference.value == 1 && difference.outcome != .better)
+    let difference = study.report().differences[0]
+    #expect(difference.armMean == 1 && difference.verdict != .better)
   }
 
   @Test(arguments: [(3, false), (5, true)])
@@ -115,21 +113,21 @@ import TrialResults
       return epoch
     }
     let rate = study.records[0].trial.arm.learningRate
-    #expect(study.report().conclusions[0].nextSteps == [isNamed ? .changeLearningRate(from: rate) : .checkImages])
+    #expect(study.report().nextStep == (isNamed ? .changeLearningRate(from: rate) : .checkImages))
 
     study.study.experiments[0].arms[0].trainableLayers = .head
-    let conclusion = study.report().conclusions[0]
-    #expect(conclusion.nextSteps == [.replaceRandomLayers(arm: "arm0")])
-    #expect(conclusion.caveats.contains(.frozenRandomLayers(arms: ["arm0"])))
+    #expect(study.report().warningKinds == [.setup])
   }
 
   @Test(arguments: [(300, true), (8, false)])
-  func `fall from validation to test is the headline, unless the test images are too few`(count: Int, isFound: Bool) {
+  func `fall from validation to test is found, unless the test images are too few`(count: Int, isFound: Bool) {
     var study = PatientStudy(.init(skills: [0], trials: 1, patientCount: count, hasMasks: false))
     study.records[0].result?.epochs[0].setValidationAccuracy(0.87)
+    study.records[0].result?.predictions = (0..<count).map { $0 / 2 % 2 }
+    study.records[0].result?.predictionMetrics = PredictionMetrics(overall: [.balancedAccuracy: Estimate(value: 0.5)])
     let report = study.report()
-    #expect(report.title.hasPrefix("Balanced accuracy falls from 87 % on validation images to ") == isFound)
-    #expect(report.conclusions[0].nextSteps == [isFound ? .compareSplits : .checkImages])
-    #expect(report.summary().contains { $0.hasPrefix("Balanced accuracy: 87.0 % on validation images, ") } == !isFound)
+    #expect(
+      report.gaps.map(\.drop.before) == (isFound ? [0.87] : []) && report.warningKinds.contains(.finding) == isFound)
+    #expect(report.findingKinds[0] == .chance && report.nextStep == .checkImages)
   }
 }

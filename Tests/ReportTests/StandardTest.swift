@@ -16,7 +16,7 @@ enum StandardTest {
     let level = 0.05 / Double(testCount)
     let arms = [comparison.arm, comparison.reference]
     let byModel = zip(arms[0].values(of: comparison.metric), arms[1].values(of: comparison.metric)).map(-)
-    let foldCount = comparison.experiment.source.foldCount
+    let foldCount = comparison.arm.source.foldCount
     let overlap = foldCount.map { 1 + Double($0) / Double($0 - 1) } ?? 1
     if byModel.count > 1, !isSignificant(byModel.mean ?? 0, strata: [byModel], factor: overlap, level: level) {
       return false
@@ -40,23 +40,19 @@ enum StandardTest {
     return isSignificant(differences.mean ?? 0, strata: grouped(differences, by: classes), level: level)
   }
 
-  /// Returns whether edited images lower the accuracy by at least the ten points that count as a reliance. As in the
-  /// report, the whole interval of a swap test must exceed them.
+  /// Returns whether edited images lower the accuracy by significantly more than the ten points that count as a reliance.
   static func findsReliance(of arm: ArmAnalysis) -> Bool {
     var drops: [Double] = []
-    var classes: [Int] = []
     for result in arm.included.compactMap(\.result) {
       let original = zip(result.predictions, result.trueClasses).map { $0 == $1 ? 1.0 : 0 }
       let before = result.swap?[.swapControlAccuracy]?.values ?? original
       let after = (result.swap?[.swapAccuracy] ?? result.robustness?.outcomes?[.robustAccuracy])?.values ?? []
       for case (let image, let outcome?) in after.enumerated() {
         drops.append((before[image] ?? 0) - outcome)
-        classes.append(result.trueClasses[image])
       }
     }
     guard let drop = drops.mean, drop >= 0.1 else { return false }
-    return arm.included[0].result?.swap == nil
-      ? mcNemar(drops, classes: classes, level: 0.05) : isSignificant(drop - 0.1, strata: [drops], level: 0.05)
+    return isSignificant(drop - 0.1, strata: [drops], level: 0.05)
   }
 
   private static func outcomes(_ predictions: ClassifierPredictions) -> [Double] {

@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Studies
@@ -37,25 +38,14 @@ import Testing
         == ["size", "marker"].flatMap { experiment in
           [Metric.robustAccuracy, .testAccuracy, .hirescamInside].map { "\(experiment) \($0.name)" }
         })
-    let common = ["experiment", "metric", "test", "p"]
-    let fields = [
-      "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower", "difference_upper",
-      "reference_undefined_count", "arm_undefined_count", "reference_empty_fraction", "arm_empty_fraction",
-      "is_primary", "is_exploratory", "is_significant", "p_holm",
-      "excluding_empty_maps", "worst_rank", "worst_rank_p_holm", "rank_test", "is_planned",
-    ]
-    let rankFields = [
-      "n_a", "n_b", "median_a", "median_b", "q1_a", "q3_a", "q1_b", "q3_b", "u", "rank_biserial", "cles", "cohen_d",
-      "shapiro_a", "shapiro_b", "pairs", "a", "b", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper",
+    let keys: Set = [
+      "experiment", "metric", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
+      "difference_upper", "p", "p_holm", "role", "verdict",
     ]
     for comparison in comparisons {
-      #expect(Set(common + fields) == Set(comparison.keys))
-      #expect(Set(common + rankFields) == Set(try #require(comparison["rank_test"] as? [String: Any]).keys))
+      #expect(Set(comparison.keys) == keys.union(comparison["verdict"] as? String == "undecided" ? ["reason"] : []))
       #expect(comparison["reference"] as? String == "cce" && comparison["arm"] as? String == "heatmap")
     }
-    let rankTest = try #require(comparisons[0]["rank_test"] as? [String: Any])
-    let shapiro = try #require(rankTest["shapiro_a"] as? [String: Double])
-    #expect(Set(shapiro.keys) == ["w", "p"])
   }
 
   @Test func `subset of a study is described`() throws {
@@ -73,18 +63,19 @@ import Testing
   @Test func `all arms are compared with the first by default`() throws {
     let study = SyntheticStudy(trials: [4], armNames: ["x", "y", "z"])
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
-    #expect(comparisons.map { "\($0["reference"] ?? "")\($0["arm"] ?? "")" } == ["xy", "xy", "xy", "xz", "xz", "xz"])
+    #expect(
+      comparisons.map { "\($0["reference"] ?? "")\($0["arm"] ?? "")" }.sorted() == ["xy", "xy", "xy", "xz", "xz", "xz"])
   }
 
-  @Test func `only planned comparisons are made`() throws {
+  @Test func `only planned comparisons are primary`() throws {
     var study = SyntheticStudy(trials: [4], armNames: ["x", "y", "z"])
     study.study.comparisons = [
       PlannedComparison(metric: .gradcamInside, reference: "z", arm: "y"),
       PlannedComparison(experiment: "elsewhere", metric: .gradcamInside, reference: "z", arm: "x"),
     ]
-    let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
-    #expect(
-      comparisons.map { "\($0["reference"] ?? "")\($0["arm"] ?? "") \($0["metric"] ?? "")" } == ["zy gradcam_inside"])
+    let comparisons = study.report().comparisons.map(Difference.init)
+    #expect(comparisons.map(\.arm) == ["x", "y"] && comparisons.map(\.role) == [.secondary, .primary])
+    #expect(comparisons.allSatisfy { $0.reference == "z" && $0.metric == .gradcamInside })
   }
 
   @Test func `excluded models and undefined values are not compared`() throws {
@@ -94,11 +85,10 @@ import Testing
     }
     study.records[included[0]].result?.test?[.hirescam]?.inside = nil
     study.records[included[1]].result?.epochs[4].setValidationAccuracy(0.5)
-    let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
-    #expect(comparisons[2]["metric"] as? String == "hirescam_inside")
-    #expect((comparisons[2]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 2)
-    #expect(comparisons[2]["reference_undefined_count"] as? Int == 1)
-    #expect((comparisons[1]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 1)
-    #expect(comparisons[1]["reference_undefined_count"] as? Int == 0)
+    let comparisons = study.report().comparisons
+    #expect(
+      comparisons[2].metric == .hirescamInside
+        && comparisons[2].reference.values(of: .hirescamInside).count == included.count - 2)
+    #expect(comparisons[1].reference.values(of: .testAccuracy).count == included.count - 1)
   }
 }

@@ -8,53 +8,28 @@ import Testing
 
 /// Verdicts about the user's own images.
 @Suite struct VerdictTests {
-  private func outcomes(_ report: StudyReport) throws -> [String] {
-    try report.mainVerdict().arms.map(\.outcome)
-  }
-
   @Test func `external test set decides, and harm is named`() throws {
     let shape = PatientStudy.Shape(skills: [1, 1, 1], externalSkills: [[1, 1, 0.4]], foldCount: 5)
     let report = PatientStudy(shape).report()
-    #expect(try report.mainVerdict().metric == "external_auroc")
-    #expect(try outcomes(report) == ["equivalent", "worse"])
-    let sentence = /Keep “arm0”: no other arm is better in external AUROC; “arm2” is \d+ points worse\./
-    #expect(report.title.wholeMatch(of: sentence) != nil, "\(report.title)")
-    #expect(
-      report.unwrappedSummary(directory: "out").last
-        == "Next, classify new images: heatsweep predict out IMAGES")
+    #expect(report.task.testSet.metric == Metric(.auroc, scope: .external) && report.verdicts == [.equivalent, .worse])
+    #expect(report.nextStep == .predict(arm: nil))
   }
 
   @Test func `many images decide a large difference with few models`() throws {
     let report = PatientStudy(.init(skills: [0.8, 2], foldCount: 5, patientCount: 640)).report()
-    #expect(report.title.hasPrefix("Use “arm1”: it raises AUROC from "), "\(report.title)")
-    #expect(report.unwrappedSummary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
-  }
-
-  @Test(arguments: [(true, false, true), (true, true, false), (false, false, false)])
-  func `only linear probes on random folds add no variance`(isLinearProbe: Bool, foldsAreSites: Bool, isStable: Bool)
-    throws
-  {
-    let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isLinearProbe: isLinearProbe)
-    let page = try PatientStudy(shape).report().html()
-    #expect(page.contains("as the models hardly vary") == isStable)
-    #expect(page.contains("from the test set and the models") == !isStable)
+    #expect(report.verdicts == [.better] && report.advisedArms == ["arm1"] && report.nextStep == .testExternally)
   }
 
   @Test func `slices of few patients decide nothing`() throws {
     let shape = PatientStudy.Shape(skills: [1.2, 1.7], trials: 20, patientCount: 30, slicesPerPatient: 20)
-    let verdict = try PatientStudy(shape).report().mainVerdict()
-    #expect(verdict.metric == "patient_auroc" && verdict.arms[0].outcome == "undecided")
-    #expect(verdict.arms[0].needs?.wholeMatch(of: /a test set of about \d+ patients/) != nil, "\(verdict.arms[0])")
-  }
-
-  @Test func `one model per arm decides nothing`() throws {
-    let verdict = try PatientStudy(.init(skills: [0.8, 3], trials: 1)).report().mainVerdict()
-    #expect(verdict.arms.map(\.needs) == ["about 5 models per arm"])
+    let report = PatientStudy(shape).report()
+    #expect(
+      report.task.testSet.metric == Metric(.auroc, scope: .patients) && report.verdicts == [.undecided(.fewPatients)])
   }
 
   @Test func `models at chance are called so`() {
     let report = PatientStudy(.init(skills: [0, 0], seed: 3)).report()
-    #expect(report.title.hasPrefix("No arm is clearly better than guessing"), "\(report.title)")
+    #expect(report.findingKinds[0] == .chance && report.nextStep == .checkImages)
   }
 
   @Test func `external images and patients are in the tables`() throws {
@@ -97,74 +72,43 @@ import Testing
     return shape
   }
 
-  @Test(arguments: 0..<(isThorough ? 40 : 10)) func `headline and captions agree with the data`(number: Int) throws {
+  @Test(arguments: 0..<(isThorough ? 40 : 10)) func `verdicts and captions agree with the data`(number: Int) throws {
     let shape = Self.shape(number)
     let (report, directory) = try PatientStudy(shape).write()
     defer { try? FileManager.default.removeItem(at: directory) }
     try checkVerdict(report, shape, directory)
     try checkFigures(
       try String(contentsOf: directory.appending(path: "report.html"), encoding: .utf8), shape, directory)
-    #expect(report.caveats.count <= 3)
-    #expect(report.unwrappedSummary().joined(separator: " ").hasPrefix(report.title))
-  }
-
-  /// Returns the sentence about the arms. Failures of the chosen model precede it, and several external tests follow.
-  private func mainResult(of report: StudyReport) -> String {
-    let sentences = report.findings.sentences
-    let conclusion = report.conclusions[0]
-    guard !conclusion.leadingCaveats.isEmpty else { return sentences[0] }
-    return sentences[sentences.count - conclusion.qualifications.count - (conclusion.externalResults.count > 1 ? 2 : 1)]
+    report.checkFirstScreen()
   }
 
   private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {
-    let title = mainResult(of: report).replacing("\u{A0}", with: " ")
-    let conclusion = report.conclusions[0]
-    let verdict = try report.mainVerdict()
-    #expect(StudyReport.lines([report.findings.sentences[0]]).count <= 2, "\(report.title)")
-    #expect(verdict.arms.map(\.arm) == shape.skills.indices.dropFirst().map { "arm\($0)" })
     guard shape.failed.count < shape.skills.count * shape.trials else { return }
+    let set = report.task.testSet
     let prefix = (shape.externalSkills.isEmpty ? "" : "external_") + (shape.slicesPerPatient > 1 ? "patient_" : "")
-    #expect(
-      verdict.metric == prefix + "auroc")
+    #expect(set.metric.name == prefix + "auroc")
     let images = try Table(directory, "images.csv")
-    let values = [verdict.referenceValue] + verdict.arms.map(\.value)
-    for (arm, value) in values.enumerated() {
-      let expected = images.value(ofArm: "arm\(arm)", on: conclusion.testSet, shape)
-      #expect(abs((value ?? -1) - (expected ?? -1)) < 1e-6, "arm\(arm)")
-    }
-    for row in verdict.arms {
-      let lower = row.lower ?? -1
-      let upper = row.upper ?? 1
-      switch row.outcome {
-      case "better": #expect(lower > 0)
-      case "worse": #expect(upper < 0)
-      case "equivalent": #expect(lower > -verdict.margin && upper < verdict.margin)
-      default: #expect(row.needs != nil)
+    for arm in set.arms {
+      let value = arm.mean(of: set.metric) ?? -1
+      #expect(abs(value - (images.value(ofArm: arm.name, on: set.name, shape) ?? -1)) < 1e-6, "\(arm.name)")
+      if report.findingKinds[0] == .chance {
+        #expect(value < 0.85, "\(report.finding)")
       }
     }
-    let chosen = conclusion.choice?.arm
-    let worse = verdict.arms.filter { $0.outcome == "worse" && $0.arm != chosen }
-    if let advised = title.firstMatch(of: /^(?:Use|Keep) “(\w+)”/) { #expect(String(advised.1) == chosen, "\(title)") }
-    if case .higherScore = conclusion.mainResult { return }
-    if case .contradicted(let difference) = conclusion.mainResult {
-      #expect(difference.reference == chosen && title.hasSuffix("`--arm \(difference.arm)`."), "\(title)")
-      return
+    let margin = Study(name: "", seed: 1, experiments: []).equivalenceMargin
+    for difference in report.differences {
+      let (lower, upper) = (difference.differenceLower ?? -1, difference.differenceUpper ?? 1)
+      switch difference.verdict {
+      case .better: #expect(lower > 0)
+      case .worse: #expect(upper < 0)
+      case .equivalent: #expect(lower > -margin && upper < margin)
+      case .undecided: break
+      }
     }
-    if let won = conclusion.choice?.wonComparison, shape.trials == shape.foldCount {
-      let skills = [won.challenger, won.defaultArm].map { shape.skills[Int($0.arm.dropFirst(3)) ?? 0] }
-      #expect(skills[0] > skills[1], "\(title)")
+    for won in report.experiment.challenges where won.verdict == .better {
+      let skills = [won.arm, won.reference].map { shape.skills[Int($0.name.dropFirst(3)) ?? 0] }
+      #expect(skills[0] > skills[1], "\(report.finding)")
     }
-    #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
-    if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
-    let amount = /“(\w+)”(?:, [^:]*: it)? (?:is|by|(?:leads|trails) “arm0” by) ([\d.]+) point/
-    if let match = title.firstMatch(of: amount) {
-      let difference = try #require(verdict.arms.first { $0.arm == match.1 }?.difference)
-      #expect(abs(abs(difference) * 100 - (Double(match.2) ?? 0)) <= 0.5, "\(title)")
-    }
-    if title.contains("no other arm is better") {
-      #expect(verdict.arms.allSatisfy { $0.outcome != "undecided" }, "\(title)")
-    }
-    if title.contains("than guessing") { #expect(values.allSatisfy { $0 ?? 0 < 0.85 }, "\(title)") }
   }
 
   private func checkFigures(_ page: String, _ shape: PatientStudy.Shape, _ directory: URL) throws {

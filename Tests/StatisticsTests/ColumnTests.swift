@@ -41,7 +41,7 @@ import Testing
   }
 
   /// From NumPy and SciPy. The difference is also the coefficient of a linear regression with a term per stratum.
-  @Test func `stratified difference has the interval of the jackknife`() throws {
+  @Test func `stratified difference has twice the p-value of the jackknife`() throws {
     let clusters = (0..<120).map { Int(Double(2 * $0).squareRoot()) }
     let isExposed = (0..<120).map { $0 * 7 % 10 < 3 + 2 * ($0 % 3) }
     let outcomes = (0..<120).map { index -> Double in
@@ -50,28 +50,28 @@ import Testing
     let difference = try #require(
       StratifiedDifference(
         outcomes: outcomes, isExposed: isExposed, strata: (0..<120).map { $0 % 3 }, clusters: clusters))
-    let interval = try #require(difference.estimate.interval)
-    let found = [difference.estimate.value, interval.lower, interval.upper, difference.p]
-    let expected = [0.585_820_895_5, 0.297_014_628_5, 0.874_627_162_5, 0.000_955_488_82]
+    let found = [difference.value, difference.p]
+    let expected = [0.585_820_895_5, 2 * 0.000_955_488_82]
     #expect(zip(found, expected).allSatisfy { isClose($0, $1, relative: 1e-6) }, "\(found)")
-    #expect(difference.isSignificant(testCount: 52) && !difference.isSignificant(testCount: 53))
+    #expect(difference.isSignificant(testCount: 26) && !difference.isSignificant(testCount: 27))
   }
 
-  @Test func `equal outcomes do not prove that there is no difference`() throws {
+  @Test func `166 of 167 against 1 of 6 is significant, even among many tests`() {
+    let images = Array(0..<173)
     let difference = StratifiedDifference(
-      outcomes: Array(repeating: 1, count: 40), isExposed: (0..<40).map { $0 < 20 },
-      strata: Array(repeating: 0, count: 40),
-      clusters: Array(0..<40))
-    // The variance is 1 / (44 x 10), and t has 39 degrees of freedom.
-    #expect(isClose(try #require(difference?.estimate.interval?.upper), 0.096_428, relative: 1e-4))
+      outcomes: images.map { (1...167).contains($0) ? 1 : 0 }, isExposed: images.map { $0 < 167 },
+      strata: images.map { _ in 0 }, clusters: images)
+    #expect(difference?.isSignificant(testCount: 10_000) == true)
   }
 
-  @Test func `many images of two exposed patients allow no test`() {
+  @Test func `many images of two exposed patients count as two observations`() throws {
     let clusters = (0..<400).map { $0 / 10 }
     let isExposed = clusters.map { $0 < 2 }
     let outcomes = isExposed.map { $0 ? 1.0 : 0 }
     let strata = clusters.map { _ in 0 }
-    #expect(StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: strata, clusters: clusters) == nil)
+    let difference = StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: strata, clusters: clusters)
+    // There are 780 pairs of patients, two tails and two tests.
+    #expect(isClose(try #require(difference).p, 4 / 780, relative: 1e-9))
     // Within the strata, nothing differs.
     let determined = isExposed.map { $0 ? 1 : 0 }
     #expect(

@@ -29,7 +29,7 @@ import Testing
     #expect(try comparison.meanA == mean(a) && comparison.meanB == mean(b))
     #expect(try comparison.lowerQuartileA == quartiles(a).lower && comparison.upperQuartileA == quartiles(a).upper)
     #expect(try comparison.lowerQuartileB == quartiles(b).lower && comparison.upperQuartileB == quartiles(b).upper)
-    #expect(try comparison.commonLanguage == worstRankComparison(b, a).commonLanguage)
+    #expect(comparison.commonLanguage == test.u / (25 * 23))
     #expect(comparison.rankBiserial == 2 * comparison.commonLanguage - 1)
     #expect(try comparison.cohenD == cohenD(b, a))
     #expect(try comparison.shapiroA == shapiroWilk(a) && comparison.shapiroB == shapiroWilk(b))
@@ -62,7 +62,7 @@ import Testing
     #expect(isClose(try #require(comparison.smallestPossibleP), p) && isClose(comparison.p, p))
   }
 
-  @Test func `JSON has the keys of summary.json`() throws {
+  @Test func `JSON has the documented keys`() throws {
     let statistics = try compareGroups([1, 2, 3.5], [4, 5, 6, 8])
     let object = try object(Comparison(experiment: "size", metric: "dice", a: "x", b: "y", statistics: statistics))
     #expect(Set(object.keys) == Self.fields.union(["experiment", "metric", "a", "b"]))

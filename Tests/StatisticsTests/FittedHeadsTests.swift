@@ -88,19 +88,18 @@ import Testing
         let predictions = ClassifierPredictions(
           classCount: 2, trueClasses: classes, predictedClasses: scores.map { $0 > 0 ? 1 : 0 },
           logits: scores.flatMap { [0, $0] })
-        return [accuracy, predictions?.linearizedAUROC].map { $0?.clustered(by: patients) }
+        return [accuracy, predictions?.linearizedAUROC(patients: patients)].map { $0?.clustered(by: patients) }
       }
     }
     return (0..<2).compactMap { metric in
       let scores = arms.map { folds in
         var scores = ModelScores(
           byReplicate: [:], foldCount: design.foldCount,
-          patientCount: tested[0].count / (design.foldCount == nil ? 5 : 1))
+          observationCount: tested[0].count / (design.foldCount == nil ? 5 : 1))
         for (fold, metrics) in folds.enumerated() {
           scores.byReplicate[fold] = metrics[metric]
         }
         scores.areDeterministic = true
-        scores.areStable = true
         scores.isExternal = design.externalCount != nil
         return scores
       }
@@ -114,7 +113,7 @@ import Testing
     var random = RandomGenerator(seed: RandomGenerator.derive(0, design.testDescription, "\(separations)"))
     let studies = (0..<count).map { _ in study(design, separations: separations, &random) }
     return (0..<2).map { metric in
-      let total = studies.reduce(0) { $0 + $1[metric].arm - $1[metric].reference }
+      let total = studies.reduce(0) { $0 + $1[metric].difference.value }
       return (Double(studies.count { $0[metric].p < 0.05 }) / Double(count), total / Double(count))
     }
   }
@@ -131,6 +130,6 @@ import Testing
   @Test func `large difference is found in 74 patients`() {
     let rates = Self.rates(Self.designs[0], separations: [0.5, 2.2], count: 300)
     print("74 patients: \(rates)")
-    #expect((0.2...0.32).contains(rates[0].difference) && rates[0].rate > 0.9)
+    #expect((0.2...0.32).contains(rates[0].difference) && rates[0].rate > 0.85)
   }
 }

@@ -23,8 +23,8 @@ import Testing
   }
 
   @Test func `mean that is almost 0 has a finite interval`() throws {
-    let metric = LinearizedMetric(value: .leastNonzeroMagnitude, influences: [0.25, -0.25])
-    let interval = try #require(ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 2).mean()?.interval)
+    let metric = LinearizedMetric(value: .leastNonzeroMagnitude, influences: [0.25, -0.25], weights: [0.5, 0.5])
+    let interval = try #require(ModelScores(metric).mean()?.interval)
     #expect(interval.lower.isFinite && interval.upper.isFinite)
   }
 }

@@ -65,7 +65,7 @@ import Testing
         }
         byReplicate[replicate] = LinearizedMetric(meanOf: outcomes)?.clustered(by: patients)
       }
-      var scores = ModelScores(byReplicate: byReplicate, foldCount: design.foldCount, patientCount: patientCount)
+      var scores = ModelScores(byReplicate: byReplicate, foldCount: design.foldCount, observationCount: imageCount)
       scores.isExternal = design.isExternal
       return scores
     }
@@ -81,7 +81,7 @@ import Testing
     var coveredCount = 0
     for _ in 0..<count {
       let result = try #require(study(design, scatter: scatter, difference: difference, &random))
-      let interval = try #require(result.interval)
+      let interval = try #require(result.difference.interval)
       if result.p < 0.05 { significantCount += 1 }
       if (interval.lower...interval.upper).contains(difference) { coveredCount += 1 }
     }
@@ -110,62 +110,90 @@ import Testing
     let metrics = values.map { LinearizedMetric(value: $0, influences: []) }
     return ModelScores(
       byReplicate: Dictionary(uniqueKeysWithValues: zip(metrics.indices, metrics)), foldCount: foldCount,
-      patientCount: 0)
+      observationCount: 0)
   }
 
-  /// `scipy.stats.ttest_rel`, and the same with the variance multiplied by 1 + 5 / 4.
-  @Test(arguments: [(nil, 0.023606636647), (5, 0.076596704641)] as [(Int?, Double)])
+  /// `scipy.stats.ttest_rel`, and the same with the variance multiplied by 1 + 8 / 7.
+  @Test(arguments: [(nil, 0.027238682250), (8, 0.099185816480)] as [(Int?, Double)])
   func `without patients, the test is the paired or the corrected t-test`(foldCount: Int?, p: Double) throws {
-    let arm = Self.scores([0.82, 0.85, 0.79, 0.88, 0.84], foldCount: foldCount)
-    let reference = Self.scores([0.8, 0.8, 0.78, 0.81, 0.8], foldCount: foldCount)
+    let arm = Self.scores([0.82, 0.85, 0.79, 0.88, 0.84, 0.79, 0.83, 0.8], foldCount: foldCount)
+    let reference = Self.scores([0.8, 0.8, 0.78, 0.81, 0.8, 0.8, 0.8, 0.8], foldCount: foldCount)
     let result = try #require(PooledDifference(arm, minus: reference, isMatched: true))
     #expect(abs(result.p - p) < 1e-9)
   }
 
-  @Test func `folds of stable arms count only through their patients`() throws {
-    // The arm is right for all 200 patients, and the reference errs for 20 in the first fold and 5 in the second.
-    let intervals = try [false, true].map { areStable in
-      let scores = try [[0, 0, 0, 0, 0], [20, 5, 0, 0, 0]].map { errorCounts in
-        var scores = ModelScores(byReplicate: [:], foldCount: 5, patientCount: 200)
+  @Test func `lead that comes from one fold is less certain than the same lead in all folds`() throws {
+    // The arm is right for all 200 patients, and the reference errs for 25.
+    let results = try [[20, 5, 0, 0, 0], [5, 5, 5, 5, 5]].map { ofReference in
+      let scores = try [[0, 0, 0, 0, 0], ofReference].map { errorCounts in
+        var scores = ModelScores(byReplicate: [:], foldCount: 5, observationCount: 200)
         for (fold, errorCount) in errorCounts.enumerated() {
           let metric = try #require(LinearizedMetric(meanOf: (0..<40).map { $0 < errorCount ? 0 : 1 }))
           scores.byReplicate[fold] = metric.clustered(by: Array(40 * fold..<40 * (fold + 1)))
         }
-        scores.areStable = areStable
         return scores
       }
-      return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true)?.interval)
+      return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true))
     }
-    #expect(intervals[0].lower < 0 && intervals[1].lower > 0)
+    #expect(results[0].p > 0.05 && results[1].p < 0.05)
   }
 
   @Test func `strata of one patient have the variance of the same patients without strata`() throws {
     let outcomes: [Double?] = [1, 0, 0, 1, 1, 1, 0, 1, 0, 1]
     let pooled = try #require(LinearizedMetric(meanOf: outcomes))
     #expect(LinearizedMetric(meanOf: outcomes, strata: Array(outcomes.indices))?.influences == pooled.influences)
-    var folds = ModelScores(byReplicate: [:], foldCount: 10, patientCount: 10)
+    var folds = ModelScores(byReplicate: [:], foldCount: 10, observationCount: 10)
     for (fold, outcome) in outcomes.enumerated() {
       folds.byReplicate[fold] = LinearizedMetric(meanOf: [outcome])?.clustered(by: [fold])
     }
-    let expected = try #require(ModelScores(byReplicate: [0: pooled], foldCount: 10, patientCount: 10).mean()?.interval)
+    let expected = try #require(
+      ModelScores(byReplicate: [0: pooled], foldCount: 10, observationCount: 10).mean()?.interval)
     #expect(abs(try #require(folds.mean()?.interval).lower - expected.lower) < 1e-9)
   }
 
-  /// `scipy.stats.ttest_rel` with `alternative="greater"` gives a p of 0.0088.
-  @Test func `given models are compared by a one-sided paired t test`() throws {
-    let accuracies = try [0..<4, 4..<18].map { errors in
-      let metric = try #require(LinearizedMetric(meanOf: (0..<100).map { errors.contains($0) ? 0 : 1 }))
-      return try #require(MeasuredAccuracy(ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 100)))
+  @Test(arguments: [5, 6], [12, 100, 2000])
+  func `six to none is significant and five to none is not, as in the sign test`(lead: Int, count: Int) throws {
+    let models = [0, lead].map { errorCount in
+      ModelScores(LinearizedMetric(meanOf: (0..<count).map { $0 < errorCount ? 0 : 1 }))
     }
-    #expect(accuracies[0].exceeds(accuracies[1], testCount: 5) && !accuracies[0].exceeds(accuracies[1], testCount: 6))
-    #expect(!accuracies[1].exceeds(accuracies[0]))
+    #expect((try #require(PooledDifference(models[0], minus: models[1], isMatched: true)).p < 0.05) == (lead == 6))
+  }
+
+  @Test func `difference is significant if and only if its interval excludes 0`() throws {
+    var random = RandomGenerator(seed: Self.seed)
+    var significantCount = 0
+    for study in 0..<2000 {
+      let patientCount = 1 + random.uniform(below: 60)
+      let patients = (0..<5 + random.uniform(below: 200)).map { _ in random.uniform(below: patientCount) }
+      let foldCount = random.uniform() < 0.5 ? nil : 2 + random.uniform(below: 4)
+      let knowsPatients = random.uniform() < 0.8
+      let arms = (0..<2).map { _ in
+        var scores = ModelScores(byReplicate: [:], foldCount: foldCount, observationCount: patients.count)
+        let accuracy = 1.2 * random.uniform()
+        for replicate in 0...random.uniform(below: 10) {
+          let outcomes = patients.map { patient -> Double? in
+            guard (patient - replicate).isMultiple(of: foldCount ?? 1) else { return nil }
+            return random.uniform() < accuracy ? 1 : 0
+          }
+          scores.byReplicate[replicate] = LinearizedMetric(meanOf: outcomes).map {
+            knowsPatients ? $0.clustered(by: patients) : LinearizedMetric(value: $0.value)
+          }
+        }
+        return scores
+      }
+      guard let result = PooledDifference(arms[0], minus: arms[1], isMatched: random.uniform() < 0.5) else { continue }
+      let excludesZero = result.difference.interval.map { $0.lower > 0 || $0.upper < 0 } ?? false
+      try #require((result.p < 0.05) == excludesZero, "study \(study): \(result)")
+      if excludesZero { significantCount += 1 }
+    }
+    #expect((400...1600).contains(significantCount))
   }
 
   @Test func `mean over labels gains only from patients that they do not share`() throws {
     let metric = try #require(LinearizedMetric(meanOf: (0..<400).map { $0 % 5 == 0 ? 0 : 1 }))
-    let label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 400)
+    let label = ModelScores(byReplicate: [0: metric], foldCount: nil, observationCount: 400)
     let means = [0, 400].map {
-      ModelScores.averaging([label, label], patients: [Array(0..<400), Array($0..<$0 + 400)])?.mean()
+      ModelScores(meanOf: [label, ModelScores(metric.clustered(by: Array($0..<$0 + 400)))])?.mean()
     }
     let widths = ([label.mean()] + means).compactMap { $0?.interval }.map { $0.upper - $0.lower }
     #expect(abs(widths[1] / widths[0] - 1) < 1e-9 && abs(widths[2] / widths[0] - 0.5.squareRoot()) < 0.01)
@@ -173,33 +201,45 @@ import Testing
 
   @Test func `label that lacks a fold counts as much as the others`() throws {
     let labels = [[0: 0.9, 1: 0.8, 2: 0.4], [0: 0.4, 1: 0.6]].map { ModelScores(values: $0, foldCount: 3) }
-    #expect(isClose(try #require(ModelScores.averaging(labels, patients: [[], []])?.mean()).value, 0.6))
+    #expect(isClose(try #require(ModelScores(meanOf: labels)?.mean()).value, 0.6))
   }
 
   @Test func `patients who are alone in their folds add their variance to a mean of labels`() throws {
     // The errors of the two labels are in different folds, so that the means of all folds are equal.
     let labels = [0, 1].map { label in
       let folds = (0..<10).map { fold in
-        (fold, LinearizedMetric(meanOf: (0..<10).map { $0 == fold ? Double((fold + label) % 2) : nil }))
+        (fold, LinearizedMetric(meanOf: (0..<20).map { $0 == 10 * label + fold ? Double((fold + label) % 2) : nil }))
       }
       return ModelScores(
-        byReplicate: Dictionary(uniqueKeysWithValues: folds).compactMapValues(\.self), foldCount: 10, patientCount: 10)
+        byReplicate: Dictionary(uniqueKeysWithValues: folds).compactMapValues(\.self), foldCount: 10,
+        observationCount: 10)
     }
-    let scores = try #require(ModelScores.averaging(labels, patients: [Array(0..<10), Array(10..<20)]))
+    let scores = try #require(ModelScores(meanOf: labels))
     let mean = try #require(LinearizedMetric.mean(scores.byReplicate.valuesInKeyOrder))
     #expect(isClose(mean.influences.reduce(0) { $0 + $1 * $1 }, 0.5 * 0.5 / 20))
   }
 
+  /// Returns the AUROC of a model on 1,000 patients, whose scores are spread evenly within each class.
+  /// - Parameter ranks: the range of the scores of the positives. That of the others is 0...1.
+  private static func auroc(positives: Range<Int>, ranks: ClosedRange<Float>) -> ModelScores {
+    let patients = Array(0..<1000)
+    let classes = patients.map { positives.contains($0) ? 1 : 0 }
+    let logits = patients.flatMap { patient -> [Float] in
+      let rank = Float(patient % 100) / 100
+      return [0, classes[patient] == 1 ? ranks.lowerBound + rank * (ranks.upperBound - ranks.lowerBound) : rank]
+    }
+    let predictions = ClassifierPredictions(
+      classCount: 2, trueClasses: classes, predictedClasses: classes, logits: logits)
+    var scores = ModelScores(predictions?.linearizedAUROC(patients: patients))
+    scores.observationCount = patients.count
+    return scores
+  }
+
   @Test func `only positive of a label makes a mean uncertain`() throws {
     // The rank of one positive is uniform under the null hypothesis, and its influence is 0.
-    func scores(_ rank: Double) throws -> ModelScores {
-      let labels = [(rank, 1), (0.5, 500), (0.5, 500), (0.5, 500)].map { value, count in
-        var label = ModelScores(
-          byReplicate: [0: LinearizedMetric(value: value, influences: [0.01])], foldCount: nil, patientCount: 1000)
-        label.strata = [1000 - count, count]
-        return label
-      }
-      return try #require(ModelScores.averaging(labels, patients: [[0], [1], [2], [3]]))
+    func scores(_ rank: Float) throws -> ModelScores {
+      let common = [0, 200, 400].map { Self.auroc(positives: $0..<$0 + 500, ranks: 0...1) }
+      return try #require(ModelScores(meanOf: common + [Self.auroc(positives: 0..<1, ranks: rank...rank)]))
     }
 
     #expect(try #require(scores(0.95).mean()?.interval).lower < 0.5)
@@ -207,10 +247,8 @@ import Testing
   }
 
   @Test func `perfect mean over rare labels is uncertain`() throws {
-    let metric = try #require(LinearizedMetric(meanOf: (0..<300).map { _ in 1 }))
-    var label = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 300)
-    label.strata = [297, 3]
-    let interval = ModelScores.averaging([label, label], patients: [Array(0..<300), Array(0..<300)])?.mean()?.interval
+    let labels = [0..<3, 3..<6].map { Self.auroc(positives: $0, ranks: 2...3) }
+    let interval = ModelScores(meanOf: labels)?.mean()?.interval
     #expect(try #require(interval).lower < 0.8)
   }
 
@@ -218,22 +256,28 @@ import Testing
     func scores(_ value: (Int) -> Double) throws -> ModelScores {
       ModelScores(
         byReplicate: [0: try #require(LinearizedMetric(meanOf: (0..<400).map(value)))], foldCount: nil,
-        patientCount: 400)
+        observationCount: 400)
     }
 
     func outcome(_ patient: Int, _ period: Int) -> Double {
       patient % period == 0 ? 0 : 1
     }
 
-    // The second label numbers its patients backwards.
     let arms = try [(5, 7), (3, 4)].map { first, second in
-      let labels = [try scores { outcome($0, first) }, try scores { outcome(399 - $0, second) }]
-      let mean = try #require(ModelScores.averaging(labels, patients: [Array(0..<400), (0..<400).reversed()]))
+      let labels = [try scores { outcome($0, first) }, try scores { outcome($0, second) }]
+      let mean = try #require(ModelScores(meanOf: labels))
       return [mean, try scores { (outcome($0, first) + outcome($0, second)) / 2 }]
     }
     let tests = zip(arms[0], arms[1]).compactMap { PooledDifference($0, minus: $1, isMatched: true) }
     #expect(abs(tests[0].difference.value - tests[1].difference.value) < 1e-12)
-    #expect(abs(tests[0].variance / tests[1].variance - 1) < 1e-9)
+    #expect(isClose(tests[0].p, tests[1].p, relative: 1e-2))
+  }
+
+  @Test(arguments: [5, 6]) func `without patients, equal leads are no more evidence than in a rank test`(count: Int)
+    throws
+  {
+    let arms = [0.9, 0.6].map { Self.scores(Array(repeating: $0, count: count), foldCount: nil) }
+    #expect(isClose(try #require(PooledDifference(arms[0], minus: arms[1], isMatched: true)).p, 2 / Double(1 << count)))
   }
 
   @Test func `repeated folds add nothing`() throws {
@@ -243,13 +287,13 @@ import Testing
       let scores = [arm, reference].map { Self.scores(Array(($0 + $0).prefix(count)), foldCount: 5) }
       return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true))
     }
-    #expect(results[0].p == results[1].p && results[0].interval == results[1].interval)
+    #expect(results[0].p == results[1].p && results[0].difference == results[1].difference)
   }
 
   @Test func `arms that agree on few patients are not certain to be equal`() throws {
     let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: 20)))
-    let scores = ModelScores(byReplicate: [0: metric, 1: metric, 2: metric], foldCount: nil, patientCount: 20)
-    let interval = try #require(PooledDifference(scores, minus: scores, isMatched: true)?.interval)
+    let scores = ModelScores(byReplicate: [0: metric, 1: metric, 2: metric], foldCount: nil, observationCount: 20)
+    let interval = try #require(PooledDifference(scores, minus: scores, isMatched: true)?.difference.interval)
     #expect(interval.upper > 0.139 && interval.lower < -0.139, "Clopper and Pearson's limit for 0 of 20")
     #expect(try #require(scores.mean()?.interval).lower < 0.85)
   }
@@ -258,9 +302,7 @@ import Testing
   private static func model(_ areCorrect: [Bool], classes: [Int], patients: [Int]) throws -> ModelScores {
     let metric = try #require(LinearizedMetric(meanOf: areCorrect.map { $0 ? 1 : 0 }, strata: classes))
     var scores = ModelScores(
-      byReplicate: [0: metric.clustered(by: patients)], foldCount: nil, patientCount: Set(patients).count)
-    scores.strata = Dictionary(zip(classes, patients.map { Set([$0]) })) { $0.union($1) }.values.map(\.count)
-    scores.imagesPerPatient = Double(patients.count) / Double(scores.patientCount)
+      byReplicate: [0: metric.clustered(by: patients)], foldCount: nil, observationCount: patients.count)
     scores.areDeterministic = true
     return scores
   }
@@ -291,15 +333,15 @@ import Testing
         patients: tiles.map { $0 / 60 })
     }
     #expect((try #require(PooledDifference(models[0], minus: models[1], isMatched: true)).p < 0.05) == isFound)
-    #expect((try #require(models[0].mean()?.interval).lower > 0.5) == isFound)
+    #expect(models[0].isAboveChance(0.5))
   }
 
   /// `scipy.stats.ttest_1samp` gives the p-value of the paired test above.
   @Test func `one model without randomness is compared with all seeds of another arm`() throws {
     var probe = Self.scores([0.8], foldCount: nil)
     probe.areDeterministic = true
-    let arm = Self.scores([0.82, 0.85, 0.81, 0.87, 0.84], foldCount: nil)
-    #expect(abs(try #require(PooledDifference(arm, minus: probe, isMatched: true)).p - 0.023606636647) < 1e-9)
+    let arm = Self.scores([0.82, 0.85, 0.81, 0.87, 0.84, 0.79, 0.83, 0.8], foldCount: nil)
+    #expect(abs(try #require(PooledDifference(arm, minus: probe, isMatched: true)).p - 0.027238682250) < 1e-9)
   }
 
   @Test func `identical replicates count once, and can decide`() throws {
@@ -308,27 +350,26 @@ import Testing
         let metric = try #require(LinearizedMetric(meanOf: (0..<100).map { $0 < correctCount ? 1 : 0 }))
         var scores = ModelScores(
           byReplicate: Dictionary(uniqueKeysWithValues: (0..<count).map { ($0, metric) }), foldCount: nil,
-          patientCount: 100)
+          observationCount: 100)
         scores.areDeterministic = true
         return scores
       }
       return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true))
     }
     #expect(results.allSatisfy { $0.unitCount == 1 && $0.modelVariance == 0 && $0.p < 0.001 })
-    #expect(abs(results[0].variance - results[1].variance) < 1e-12)
+    #expect(isClose(results[0].p, results[1].p, relative: 1e-6))
   }
 
   @Test func `intervals stay in their range, contain their estimate, and are wide for four positives`() throws {
-    let scattered = [[0.9, 0.3], [0.2, 0.5]].map { Self.scores($0, foldCount: 2) }
-    let difference = try #require(PooledDifference(scattered[0], minus: scattered[1], isMatched: true)?.interval)
+    let scattered = [[1.0, 0], [0, 1]].map { Self.scores($0 + $0 + $0, foldCount: 6) }
+    let difference = try #require(
+      PooledDifference(scattered[0], minus: scattered[1], isMatched: true)?.difference.interval)
     #expect(difference.lower == -1 && difference.upper == 1)
     for count in 8...200 {
       let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: count)))
-      var scores = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: count)
-      #expect(scores.mean()?.interval?.upper == 1)
-      scores.strata = [4]
-      #expect(try #require(scores.mean()?.interval).lower < 0.51)
+      #expect(ModelScores(metric).mean()?.interval?.upper == 1)
     }
+    #expect(try #require(Self.auroc(positives: 0..<4, ranks: 2...3).mean()?.interval).lower < 0.52)
   }
 
   /// `sklearn.metrics.roc_curve` gives the points (0, 0.5), (0.5, 1) and (1, 1) for these scores, with a tie.

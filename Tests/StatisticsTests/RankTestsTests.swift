@@ -29,10 +29,10 @@ import Testing
       let a = golden.a.values
       let b = golden.b.values
       if let expected = golden.rankBiserial {
-        #expect(isClose(try worstRankComparison(a, b).rankBiserial, expected, absolute: 1e-14), "\(golden.name)")
+        #expect(isClose(try compareGroups(b, a).rankBiserial, expected, absolute: 1e-14), "\(golden.name)")
       }
       if let expected = golden.cles {
-        #expect(isClose(try worstRankComparison(a, b).commonLanguage, expected), "\(golden.name)")
+        #expect(isClose(try compareGroups(b, a).commonLanguage, expected), "\(golden.name)")
       }
     }
   }

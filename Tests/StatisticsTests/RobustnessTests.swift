@@ -35,11 +35,7 @@ import Testing
     for b in Self.samples {
       expectValueOrError("Hodges-Lehmann") { try hodgesLehmannShift(a, b) }
       expectValueOrError("Cohen's d") { try cohenD(a, b) }
-      for failure in [Double?.some(0), nil] {
-        let withA = a + [failure, nil]
-        let withB = b + [failure]
-        expectValueOrError("failures last") { try worstRankComparison(withA, withB) }
-      }
+      expectValueOrError("Mann-Whitney") { try mannWhitney(a, b) }
     }
   }
 

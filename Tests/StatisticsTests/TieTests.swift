@@ -49,8 +49,7 @@ import Testing
   @Test func `independent samples with rounding errors are tied`() throws {
     let a = Array(repeating: exact, count: 20)
     let b = Array(repeating: rounded, count: 20)
-    #expect(try mannWhitney(a, b).p == 1 && worstRankComparison(a, b).commonLanguage == 0.5)
-    #expect(try worstRankComparison(a, b).mannWhitney.p == 1)
+    #expect(try mannWhitney(a, b).p == 1 && compareGroups(b, a).commonLanguage == 0.5)
     let shift = try hodgesLehmannShift(a, b)
     #expect(shift.value == 0 && shift.interval == ConfidenceInterval(lower: 0, upper: 0, confidence: 0.95))
   }

@@ -17,6 +17,7 @@ import Testing
     "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema_decay": ("", "0.9"), "epochs": ("", "7"),
     "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"), "patient_input": ("", "features"),
     "pruner": ("ema_decay: {low: 0.5, high: 0.9}", "asha"),
+    "grace_period": ("ema_decay: {low: 0.5, high: 0.9}\npruner: asha", "2"),
   ]
 
   private static func trials(_ fields: String) throws -> [Trial] {

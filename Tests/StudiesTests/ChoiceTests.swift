@@ -155,6 +155,7 @@ struct ChoiceTests {
       "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` beside this field"
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
+    ("grace_period: 2", "s.yaml:4: grace_period: applies to no arm, since none is pruned"),
   ])
   func `invalid searches are reported with field and fix`(fields: String, message: String) throws {
     let error = try #require(throws: DocumentError.self) { try study(fields) }

@@ -115,15 +115,15 @@ struct LeaderboardTests {
 
   @Test func `curves have a row per trial and epoch`() throws {
     let trials = try study("").trials()
-    var finished = record(trials[1], accuracy: 0.5)
-    let later = record(trials[1], accuracy: 0.75, loss: 0.5)
+    var finished = record(trials[1], accuracy: 0.5, robust: 0.5)
+    let later = record(trials[1], accuracy: 0.75, loss: 0.5, robust: 0.75)
     finished.result?.epochs += later.result?.epochs ?? []
     #expect(
       ResultsTable.byEpoch([record(trials[0], accuracy: nil), finished]).csv.split(whereSeparator: \.isNewline) == [
         """
         trial,trial_id,experiment,arm,replicate,epoch,training_loss,training_accuracy,validation_loss,\
-        validation_accuracy,validation_balanced_accuracy,validation_score
-        """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75,0.75",
+        validation_accuracy,validation_balanced_accuracy,validation_robust_accuracy,validation_score
+        """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75,0.75,0.75",
       ])
   }
 }

@@ -34,6 +34,14 @@ import TrialTestKit
     #expect(sweep.study.settingWarnings.contains { $0.contains("`pruner` has no effect") } == (epochs == 9))
   }
 
+  @Test(arguments: [(2, [2, 6]), (3, [3, 9]), (4, [4]), (10, [])] as [(Int, [Int])])
+  func `rungs begin at the end of the grace period`(period: Int, rungs: [Int]) throws {
+    let sweep = try SimulatedSweep(Self.search.replacing("epochs: 9", with: "epochs: 18\ngrace_period: \(period)"))
+    #expect(sweep.trials[0].arm.rungs == rungs)
+    #expect(try epochCounts(sweep, accuracies: [0.9, 0.1]) == [18, rungs.first ?? 18])
+    #expect(sweep.study.settingWarnings.contains { $0.contains("`pruner` has no effect") } == rungs.isEmpty)
+  }
+
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {
     let mitigation = "mitigation: {type: energy, delay_epochs: {choice: [0, 3]}}"
     let sweep = try SimulatedSweep("\(Self.search)\nsampler: sobol\n\(mitigation)")

@@ -174,7 +174,9 @@ import Testing
     }
   }
 
-  @Test(arguments: [false, true]) func `group gets an adjusted arm that is not compared`(hasMasks: Bool) throws {
+  @Test(arguments: [false, true]) func `group gets an adjusted arm, which is compared like the others`(hasMasks: Bool)
+    throws
+  {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       #expect(try !StudyDraft(folder: photos, directory: directory).needsColumnCheck)
@@ -197,7 +199,8 @@ import Testing
       #expect(arm.name == (hasMasks ? "background_exchange_adjusted" : "group_adjustment") && !arm.isAlwaysRecommended)
       #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
       #expect(adjusted.experiments[0].source.format.groups == ["No", "Yes"])
-      #expect(adjusted.plannedComparisons == plain.plannedComparisons)
+      #expect(adjusted.plannedComparisons.filter { $0.arm != arm.name } == plain.plannedComparisons)
+      #expect(adjusted.plannedComparisons.contains { $0.arm == arm.name })
       #expect(adjusted.trials().dropLast(3).map(\.identity) == plain.trials().map(\.identity))
     }
   }

@@ -1,3 +1,4 @@
+import Foundation
 import Randomness
 import Statistics
 import Studies
@@ -5,64 +6,77 @@ import Testing
 import TrialResults
 
 @Suite struct ValidationScoreTests {
+  /// Wrong decisions are less confident than right ones.
   private func score(
-    _ areCorrect: [Bool], _ classes: [Int], subgroups: [[Int]] = [], robust: Double? = nil, confidence: Float = 1
-  )
-    -> ValidationScore
-  {
-    ValidationScore(
-      areCorrect: areCorrect,
-      logits: zip(areCorrect, classes).map { isCorrect, own in
-        (0...max(own, 1)).map { ($0 == own) == isCorrect ? confidence : 0 }
-      }, classes: classes, patients: classes.indices.map { [$0] }, subgroups: subgroups,
-      robustAccuracy: robust)
+    _ areCorrect: [Bool], _ classes: [Int], subgroups: [[Int]] = [], robust: Double? = nil,
+    metric: SelectionMetric = .score, loss: Double = log(4)
+  ) -> ValidationScore {
+    let decisions = zip(areCorrect, classes).map { isCorrect, own in
+      let logit: Float = isCorrect ? 2 : -1
+      return Decision(logits: own == 0 ? [logit, 0] : [0, logit], operatingPoint: OperatingPoint(classCount: 2))
+    }
+    return ValidationScore(
+      metric, decisions: decisions, classes: classes, subgroups: subgroups, robustAccuracy: robust, loss: loss)
   }
 
-  @Test(arguments: [(nil, 0.7), (0.8, 0.7), (0.1, 0.5)] as [(Double?, Double)])
-  func `worst case is the worst group or the robust accuracy`(robust: Double?, expected: Double) {
+  @Test(arguments: [(nil, 0.5), (0.8, 0.5), (0.1, 0.1)] as [(Double?, Double)])
+  func `worst case is the worst group or the robust accuracy, and counts a third`(robust: Double?, worst: Double) {
     let found = score(
       (0..<100).map { $0 >= 10 }, (0..<100).map { $0 / 50 }, subgroups: [Array(0..<20), Array(20..<50)], robust: robust)
-    #expect(abs(found.value - expected) < 1e-9)
+    #expect(abs(found.value - (2 * 0.9 + worst) / 3) < 1e-9)
   }
 
-  @Test(arguments: [[20, 20], [200, 3], [100, 100, 2]])
-  func `model that guesses hardly ever beats a misled one, or prunes another`(sizes: [Int]) {
+  /// The model errs on 10 of 80 images of one class, and on none of 20 of the other.
+  @Test(arguments: [
+    (SelectionMetric.score, 0.725), (.balancedAccuracy, 0.9375), (.auroc, 1), (.worstGroupAccuracy, 0.5), (.loss, 0.25),
+  ])
+  func `each metric has its own value`(metric: SelectionMetric, expected: Double) {
+    let found = score(
+      (0..<100).map { $0 >= 10 }, (0..<100).map { $0 / 80 }, subgroups: [Array(0..<20), Array(20..<80)], robust: 0.3,
+      metric: metric)
+    #expect(found.metric == metric && abs(found.value - expected) < 1e-9)
+  }
+
+  @Test func `score without a worst case is the balanced accuracy, and an undefined loss is the worst`() {
+    #expect(score([true, false, true], [0, 0, 1]).value == 0.75)
+    #expect(score([true, true], [0, 1], metric: .loss, loss: .nan).value == 0)
+  }
+
+  @Test(arguments: [1, 50]) func `shortcut at 89 percent ranks below a robust model, on few images too`(size: Int) {
+    // The mark disagrees with the class in the first 4 of the 36 images of each class.
+    let images = 0..<72 * size
+    let classes = images.map { $0 / 36 % 2 }
+    let subgroups = Array(Dictionary(grouping: images) { [classes[$0] == 1, $0 % 36 < 4] }.values)
+    let shortcut = score(images.map { $0 % 36 >= 4 }, classes, subgroups: subgroups)
+    let robust = score(images.map { $0 % 4 > 0 }, classes, subgroups: subgroups)
+    #expect(abs(shortcut.value - 16 / 27) < 1e-9 && robust.value == 0.75)
+  }
+
+  /// The score has no test against chance, and a guess is right for all of three positives once in eight times.
+  @Test(arguments: [([20, 20], 6), ([200, 3], 40), ([100, 100, 2], 6)])
+  func `model that guesses rarely beats a misled one`(sizes: [Int], maxCount: Int) {
     var random = RandomGenerator(seed: 1)
     let classes = sizes.enumerated().flatMap { repeatElement($0, count: $1) }
-    let misled = score(classes.map { _ in true }, classes, robust: 0)
     let guesses = (0..<200).map { _ in
       let logits = classes.map { _ in sizes.map { _ in Float(random.normal()) } }
       let rule = DecisionRule(logits: logits, classes: classes).withPrevalences(of: classes)
-      let areCorrect = zip(logits, classes).map { rule($0).classIndex == $1 }
-      let plain = score(areCorrect, classes)
-      return (plain: plain, robust: score(areCorrect, classes, robust: plain.value))
+      return ValidationScore(
+        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], robustAccuracy: nil, loss: 1
+      ).value
     }
-    #expect(guesses.count { $0.robust.value > misled.value || !$0.plain.mayBeGuessing } <= 6 && !misled.mayBeGuessing)
+    let misled = score([true, true], [0, 1], robust: 0)
+    #expect(guesses.count { $0 > misled.value } <= maxCount)
     // The slope of the calibration is fitted too, and gains a little from three positives.
-    #expect(abs((guesses.map(\.plain.value).mean ?? 0) - 1 / Double(sizes.count)) < 0.06)
+    #expect(abs((guesses.mean ?? 0) - 1 / Double(sizes.count)) < 0.06)
   }
 
-  @Test func `epochs and the pruner follow the score`() throws {
+  @Test(arguments: [(24, 1), (32, 0)]) func `kept epoch follows the score`(correctCount: Int, kept: Int) throws {
     let experiment = try SimulatedSweep("keep: best\npatience: 1").study.experiments[0]
     let classes = (0..<40).map { $0 % 2 }
-    var epochs = SimulatedSweep.epochs([0.6, 1])
-    for (index, (correctCount, robust)) in [(24, 0.6), (40, 0)].enumerated() {
-      epochs[index].robustAccuracy = robust
-      epochs[index].score = score((0..<40).map { $0 < correctCount }, classes, robust: robust)
-    }
-    #expect(experiment.arms[0].keptEpoch(of: epochs) == 1)
-    #expect(epochs.map { $0.score.pruningValue } == [0, 0.5])
-  }
-
-  @Test func `epoch whose weights have hardly moved is not kept, and prunes nothing`() throws {
-    let experiment = try SimulatedSweep("keep: best\npatience: 1").study.experiments[0]
-    let classes = (0..<80).map { $0 % 2 }
-    for (confidence, isTrained) in [(Float(0.01), false), (2, true)] {
-      var epochs = SimulatedSweep.epochs([0.9, 1])
-      epochs[0].score = score((0..<80).map { $0 < 72 }, classes, robust: 0.7, confidence: confidence)
-      epochs[1].score = score(classes.map { _ in true }, classes, robust: 0, confidence: 2)
-      #expect(experiment.arms[0].keptEpoch(of: epochs) == (isTrained ? 0 : 1))
-      #expect((epochs[0].score.pruningValue > 0) == isTrained)
-    }
+    let accuracy = Double(correctCount) / 40
+    var epochs = SimulatedSweep.epochs([accuracy, 1])
+    epochs[0].score = score((0..<40).map { $0 < correctCount }, classes, robust: accuracy)
+    epochs[1].score = score(classes.map { _ in true }, classes, robust: 0)
+    #expect(experiment.arms[0].keptEpoch(of: epochs) == kept)
   }
 }

@@ -104,7 +104,8 @@ extension EpochResult {
     self.init(
       trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: validationLoss,
       validationAccuracy: validationAccuracy, robustAccuracy: robustAccuracy,
-      score: ValidationScore(value: value, mayBeGuessing: false, explainedLoss: 0.5), gradientNorms: gradientNorms)
+      score: ValidationScore(robustAccuracy == nil ? .balancedAccuracy : .score, value: value),
+      gradientNorms: gradientNorms)
   }
 
   /// Changes the accuracy of a made-up epoch, and its score with it.

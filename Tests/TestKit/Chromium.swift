@@ -195,6 +195,17 @@ package final class BrowserPage {
     }
   }
 
+  /// Clicks with the mouse on the middle of the first element that matches a CSS selector.
+  package func click(_ selector: String) throws {
+    let element = "document.querySelector('\(selector)')"
+    let box = "(\(element).scrollIntoView({block: 'nearest'}), \(element).getBoundingClientRect())"
+    let point: [Double] = try evaluate("(box => [box.x + box.width / 2, box.y + box.height / 2])(\(box))")
+    for type in ["mousePressed", "mouseReleased"] {
+      try call(
+        "Input.dispatchMouseEvent", ["type": type, "x": point[0], "y": point[1], "button": "left", "clickCount": 1])
+    }
+  }
+
   /// The printed page as a PDF.
   package func pdf() throws -> Data {
     let response = try call("Page.printToPDF", ["preferCSSPageSize": true, "printBackground": false])

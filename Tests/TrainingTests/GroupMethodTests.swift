@@ -103,6 +103,28 @@ import TrialTestKit
     #expect(worst[1] > worst[0] + 0.2 && scores[1] > scores[0] + 0.2, "\(worst) \(scores)")
   }
 
+  private struct RecordingModel: RetrainableModel {
+    let counterexamples: ImageSets?
+    let seed: UInt64
+    let warn: (String) -> Void = { Issue.record("\($0)") }
+    var subsets: [[Int]] = []
+
+    func retrainHead(on images: ImageSets, steps: Int, learningRate: Double, weightDecay: Double) {}
+
+    mutating func fitLastLayer(on images: ImageSets, subsets: [[Int]]) { self.subsets = subsets }
+  }
+
+  @Test(arguments: 0..<UInt64(20)) func `groups of any size count equally in the last layer`(seed: UInt64) throws {
+    var random = RandomGenerator(seed: seed)
+    let all = Self.sets.validation
+    let sizes = [20, 4, 4, 20].map { 1 + random.uniform(below: $0) }
+    let images = all.subset(zip(all.imagesBySubgroup, sizes).flatMap { $0.prefix($1) })
+    var model = RecordingModel(counterexamples: ImageSets(training: images, validation: all, test: all), seed: seed)
+    try MitigationSettings(.lastLayerRetraining).implementation.didEndTraining(&model)
+    let found = model.subsets.map { images.subset(Set($0).sorted()).imagesBySubgroup.map(\.count) }
+    #expect(Set(found) == [Array(repeating: sizes.min() ?? 0, count: 4)], "\(sizes)")
+  }
+
   @Test func `no patient both fits and scores the last layer`() throws {
     let (heldOut, others) = try #require(Self.sets.halvingValidation(seed: 1))
     #expect(Set(heldOut.training.patientIndices).isDisjoint(with: others.validation.patientIndices))
@@ -129,11 +151,11 @@ import TrialTestKit
     var study = try folder.study(
       data: "group: marks", mitigation: "group_dro", settings: "keep: best\npatient_input: features")
     study.experiments[0].evaluation.sensitivity = sensitivity
-    let text = try study.datasetRecords(from: DatasetStore())[0].warnings.map(\.text).joined()
+    let text = try study.datasetRecords(from: DatasetStore())[0].setupWarnings.map(\.text).joined()
     withExtendedLifetime(folder) {}
-    #expect(text.contains("fewer than 3 patients: ") && text.contains("0 with 1"), "\(text)")
+    #expect(text.contains("score needs at least 3 validation ") && text.contains("of class 0 in group 1"), "\(text)")
     #expect(
-      text.contains("A sensitivity of") == (sensitivity > 0.9) && text.contains("takes 19 ") == (sensitivity > 0.9))
+      text.contains("`sensitivity: ") == (sensitivity > 0.9) && text.contains("at least 19 ") == (sensitivity > 0.9))
     #expect(study.settingWarnings.contains { $0.hasPrefix("arm adjusted: the classifier of patients reads features") })
   }
 }

@@ -86,9 +86,9 @@ extension EndToEndTests {
       let run = try sandbox.start(["run", "scans.yaml", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       // The intervals over the patients contain chance level.
-      let summary = run.output + run.errors
-      #expect(summary.contains("The models are not clearly better than guessing: external AUROC"), "\(summary)")
-      #expect(summary.contains("new (6 patients)"), "\(summary)")
+      let summary = try sandbox.summary()
+      #expect(summary.findings[0] == "chance", "\(summary.finding)")
+      #expect(summary.firstScreen.table.caption.contains("6 patients of “new”"))
       let images = try CSVTable(path: sandbox.file("images.csv").path)
       let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
       let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }

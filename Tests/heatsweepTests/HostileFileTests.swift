@@ -186,7 +186,7 @@ extension EndToEndTests {
       expectBothOutcomes(fuzzer)
     }
 
-    /// These files may come with another person's directory. The report has a caveat if it refuses one.
+    /// These files may come with another person's directory. The report has a warning if it refuses one.
     private func fuzzStoredRecords() throws {
       try sandbox.succeed("test", "output", newFolder)
       for name in ["datasets.json", "external.json"] {

@@ -167,7 +167,8 @@ extension EndToEndTests {
       let call = #"heatsweep.run("photos", "output", model="compact", \#(options))"#
       let path = repositoryRoot.appending(path: "scripts/python").path
       let messages = try user.run("PYTHONPATH='\(path)' python3 -c 'import heatsweep; print(\(call).state)'")
-      #expect(messages.contains("and export use") && messages.hasSuffix("report.html\ncomplete\n"), "\(messages)")
+      #expect(
+        messages.contains("Used by predict and export") && messages.hasSuffix("report.html\ncomplete\n"), "\(messages)")
     }
 
     private func finishUnattended() throws {

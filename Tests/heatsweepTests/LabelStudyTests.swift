@@ -54,25 +54,28 @@ extension EndToEndTests {
         data: "\(Self.data), labels: all", arms: "{name: baseline}, " + arms.joined(separator: ", "),
         settings: Self.probe.replacing("start.", with: "linear.") + "\nmodel: {layers: \(layers)}")
       let report = try StudyDirectory(sandbox.output).report()
-      let table = try #require(report.conclusions[0].labels)
-      #expect(table.rows.map(\.label) == ["ghost", "spot", "vague"] && table.rows.map(\.arms.count) == [4, 4, 1])
-      #expect(table.rows[0].arms.allSatisfy { abs($0.auroc.value - 0.5) < 0.17 }, "having a box predicts nothing")
-      #expect(table.rows[1].arms.allSatisfy { $0.auroc.value > 0.9 }, "\(table.rows[1])")
-      #expect(abs(table.means[0].auroc.value - table.rows.map(\.arms[0].auroc.value).reduce(0, +) / 3) < 1e-9)
-      #expect(report.caveats[0].contains("`rare`") && report.caveats[1].contains("`vague`"))
+      let summary = try sandbox.summary()
+      let names = ["ghost", "spot", "vague"]
+      let aurocs = names.map { name in summary.labels.filter { $0.label == name }.map(\.auroc.value) }
+      try #require(aurocs.map(\.count) == [4, 4, 1])
+      #expect(aurocs[0].allSatisfy { abs($0 - 0.5) < 0.17 }, "having a box predicts nothing")
+      #expect(aurocs[1].allSatisfy { $0 > 0.9 }, "\(aurocs[1])")
+      let mean = try #require(summary.labels.first { $0.label == nil }).auroc.value
+      #expect(abs(mean - aurocs.map { $0[0] }.reduce(0, +) / 3) < 1e-9)
+      #expect(["`rare`", "`vague`"].allSatisfy(summary.warnings(.incomplete).joined().contains))
       #expect(try report.html().contains("left out: <code>rare</code>"))
 
       let link = try PrintedLink(of: sandbox.start(["status", "output", "--web", "0"]))
       func waitForTable(on testSet: String) throws {
         try eventually("the live page shows the labels on \(testSet)") {
           let labels = try? DashboardState(json: Data(link.get("/api/state").body.utf8)).labels
-          return labels?.caption.contains(testSet) == true && labels?.rows.count == 5
+          return labels?.caption.contains(testSet) == true && labels?.rows.count == 7
         }
       }
 
-      try waitForTable(on: "the internal test set")
+      try waitForTable(on: "3 folds")
       try sandbox.succeed("test", "output", "new/labels.csv")
-      try waitForTable(on: "“")
+      try waitForTable(on: "of “")
       try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "models")
       let partial = try sandbox.start(["export", "output", "--arm", "arm0", "--output", "models"])
       #expect(try partial.waitForExit() != 0 && partial.errors.contains("would be mixed with the new models"))
@@ -80,7 +83,7 @@ extension EndToEndTests {
       for model in [["output", "--arm", "baseline"], ["models"]] {
         try sandbox.succeed(["predict"] + model + ["new/7.png", "--output", "p.csv", "--heatmaps", "maps"])
         let row = try sandbox.rows("p.csv")[0]
-        for label in table.rows.map(\.label) {
+        for label in names {
           let expected = tested.first { $0["trial_id"] == "scans-\(label)-baseline-mean" }
           let both = [row, expected].compactMap { $0?["probability_\(label)"].flatMap(Double.init) }
           #expect(both.count == 2 && abs(both[0] - both[1]) < 1e-3 && row["heatmap_\(label)"] != nil, "\(both)")
@@ -96,10 +99,9 @@ extension EndToEndTests {
           at: sandbox.root.appending(path: "new/\(file)"), to: folder.appending(path: file))
       }
       try sandbox.succeed("test", "output", "sorted")
-      let sorted = try #require(StudyDirectory(sandbox.output).report().conclusions[0].labels)
-      #expect(
-        sorted.testSet == "sorted"
-          && sorted.rows.allSatisfy { row in row.positiveCount == rows.count { $1 == row.label } })
+      let table = try sandbox.summary().firstScreen.table
+      #expect(table.caption.contains("“sorted”"))
+      #expect(table.rows[1...3].map { Int($0[1]) } == names.map { name in rows.count { $1 == name } })
     }
 
     @Test func `frame is the group of the label that it reveals, and no label is tested on patients of another`() throws
@@ -123,7 +125,8 @@ extension EndToEndTests {
         settings: Self.probe)
       let results = try StudyDirectory(sandbox.output)
       #expect(results.study.experiments.map(\.arms.count) == [1, 2])
-      #expect(results.report().conclusions[0].experiment == "scans-framed")
+      let summary = try sandbox.summary()
+      #expect(summary.findings[0] == "shortcut" && summary.finding.contains("“framed”"), "\(summary.finding)")
       let test = try sandbox.start(["test", "output", "new/labels.csv"])
       #expect(try test.waitForExit() == 0 && test.errors.contains("3 of 30 images do not count: training patients"))
     }
@@ -144,7 +147,7 @@ extension EndToEndTests {
       try sandbox.runStudy(
         data: "table: labels.csv, labels: all, slices: masked, split: {folds: 3}", arms: "{name: baseline}",
         settings: "epochs: 1\nbatch_size: 4\ntrials_per_arm: 1")
-      #expect(try StudyDirectory(sandbox.output).report().conclusions[0].labels?.rows.map(\.arms.count) == [1, 1])
+      #expect(try sandbox.summary().labels.map(\.label) == ["Edema", "Mass", nil])
     }
 
     @Test func `weights of a label do not depend on the others`() throws {
@@ -159,8 +162,11 @@ extension EndToEndTests {
       #expect(files[0] == files[1])
     }
 
-    @Test(arguments: [(8, "The baseline relies on “border"), (1000, "The result cannot be told from a shortcut")])
-    func `frame that reveals the class is the headline, until it is dismissed`(period: Int, headline: String) throws {
+    /// If no image contradicts the frame, nothing can show whether the model follows it.
+    @Test(arguments: [(8, "shortcut"), (1000, "result")])
+    func `frame that reveals the class is on the first screen, until it is dismissed`(period: Int, finding: String)
+      throws
+    {
       var random = RandomGenerator(seed: 1)
       for number in 1...160 {
         let hasFrame = (number > 80) != number.isMultiple(of: period)
@@ -171,8 +177,10 @@ extension EndToEndTests {
         try sandbox.runStudy(
           data: "folder: scans, split: {folds: 3}, group: borders, not_shortcuts: [\(dismissed)]",
           arms: "{name: baseline}", settings: Self.probe)
-        let finding = try StudyDirectory(sandbox.output).report().finding
-        #expect(finding.hasPrefix(dismissed == "date" ? headline : "AUROC is"), "\(finding)")
+        let summary = try sandbox.summary()
+        #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")
+        let shown = summary.finding + summary.firstScreen.warnings.joined()
+        #expect(shown.contains("border") == (dismissed == "date"), "\(shown)")
       }
     }
   }

@@ -264,7 +264,7 @@ extension EndToEndTests {
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      for text in ["a letter was planted", "balanced accuracy"] {
+      for text in ["a letter was stamped", "balanced accuracy"] {
         let isStated = report.contains(text)
         #expect(isStated, "\(text)")
       }

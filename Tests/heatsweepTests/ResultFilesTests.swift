@@ -38,19 +38,16 @@ extension EndToEndTests {
       #expect(
         trials == ["planned": 8, "done": 8, "diverged": 0, "failed": 0, "included": 8, "pending": 0])
       let comparisons = try #require(summary["comparisons"] as? [[String: Any]])
-      let uncompared = try #require(summary["not_compared"] as? [[String: Any]])
       #expect(!comparisons.isEmpty)
-      let names = (comparisons + uncompared).map { "\($0["experiment"] ?? "") \($0["metric"] ?? "")" }
+      let names = comparisons.map { "\($0["experiment"] ?? "") \($0["metric"] ?? "")" }
       for metric in ["robust_accuracy", "test_accuracy", "hirescam_inside"] {
         #expect(names.contains("size \(metric)") && names.contains("marker \(metric)"))
       }
       let fields = [
-        "experiment", "metric", "a", "b", "n_a", "n_b", "median_a", "median_b", "mean_a", "mean_b", "u", "p",
-        "rank_biserial", "cles", "cohen_d", "shapiro_a", "shapiro_b",
+        "experiment", "metric", "arm_mean", "reference_mean", "role", "verdict",
       ]
       for comparison in comparisons {
-        let rankTest = try #require(comparison["rank_test"] as? [String: Any])
-        #expect(fields.allSatisfy { rankTest[$0] != nil }, "\(comparison)")
+        #expect(fields.allSatisfy { comparison[$0] != nil }, "\(comparison)")
         #expect(comparison["reference"] as? String == "cce" && comparison["arm"] as? String == "heatmap")
       }
     }
@@ -64,25 +61,8 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0)
       let compared = try JSONDecoder().decode([Comparison].self, from: Data(run.output.utf8))
 
-      struct Summary: Decodable {
-        struct Entry: Decodable {
-          var metric: String
-          var difference: Double
-          var p: Double
-          var rankTest: Comparison
-
-          enum CodingKeys: String, CodingKey {
-            case metric, difference, p
-            case rankTest = "rank_test"
-          }
-        }
-
-        var comparisons: [Entry]
-      }
-
-      let summary = try JSONDecoder().decode(Summary.self, from: try #require(finished.files["summary.json"]))
-      let planned = summary.comparisons.filter { $0.metric == "hirescam_inside" }
-      #expect(planned.map(\.rankTest) == compared && compared.map(\.experiment) == ["size", "marker"])
+      let planned = try sandbox.summary().comparisons.filter { $0.metric == "hirescam_inside" }
+      #expect(planned.map(\.experiment) == ["size", "marker"] && compared.map(\.experiment) == ["size", "marker"])
 
       let header = finished.results[0]
       let rows = finished.results.dropFirst()
@@ -107,9 +87,10 @@ extension EndToEndTests {
         let shift = try #require(comparison.statistics.shift)
         #expect(try abs(shift - median(averages)) < 1e-12)
         #expect(try comparison.statistics.p == wilcoxonSignedRank(differences))
-        #expect(try abs(entry.difference - mean(differences)) < 1e-12)
-        #expect(page.contains(NumberText.difference(entry.difference, nil, .fraction).value))
-        #expect(page.contains(">\(NumberText.probability(entry.p))<"))
+        let (difference, p) = (try #require(entry.difference), try #require(entry.p))
+        #expect(try abs(difference - mean(differences)) < 1e-12)
+        #expect(page.contains(NumberText.difference(difference, nil, .fraction).value))
+        #expect(page.contains(">\(NumberText.probability(p))<"))
       }
     }
 

@@ -39,8 +39,8 @@ extension EndToEndTests {
       let tested = Set(rows.dropFirst().map { row in columns.map { row[$0] } })
       #expect(tested == [["sites-plain-00", "east"], ["sites-plain-01", "west"]])
       let report = try text("report.html").replacing(/<[^>]+>/, with: " ").replacing(/\s+/, with: " ")
-      #expect(report.contains("by site, per patient. Each site is tested by models that have not seen it."))
-      #expect(report.contains(/east [a-z -]+ 12\s.* west [a-z -]+ 14\s/))
+      #expect(report.contains("Each site is tested by models that have not seen it."))
+      #expect(report.contains(/east [a-z -]+ 12\spatients.* west [a-z -]+ 14\spatients/))
     }
   }
 }

@@ -75,7 +75,7 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0)
       #expect(
         lines(run).first == "tiny: complete, 8/8 trials finished: done 8, diverged 0, failed 0, running 0, pending 0")
-      #expect(lines(run).count { $0.contains("”, predict and export use ") } == 2, "\(run.output)")
+      #expect(lines(run).count { $0.hasPrefix("* Used by predict and export") } == 1, "\(run.output)")
     }
   }
 }

@@ -77,7 +77,7 @@ extension EndToEndTests {
         report.contains("2 comparisons added when the results were known: gradcam_inside of heatmap vs. baseline"))
       #expect(report.contains("min_selection_accuracy (was none, now 0.0)"))
       let summary = try String(contentsOf: sandbox.file("summary.json"), encoding: .utf8)
-      #expect(summary.matches(of: /"is_exploratory" : true/).count == 2)
+      #expect(summary.matches(of: /"role" : "exploratory"/).count == 2)
       // The report alone says the same.
       #expect(try sandbox.run("report", "output").waitForExit() == 0)
       #expect(try String(contentsOf: sandbox.file("summary.json"), encoding: .utf8) == summary)

@@ -90,7 +90,9 @@ extension EndToEndTests {
       try sandbox.succeed("export", "second", "--output", "second.onnx")
       let third = try text(
         of: "run", "third", start: "model: {onnx: second.onnx}", data: "folder: old, split: {folds: 3}")
-      #expect(third.contains("\nThe results may be far too good: the initial weights second.onnx \(leak)"))
+      let warning = "The results may be far too good: the initial weights second.onnx \(leak)"
+      #expect(third.contains("\nwarning: \(warning)"))
+      #expect(try sandbox.summary(in: "third").firstScreen.warnings.first == warning)
       let report = try String(contentsOf: sandbox.root.appending(path: "third/report.html"), encoding: .utf8)
       #expect(report.contains(leak))
     }

@@ -148,7 +148,9 @@ extension EndToEndTests {
       #expect(!last.heatmaps.isEmpty && last.heatmaps.count.isMultiple(of: 4))
       #expect(last.heatmaps.allSatisfy { $0.png.starts(with: [0x89, 0x50, 0x4E, 0x47]) })
       let conclusion = try #require(last.conclusion)
-      #expect(conclusion.finding == "All trials are excluded: 8 below the accuracy threshold.")
+      let summary = try sandbox.summary()
+      #expect(summary.findings == ["no_models"] && conclusion.finding == summary.finding)
+      #expect(summary.finding.contains("4 below the accuracy threshold"), "the trials of the first experiment")
       #expect(conclusion.report.hasPrefix("<!DOCTYPE html>"))
       #expect(Set(last.heatmaps.map(\.className)) == ["NOR", "DCM", "HCM", "ARV"])
       let excluded = last.trials.filter { $0.state == .excluded }

@@ -58,7 +58,7 @@ experiments:
     scenario: tag
     trials_per_arm: 29
 
-# The paper's three tests. The first one gives the report's headline.
+# The paper's three tests. The first one gives the report's verdict.
 comparisons:
   - {reference: baseline, arms: [paper], metrics: [hirescam_inside]}
   - {experiment: tag, reference: baseline, arms: [paper], metrics: [hirescam_on_marker]}

@@ -42,7 +42,7 @@ experiments:
   - name: tag
     scenario: tag
 
-# The paper's three tests. The first one gives the report's headline.
+# The paper's three tests. The first one gives the report's verdict.
 comparisons:
   - {reference: baseline, arms: [paper], metrics: [hirescam_inside]}
   - {experiment: tag, reference: baseline, arms: [paper], metrics: [hirescam_on_marker]}

@@ -30,21 +30,22 @@ extension TaskAnalysis {
     // Test images that were made to mislead are expected to bring a model with the shortcut below chance.
     let isMisled = experiments[0].source.hasMisleadingTestImages && !shortcuts.isEmpty
     let chance = [isMisled ? nil : chance].compactMap(\.self)
-    // An external test set shows better than any test for shortcuts whether a model holds up.
-    return testSet.name == nil ? chance + shortcuts + gaps + [summary] : chance + gaps + [summary] + shortcuts
+    // An external test set shows better than any test for shortcuts whether a model holds up. A fall to chance there is
+    // a matter of that set, and not of the training.
+    return testSet.name == nil
+      ? chance + shortcuts + gaps + [summary]
+      : gaps.filter(\.isExternal) + chance + [summary] + shortcuts + gaps.filter { !$0.isExternal }
   }
 
   private var chance: Finding? {
     let scores = armNames.compactMap { self.scores(of: $0, by: testSet.overall) }
-    // A search in a cross-validation has tried each of its configurations on the test images.
-    let tried = experiments[0].leaderboard.ranking.triedCounts
-    let testCount = testSet.arms.reduce(0) { $0 + ($1.isOptimistic ? tried[$1.name, default: 1] : 1) }
-    guard !scores.contains(where: { $0.isAboveChance(testSet.chance, testCount: testCount) }),
+    let testCount = experiments[0].testCount(of: testSet.arms)
+    guard let chance = testSet.chance, !scores.contains(where: { $0.isAboveChance(chance, testCount: testCount) }),
       let best = scores.compactMap({ $0.mean() }).max(by: { $0.value < $1.value })
     else { return nil }
-    return .chance(
-      metric: testSet.overall, value: best.value, chance: testSet.chance,
-      isBelow: best.interval?.upper ?? 1 < testSet.chance)
+    // A model that guesses may also predict the classes that the test set lacks.
+    let isBelow = best.interval?.upper ?? 1 < experiments[0].source.chanceAccuracy
+    return .chance(metric: testSet.overall, value: best.value, chance: chance, isBelow: isBelow)
   }
 
   /// The comparison of the arm with the best value. An arm that is shown to be better comes before the others, and the
@@ -70,4 +71,8 @@ extension TaskAnalysis {
       estimate(of: arm, by: testSet.metric).map { .result(arm: arm, metric: testSet.metric, estimate: $0) }
     }.first
   }
+}
+
+extension Finding {
+  fileprivate var isExternal: Bool { if case .generalizationGap(let gap) = self { gap.testSet != nil } else { false } }
 }

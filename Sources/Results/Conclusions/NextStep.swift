@@ -38,10 +38,13 @@ package enum NextStep: Encodable, Sendable, Equatable {
       let stalled = trained.filter(\.hasStalled)
       self =
         2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : .checkImages
-    case .shortcut(let shortcut): self = Self.step(against: shortcut, in: task) ?? Self.usualStep(in: task)
+    case .shortcut(let shortcut):
+      let isChosenAffected = task.experiments.contains {
+        $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)
+      }
+      self = (isChosenAffected ? Self.step(against: shortcut, in: task) : nil) ?? Self.usualStep(in: task)
     case .generalizationGap(let gap):
-      let isRemedied = task.leadingComparison.map { $0.verdict == .better && $0.arm.name != gap.arm } ?? false
-      self = gap.testSet == nil ? .checkImages : isRemedied ? Self.usualStep(in: task) : .addCounterexamples
+      self = gap.testSet == nil ? .checkImages : task.betterArm.map(NextStep.predict) ?? .addCounterexamples
     case .comparison, .result: self = Self.usualStep(in: task)
     }
   }
@@ -72,7 +75,17 @@ package enum NextStep: Encodable, Sendable, Equatable {
     }
     guard experiment.source.customDataset != nil else { return .useOwnImages }
     guard task.testSet.name != nil else { return .testExternally }
-    return .predict(arm: leading.flatMap { $0.verdict == .better && !task.isChosen($0.arm.name) ? $0.arm.name : nil })
+    return .predict(arm: task.betterArm)
+  }
+}
+
+extension TaskAnalysis {
+  /// The arm that beats the chosen one most clearly on the latest test set; `nil` if none is shown to.
+  fileprivate var betterArm: String? {
+    verdicts.filter {
+      ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
+    }
+    .max { abs($0.gain) < abs($1.gain) }.map { $0.gain > 0 ? $0.arm.name : $0.reference.name }
   }
 }
 

@@ -1,7 +1,7 @@
 import Datasets
 import Studies
 
-/// Something that the reference or the default arm is shown to rely on, and that may not be a true sign of the class.
+/// Something that the reference or the chosen arm is shown to rely on, and that may not be a true sign of the class.
 package struct Shortcut: Encodable, Sendable, Equatable {
   package enum Evidence: Encodable, Sendable, Equatable {
     /// The predictions follow a column, or a property of the images. The two cells are of the same class.
@@ -21,9 +21,9 @@ package struct Shortcut: Encodable, Sendable, Equatable {
   /// The metric that shows whether an arm resists the shortcut; `nil` for a column that is not the study's `group`.
   package let metric: Metric?
 
-  /// Returns the shortcuts of some arms. Those that the study file declares come first, and properties come last.
+  /// Returns the shortcuts of some arms. Those that the study file declares come first, and then the most significant.
   static func all(of arms: [ArmAnalysis], in experiment: ExperimentAnalysis) -> [Shortcut] {
-    let columns = experiment.columns.sorted { $0.column.kind != .property && $1.column.kind == .property }
+    let columns = experiment.columns.sorted { $0.effects.map(\.p).min() ?? 1 < $1.effects.map(\.p).min() ?? 1 }
     let ofColumns = columns.compactMap { analysis -> Shortcut? in
       let followers = analysis.effects.filter(\.isSignificant).map(\.arm)
       guard let (high, low) = followers.first.flatMap(analysis.gap) else { return nil }

@@ -51,7 +51,7 @@ package struct NameTable: Sendable {
     let datasets = datasets.map { original in
       var dataset = original
       dataset.warnings = original.warnings.map { $0.replacingNames { add($0) } }
-      dataset.weightWarnings = original.weightWarnings.map { $0.replacingNames { add($0) } }
+      dataset.setupWarnings = original.setupWarnings.map { $0.replacingNames { add($0) } }
       add(contentsOf: original.folds.flatMap(\.files))
       return dataset
     }

@@ -97,7 +97,8 @@ package struct ModelScores: Sendable {
         ? wilson(count: Double(observationCount)) : Estimate(value: mean.value)
     }
     // If a few patients have most of the weight, the variance rests on these few (Satterthwaite, 1946).
-    let degreesOfFreedom = Int((weight * weight / mean.weights.reduce(0) { $0 + $1 * $1 * $1 * $1 }).rounded()) - 1
+    let dominantCount = weight * weight / mean.weights.reduce(0) { $0 + $1 * $1 * $1 * $1 }
+    let degreesOfFreedom = Int(min(dominantCount, 1 / weight - 1).rounded())
     let tail = (1 - confidence) / 2
     let t = studentTQuantile(upperTail: tail, degreesOfFreedom: min(max(degreesOfFreedom, 1), maxDegreesOfFreedom))
     let variance = mean.variance / max(1 - weight, .ulpOfOne)
@@ -106,9 +107,9 @@ package struct ModelScores: Sendable {
       return Estimate(
         value: mean.value, interval: degreesOfFreedom > 0 ? interval(mean.value, halfWidth, confidence) : nil)
     }
-    // The variance is largest if each patient is wholly right or wholly wrong. To both that and the observed variance,
-    // we add one such patient, since a sample with hardly any errors cannot show how errors are distributed.
-    let added = weight * weight / 4
+    // The variance is largest if each patient is wholly right or wholly wrong. A sample with hardly any errors cannot
+    // show how far it is below that. We therefore add a quarter of an error to both variances, which moves their ratio to 1.
+    let added = weight / Double(4 * max(observationCount, 1))
     let ratio = (variance + added) / (max(mean.value * (1 - mean.value), 0) * weight + added)
     let inflation = t / NormalDistribution.quantile(tail)
     return wilson(count: 1 / (varianceFactor * weight * min(ratio * inflation * inflation, 1)))
@@ -119,7 +120,8 @@ package struct ModelScores: Sendable {
   ///   - chance: the value of the metric for a model that guesses.
   ///   - testCount: the number of such tests, for Bonferroni's correction.
   package func isAboveChance(_ chance: Double, testCount: Int = 1) -> Bool {
-    mean(testCount: testCount)?.interval?.lower ?? chance > chance
+    // The test is one-sided, so that two tests together can have the level of one interval.
+    mean(testCount: (testCount + 1) / 2)?.interval?.lower ?? chance > chance
   }
 
   /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models

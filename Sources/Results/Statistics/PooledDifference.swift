@@ -66,22 +66,24 @@ package struct PooledDifference: Sendable {
       unitCount > 1 || (samples.isEmpty && knowsPatients)
       ? samples.reduce(0) { $0 + arm.varianceOfMean(of: $1, patientFactor: factor) } : nil
     // One image in favor of each arm is added (Bonett and Price, Journal of Educational and Behavioral Statistics 37,
-    // 2012). For small counts, the test then decides like the exact sign test: 6 to 0 is significant, and 5 to 0 is not.
+    // 2012), so that the interval has a width even if the arms agree on all images.
     patientVariance = knowsPatients ? factor * metric.variance + 2 / (observationCount * observationCount) : nil
     growth = (factor * zip(metric.influences, metric.weights).map(*).reduce(0, +), factor * metric.squaredWeightSum)
     effectiveCount = min(arm.effectiveCount, reference.effectiveCount)
     difference = Estimate(value: metric.value)
     guard knowsPatients || modelVariance != nil else { return }
 
-    // A few models can agree exactly by chance, and a t test alone would then be certain. They are no more evidence
-    // than the most extreme result of an exact rank test.
-    let counts = (samples.first?.count ?? 0, samples.last?.count ?? 0)
-    let minP = knowsPatients ? 0 : smallestPossibleP(counts, isMatched: samples.count == 1) ?? 0
+    // An exact test limits the p-value of small counts: if only k patients tell the arms apart, all of them favor the same
+    // arm with the probability 2 / 2^k. If the patients are unknown, the same holds for the models.
+    let differing = zip(metric.influences, metric.weights).count { abs($0 + $1 * metric.value) > 1e-12 }
+    let counts = knowsPatients ? (differing, differing) : (samples.first?.count ?? 0, samples.last?.count ?? 0)
+    let minP = smallestPossibleP(counts, isMatched: knowsPatients || samples.count == 1) ?? 0
     p = min(max(smallestLevelExcludingZero, minP), 1)
     let limit = max(arm.range.upperBound - arm.range.lowerBound, abs(metric.value))
     let t = studentTQuantile(upperTail: significanceLevel / 2, degreesOfFreedom: degreesOfFreedom)
-    let (lower, upper) = bounds(t: t)
-    guard minP < significanceLevel, min(upper - lower, limit).isFinite else { return }
+    var (lower, upper) = bounds(t: t)
+    if minP >= significanceLevel { (lower, upper) = (min(lower, 0), max(upper, 0)) }
+    guard knowsPatients || minP < significanceLevel, min(upper - lower, limit).isFinite else { return }
     difference.interval = ConfidenceInterval(lower: max(lower, -limit), upper: min(upper, limit), confidence: 0.95)
   }
 

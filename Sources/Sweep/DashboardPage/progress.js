@@ -39,13 +39,13 @@ const drawConclusion = () => {
   if (isNew) {
     shownReport = conclusion.report;
     byID("warnings").replaceChildren(...conclusion.warnings.map((text) => markingCode("li", text)));
-    byID("next-step").replaceChildren(markingCode("span", conclusion.nextStep));
+    byID("next-step").replaceChildren(markingCode("span", conclusion.next_step));
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }
   setText(byID("recommendation"), conclusion?.sentences.join(" ") ?? "");
   setHidden(byID("recommendation"), !conclusion?.sentences.length);
   setHidden(byID("warnings"), !conclusion?.warnings.length);
-  setHidden(byID("next-step"), !conclusion?.nextStep);
+  setHidden(byID("next-step"), !conclusion?.next_step);
   setHidden(byID("report"), !conclusion);
 };
 

@@ -50,7 +50,9 @@ extension EndToEndTests {
       try sandbox.rows("output/results.csv").map { $0["training_version"] ?? "" }
     }
 
-    private var hasCaveat: Bool { sandbox.text("output/summary.json").contains("The models are not comparable") }
+    private func warnsOfVersions() throws -> Bool {
+      try sandbox.summary().warnings(.mixed).contains { $0.contains("training versions") }
+    }
 
     @Test func `new trials are named, and trained only if the user says so`() throws {
       try makeTrainingEarlier()
@@ -69,7 +71,7 @@ extension EndToEndTests {
 
       #expect(try run(grown, "--mix-training-versions").waitForExit() == 0)
       #expect(try versions() == ["0", "0", Self.current, "0", "0", Self.current])
-      #expect(hasCaveat)
+      #expect(try warnsOfVersions())
       // The user has decided.
       try sandbox.succeed("run", "output", "--retry", "1")
     }
@@ -79,7 +81,7 @@ extension EndToEndTests {
       let run = try run(Self.study + "  - {name: marker, scenario: tag, trials_per_arm: 1}\n")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(try versions() == ["0", "0", "0", "0", Self.current, Self.current])
-      #expect(!hasCaveat)
+      #expect(try !warnsOfVersions())
     }
 
     @Test func `earlier models are not evaluated again, but trained again if the user says so`() throws {

@@ -217,7 +217,7 @@ extension EndToEndTests {
       let page = try String(contentsOf: sandbox.root.appending(path: String(path)), encoding: .utf8)
       let title = try #require(page.firstMatch(of: /<h1>(.*?)<\/h1>/)).1
       #expect(title.hasPrefix("The model relies on the background") == readsBackground, "\(title)")
-      #expect(run.output.contains("finds no reliance") != readsBackground, "\(run.output)")
+      #expect(run.output.contains("is not shown to rely") != readsBackground, "\(run.output)")
       let sections = page.matches(of: /<section id="(\w+)"/).map { String($0.1) }
       #expect(sections == ["confusion", "heatmaps", "swap", "notes", "next"])
       #expect(page.contains(readsBackground ? "heatsweep run FOLDER" : "heatsweep test mine.onnx FOLDER"))

@@ -196,6 +196,7 @@ struct RandomStudyFile {
     if arm["optimizer"]?.hasPrefix("{") == true { arm["weight_decay"] = "{low: 1e-3, high: 0.1}" }
     if start == .safetensors { draw.some(of: ["weights": ["{choice: [none, start.safetensors]}"]], 0.3, into: &arm) }
     draw.some(of: ["pruner": ["asha"]], isAlone ? 0.6 : 0.3, into: &arm)
+    if arm["pruner"] != nil, !isAlone { arm["grace_period"] = "2" }
   }
 
   private mutating func drawMitigations(isProbe: Bool) -> String? {

@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Foundation
 import Images
@@ -138,7 +139,7 @@ final class RandomStudyRun {
     try sandbox.write(file.text.replacing(list.forward, with: list.reversed), to: "study.yaml")
     try succeed(["run", "study.yaml", "--workers", "1", "--output", "output"] + cacheOptions)
     let after = try StudyDirectory(sandbox.output).report()
-    let verdicts = [before, after].map { $0.conclusions[0].differences.sorted { $0.arm < $1.arm } }
+    let verdicts = [before, after].map { $0.analysis.tasks[0].verdicts.map(Difference.init).sorted { $0.arm < $1.arm } }
     try require(
       before.finding == after.finding && verdicts[0] == verdicts[1],
       "the order of a list matters: \(before.finding) \(after.finding)")

@@ -57,7 +57,8 @@ extension EndToEndTests {
           {name: b, sampler: bayesian, augmentation: {noise: {low: 0, high: 0.1}}}
         """
       try write(arms: arms, "")
-      #expect(try run().log.contains("add `final_trials: 5`"))
+      _ = try run()
+      #expect(try Set(sandbox.summary().comparisons.map(\.verdict)) == ["undecided"])
       try write(arms: arms)
       let first = try sandbox.start(SmallStudy.run)
       try eventually("a final trial ends; it wrote: \(first.errors)") { first.errors.contains(".final00 done") }
@@ -67,7 +68,7 @@ extension EndToEndTests {
       #expect(
         finals.map(\.trial.arm.name).sorted() == ["a", "a", "a", "b", "b", "b", "probe"]
           && finals.allSatisfy(\.isIncluded))
-      #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains("3 seeds"), "\(log)")
+      #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains("3 models per arm"), "\(log)")
     }
 
     @Test func `final models are trained again only if another configuration wins`() throws {

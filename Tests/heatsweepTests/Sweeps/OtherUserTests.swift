@@ -89,7 +89,7 @@ extension EndToEndTests {
       #expect(try sandbox.finish(asColleague + ["cat", "output/web-token"]).waitForExit() != 0)
       let status = try sandbox.finish(
         asColleague + ["sh", "-c", #""$0" status output | cat"#, ProgramRun.program.path])
-      #expect(status.output.contains("verdict: ") && !status.output.contains(owners.token), "\(status.errors)")
+      #expect(status.output.contains("\nNext, ") && !status.output.contains(owners.token), "\(status.errors)")
       #expect(try RawHTTPClient.request(owners.port, "/").status == 401)
 
       let run = try ProgramRun(

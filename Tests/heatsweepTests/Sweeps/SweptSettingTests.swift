@@ -67,7 +67,7 @@ extension EndToEndTests {
       #expect(!plan.contains("--cache-limit"), "\(plan)")
       #expect(plan.contains(/size +a-sgd-batch_size_4 +weight_decay +2\s/), "\(plan)")
       let run = try sandbox.succeed(SmallStudy.run + ["--tensorboard"])
-      #expect(run.errors.contains("The commands predict and export use "))
+      #expect(run.errors.contains("* Used by predict and export"))
       let results = try sandbox.results()
       let row = try #require(results["size-a-sgd-batch_size_8-01"])
       #expect(row["batch_size"] == "8" && row["optimizer"] == "sgd")

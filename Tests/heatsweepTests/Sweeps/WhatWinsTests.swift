@@ -21,7 +21,7 @@ extension EndToEndTests {
   @Suite struct WhatWinsTests {
     /// The fields that `status --json` and `summary.json` have.
     private struct Findings: Decodable {
-      let conclusions: [Conclusion]
+      let choices: [ModelChoice]
       let finding: String?
       let verdict: String?
       let report: String?
@@ -51,18 +51,18 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.search.get().sandbox()
       let findings = try Findings(sandbox.succeed(["status", "output", "--json"]).output)
       let summary = try Findings(sandbox.text("output/summary.json"))
-      #expect(findings.conclusions == summary.conclusions && findings.verdict == summary.finding)
-      let best = try #require(findings.conclusions.first?.choice)
-      let values = try sandbox.rows("output/curves.csv").compactMap { $0[best.metric.rawValue].flatMap(Double.init) }
+      #expect(findings.choices == summary.choices && findings.verdict == summary.finding)
+      let best = try #require(findings.choices.first)
+      let values = try sandbox.rows("output/curves.csv").compactMap { $0[best.metric].flatMap(Double.init) }
       #expect(values.count == 4 && values.max() == best.value)
 
       let status = try sandbox.succeed(["status", "output"]).output
-      let winner = "\(best.trials[0]) (optimizer: "
-      #expect(status.contains("\nThe commands predict and export use ") && status.contains(winner), "\(status)")
-      #expect(status.contains(/\n +configuration +optimizer +learning_rate +weight_decay +models/), "\(status)")
-      #expect(status.contains("\nverdict: ") && status.hasSuffix("\nreport: \(findings.report ?? "?")\n"), "\(status)")
+      let winner = "winner of \(best.arm): {optimizer: "
+      #expect(status.contains("\n* \(best.arm) ") && status.contains(winner), "\(status)")
+      #expect(status.contains(/\nconfiguration +optimizer +learning_rate +weight_decay +models/), "\(status)")
+      #expect(status.contains("\nNext, ") && status.hasSuffix("\nreport: \(findings.report ?? "?")\n"), "\(status)")
       #expect(findings.report?.hasSuffix("/output/report.html") == true)
-      #expect(sandbox.text("output/report.html").contains(winner))
+      #expect(sandbox.text("output/report.html").contains(">* \(best.arm)<"))
       let export = try sandbox.succeed(["export", "output"])
       #expect(export.errors.contains("the model \(best.trials[0]) "), "\(export.errors)")
     }
@@ -76,14 +76,14 @@ extension EndToEndTests {
         state == "outdated" ? outdated.replacing("size-a-", with: "old-") : "{", to: "output/summary.json")
       if state == "missing" { try FileManager.default.removeItem(at: sandbox.file("summary.json")) }
       let status = try Findings(sandbox.succeed(["status", "output", "--json"]).output)
-      #expect(try status.conclusions == Findings(summary).conclusions)
+      #expect(try status.choices == Findings(summary).choices)
       #expect(sandbox.text("output/summary.json") == summary)
     }
 
     @Test func `export takes the choice that is stored`() throws {
       let sandbox = try FinishedStudy.search.get().sandbox()
       let summary = sandbox.text("output/summary.json")
-      let chosen = try #require(try Findings(summary).conclusions[0].choice).trials[0]
+      let chosen = try #require(try Findings(summary).choices.first).trials[0]
       let other = try #require(try sandbox.results().keys.sorted().first { $0 != chosen })
       try sandbox.write(summary.replacing(chosen, with: other), to: "output/summary.json")
       #expect(try sandbox.succeed(["export", "output"]).errors.contains("the model \(other) "))
@@ -105,8 +105,10 @@ extension EndToEndTests {
       let summary = try Findings(sandbox.text("output/summary.json"))
       let conclusion = try #require(state.conclusion)
       let shown = ([conclusion.finding] + conclusion.sentences).joined(separator: " ")
-      #expect(try shown.hasPrefix(#require(summary.finding)))
-      #expect(state.leaderboards[0].configurations.first?.trials == summary.conclusions.first?.choice?.trials)
+      let screen = try sandbox.summary().firstScreen
+      #expect(shown == summary.finding && conclusion.table.rows == screen.table.rows)
+      #expect(conclusion.warnings == screen.warnings && conclusion.nextStep.hasPrefix(screen.nextStep))
+      #expect(state.leaderboards[0].configurations.first?.trials == summary.choices.first?.trials)
       let results = try sandbox.results()
       #expect(state.trials.count == 4)
       for trial in state.trials {
@@ -131,9 +133,9 @@ extension EndToEndTests {
       let link = try PrintedLink(of: status)
       #expect(status.output.contains("\ndashboard: \(link.url)\n"), "\(status.output)")
       #expect(
-        status.output.contains(/predict and export currently use “a”, trial size-a-00 \(weight_decay/),
+        status.output.contains("predict and export currently use size-a-00"),
         "\(status.output)")
-      #expect(!status.output.contains("verdict: "))
+      #expect(!status.output.contains("Next, "))
       // The search has chosen the settings of the running trial, too.
       _ = try state(of: link) { $0.trials.count { $0.settings["weight_decay"] != nil } == 2 }
 
@@ -192,6 +194,13 @@ extension EndToEndTests {
       #expect(shown.count == 4 && shown == shown.sorted())
       let sentence = try browser.evaluate("document.querySelector('.best .sentence').textContent", as: String.self)
       #expect(try sandbox.succeed(["status", "output"]).output.contains(sentence.replacing("\u{A0}", with: " ")))
+      let screen = try sandbox.summary().firstScreen
+      #expect(
+        try browser.evaluate("document.querySelectorAll('#verdict:not([hidden]) tr').length") == screen.table.rows.count
+      )
+      #expect(
+        try browser.evaluate("document.querySelector('#next-step:not([hidden]) code:last-child').textContent")
+          == screen.command())
       #expect(browser.consoleErrors == [])
 
       let other = try BrowserPage(width: 1280)

@@ -12,7 +12,7 @@ from ._program import command
 class Configuration:
     """The model that `heatsweep predict` uses: the chosen arm, with the settings that did best on validation images.
 
-    reason    why the arm is chosen: "better" by its score, or the default as "reference", "recommended" or by "validation"
+    reason    why the arm is chosen: it is the "default" arm, or significantly "better" than that
     settings  the values of the swept settings, by their names in the study file
     metric    the name of the validation metric, a column of `Study.curves`
     value     the mean of that metric over the models

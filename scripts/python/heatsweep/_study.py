@@ -18,8 +18,8 @@ class Study:
 
     directory  the output directory
     state      as in `heatsweep status`, such as "complete" or "incomplete"
-    best       the `Configuration` that the conclusion chooses, which `heatsweep predict` and `export` use
-    summary    summary.json as a dictionary: the conclusions, and the comparisons with their statistics
+    best       the chosen `Configuration`, which `heatsweep predict` and `export` use
+    summary    summary.json as a dictionary: the conclusions, warnings, chosen models and comparisons
     results    results.csv as a data frame: a row per model
     curves     curves.csv as a data frame: a row per model and epoch, including those of running trials
     classes    classes.csv as a data frame: a row per model and class

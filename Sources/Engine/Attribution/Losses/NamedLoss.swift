@@ -31,7 +31,7 @@ package protocol NamedLoss: Sendable {
   static var defaultWeight: Double { get }
 
   /// Whether the last layer should start as in PyTorch instead of near zero, which a study is then advised to set.
-  /// With these losses, it raises the accuracy with a misleading shortcut.
+  /// With these losses, it raises the robust accuracy.
   static var needsUniformLastLayer: Bool { get }
 
   /// The power of the distance between regions by which the weight is scaled. It is 0 except for losses on input

@@ -80,7 +80,8 @@ struct ColumnCoding: Sendable {
       let isRole = if case .cell = source { false } else { true }
       guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }
       let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
-      if let coding = ColumnCoding(name, source, texts) {
+      let hasFileNames = !isRole && images.allSatisfy { ImageFileName.isVisibleImage(source.text(of: $0)) }
+      if !hasFileNames, let coding = ColumnCoding(name, source, texts) {
         codings.append(coding)
       } else {
         unscreened.append(name)

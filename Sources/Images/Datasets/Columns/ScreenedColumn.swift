@@ -65,6 +65,12 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// Whether a class has two values among the training and test images. Otherwise, the column is the class itself.
   package var variesWithinClass: Bool { allPatientCounts.transposed.contains { $0.count { $0 > 0 } > 1 } }
 
+  /// Returns whether at least half of the training images of a class have values that no other class has.
+  package func marks(classIndex: Int) -> Bool {
+    let counts = imageCounts.map { (own: $0.dropFirst(classIndex).first ?? 0, all: $0.reduce(0, +)) }
+    return 2 * counts.filter { $0.own == $0.all }.map(\.own).reduce(0, +) >= counts.map(\.own).reduce(0, +)
+  }
+
   /// Whether heatsweep may make the column the group without being asked. Numbers are often findings, and sex and age
   /// often belong to the disease.
   package var canBecomeGroup: Bool {

@@ -106,9 +106,9 @@ package struct ArmAnalysis: Sendable {
           Self.value(of: metric, in: $0)
         }
       }
-      let terms = SelectionMetric.termsOfScore(
-        balancedAccuracy: scoreMetrics.accuracy, worstCase: lowest(of: scoreMetrics.worstCases))
-      return ModelScores(meanOf: terms.map(scores)) ?? scores(of: scoreMetrics.accuracy)
+      let worstCase = scoreMetrics.worstCases.first { mean(of: $0) == nil } ?? lowest(of: scoreMetrics.worstCases)
+      let terms = SelectionMetric.termsOfScore(balancedAccuracy: scoreMetrics.accuracy, worstCase: worstCase)
+      return ModelScores(meanOf: terms.map(scores)) ?? ModelScores(nil)
     }
   }
 

@@ -18,6 +18,10 @@ package struct ArmComparison: Sendable {
 
     /// A secondary comparison that was added to the study when its result was known.
     case exploratory
+
+    /// A comparison that chooses the model. It is about the models that were trained, and not about further models of
+    /// their methods. One model per arm therefore suffices, and so does the winner of a search.
+    case choice
   }
 
   /// The name of the experiment. For a mean over labels, it is the name in the study file.
@@ -68,6 +72,8 @@ package struct ArmComparison: Sendable {
   package var armMean: Double? { pairs.compactMap { $0.arm.mean(of: metric) }.mean }
   package var referenceMean: Double? { pairs.compactMap { $0.reference.mean(of: metric) }.mean }
 
+  package var labelCount: Int { pairs.count }
+
   /// The name of an external test set; `nil` for the study's own test images.
   package var testSet: String? { arm.testSet }
 
@@ -81,10 +87,10 @@ package struct ArmComparison: Sendable {
 
   fileprivate func verdict(margin: Double) -> Verdict {
     guard let test, let adjustedP else { return .undecided(.noValues) }
-    guard !pairs.contains(where: { $0.arm.isOptimistic || $0.reference.isOptimistic }) else {
+    guard role == .choice || !pairs.contains(where: { $0.arm.isOptimistic || $0.reference.isOptimistic }) else {
       return .undecided(.optimistic)
     }
-    guard let modelVariance = test.modelVariance else { return .undecided(.fewModels) }
+    guard let modelVariance = test.modelVariance ?? (role == .choice ? 0 : nil) else { return .undecided(.fewModels) }
     let hasLostModels = pairs.contains { $0.arm.hasLostManyMoreModels(than: $0.reference) }
     if adjustedP < significanceLevel {
       guard !isDueToEmptyHeatmaps else { return .undecided(.emptyHeatmaps) }

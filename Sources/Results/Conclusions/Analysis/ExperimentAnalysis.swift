@@ -21,6 +21,10 @@ package struct ExperimentAnalysis: Sendable {
   package private(set) var columns: [ColumnAnalysis] = []
   package private(set) var shortcuts: [Shortcut] = []
 
+  /// The columns that repeat the labels, and so are not tested: they have one value per class or, with several labels,
+  /// a value of their own for most labels.
+  package private(set) var labelCopies: [String] = []
+
   /// The study's own test images, and then the external test sets from the oldest.
   package private(set) var testSets: [TestSet] = []
 
@@ -45,19 +49,20 @@ package struct ExperimentAnalysis: Sendable {
     arms = Self.scoring(unscored)
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
     references = Self.references(among: arms, in: main, ranked: ranked)
-    if isFinished { findShortcuts() }
+    if isFinished, let defaultArm {
+      let all = arms.filter { $0.name != defaultArm.name && !$0.included.isEmpty }.map {
+        ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .choice)
+      }
+      let count = testCount(of: all.map(\.arm)) * source.labelCount
+      challenges = all.decided(
+        margin: study.equivalenceMargin, otherCount: count - all.count, isFinished: true)
+    }
+    choice = ModelChoice(in: self)
+    if isFinished { findShortcuts(in: study) }
     testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : main.map(\.metric))
     comparisons = testSets.flatMap {
       comparisons(on: $0, planned: planned, inTime: inTime, areDefaults: study.comparisons.isEmpty)
     }
-    if isFinished, let defaultArm {
-      let all = arms.filter { $0.name != defaultArm.name && !$0.included.isEmpty }.map {
-        ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .primary)
-      }
-      challenges = all.decided(
-        margin: study.equivalenceMargin, otherCount: all.count * (source.labelCount - 1), isFinished: true)
-    }
-    choice = ModelChoice(in: self)
   }
 
   package var settings: Experiment { leaderboard.experiment }
@@ -74,23 +79,32 @@ package struct ExperimentAnalysis: Sendable {
 
   package func hasValues(_ metric: Metric) -> Bool { arms.haveValues(of: metric) }
 
-  private mutating func findShortcuts() {
-    let tested = [mainReference, defaultArm].compactMap(\.self).uniqued(by: \.name)
-    columns = ColumnAnalysis.all(of: screening.columns, arms: arms, tested: tested.map(\.name))
+  private mutating func findShortcuts(in study: Study) {
+    let labels = study.experiments.filter { $0.baseName == settings.baseName }.map(\.name)
+    let ofLabels = mainReference.testSets.datasets.filter { labels.contains($0.experiment) }.flatMap(
+      \.screening.columns)
+    let marking = ofLabels.filter { $0.marks(classIndex: source.format.positiveClass) }.map(\.name)
+    labelCopies = (screening.columns + ofLabels).filter { column in
+      let repeatsLabels = labels.count > 1 && 2 * marking.count { $0 == column.name } > labels.count
+      return (repeatsLabels || (!column.variesWithinClass && screening.columns.contains(column)))
+        && ![.property, .site].contains(column.kind)
+        && column.name != screening.group
+    }.map(\.name).uniqued().sorted()
+    let tested = [mainReference, chosenArm].uniqued(by: \.name)
+    columns = ColumnAnalysis.all(
+      of: screening.columns.filter { !labelCopies.contains($0.name) }, arms: arms, tested: tested.map(\.name))
     shortcuts = Shortcut.all(of: tested, in: self)
   }
 
   // MARK: The choice of the model
 
   /// Returns the arms with the metrics of their score. The worst case covers the group and the regions that the study
-  /// file declares. A metric that any arm lacks is left out, since lacking it would raise that arm's score.
+  /// file declares. An arm that lacks one of these metrics has no score, since leaving it out would favor that arm.
   private static func scoring(_ arms: [ArmAnalysis]) -> [ArmAnalysis] {
     let source = arms[0].source
     let others =
       source.customDataset == nil ? source.misleadingVariants.map(Quantity.accuracy(on:)) : [.worstGroupAccuracy]
-    let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter { metric in
-      arms.haveValues(of: metric) && arms.allSatisfy { $0.included.isEmpty || !$0.values(of: metric).isEmpty }
-    }
+    let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter(arms.haveValues)
     let accuracy = TestSet(arms).accuracy
     return arms.map { unscored in
       var arm = unscored
@@ -114,8 +128,8 @@ package struct ExperimentAnalysis: Sendable {
     }
   }
 
-  /// The arm with `mitigation: recommended`, or else the reference. Of a list of values, and if the arm has no model,
-  /// the best in validation is taken. It is `nil` if no arm has a model.
+  /// The first arm with `mitigation: recommended`, or else the reference. Of a list of values, and if the arm has no
+  /// model, the best in validation is taken. It is `nil` if no arm has a model.
   package var defaultArm: ArmAnalysis? {
     let intended = arms.first { $0.settings.isAlwaysRecommended && !$0.included.isEmpty } ?? mainReference
     let names = arms.filter { $0.settings.baseName == intended.settings.baseName }.map(\.name)
@@ -125,6 +139,12 @@ package struct ExperimentAnalysis: Sendable {
 
   /// The arm of the choice or, without any model, the reference.
   package var chosenArm: ArmAnalysis { choice.flatMap { arms[named: $0.arm] } ?? mainReference }
+
+  /// Returns the number of tests that some arms count for. A search in a cross-validation has tried each of its
+  /// configurations on the test images.
+  func testCount(of arms: [ArmAnalysis]) -> Int {
+    arms.reduce(0) { $0 + ($1.isOptimistic ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
+  }
 
   /// Returns the number of configurations that an arm and the others of its list have tried.
   func searchedCount(with arm: Arm) -> Int {

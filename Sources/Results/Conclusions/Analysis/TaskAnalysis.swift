@@ -29,7 +29,9 @@ package struct TaskAnalysis: Sendable {
     meanComparisons = [testSet.metric, Metric(.averagePrecision, scope: testSet.overall.scope)].uniqued().flatMap {
       metric in
       armNames.compactMap { name in
-        let own = rows.filter { $0.arm.name == name && $0.metric == testSet.metric && $0.test != nil }
+        let own = rows.filter {
+          $0.arm.name == name && $0.metric == testSet.metric && ($0.armMean ?? $0.referenceMean) != nil
+        }
         let role = metric == testSet.metric ? own.first?.role : nil
         return own.isEmpty
           ? nil

@@ -1,5 +1,6 @@
 import Attribution
 import Studies
+import TrialResults
 
 /// The arms of an experiment on one test set, and the metrics by which they are judged there.
 package struct TestSet: Sendable {
@@ -38,6 +39,14 @@ package struct TestSet: Sendable {
     metric = preferred.first(where: arms.haveValues) ?? overall
   }
 
-  /// The value of `overall` for a model that guesses.
-  package var chance: Double { overall.quantity == .auroc ? 0.5 : arms[0].source.chanceAccuracy }
+  /// The highest value of `overall` that guessing can reach, which depends on the classes that each fold tests. It is
+  /// `nil` if the images are all of one class.
+  package var chance: Double? {
+    guard overall.quantity != .auroc else { return 0.5 }
+    guard let arm = arms.max(by: { $0.included.count < $1.included.count }) else { return nil }
+    return arm.included.mean { record in
+      let count = arm.tested(record).map { Set($0.predictions.trueClasses).count } ?? arm.source.format.classes.count
+      return count > 1 ? 1 / Double(count) : nil
+    }
+  }
 }

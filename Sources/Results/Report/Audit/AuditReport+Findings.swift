@@ -58,7 +58,10 @@ extension AuditReport {
       let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"
       return [
         "The model \(claim) on the background.",
-        "In backgrounds of another class instead of the same class, its accuracy goes \(gap.text).",
+        """
+        It gets \(NumberText.percent(gap.before)) right if the background agrees with the class, and \
+        \(NumberText.percent(gap.after)) if it points to another class (swap accuracy).
+        """,
       ]
     case .accuracy(let estimate, let obstacle):
       let metric = audit.testedClassCount > 1 ? "balanced accuracy" : "which has a single class, accuracy"

@@ -25,13 +25,14 @@ extension StudyReport {
     Table(
       caption: RichText(caption),
       columns: [
-        .text("metric"), .text("arm"), .text("reference"), .number("difference (95\u{A0}% CI)"),
+        .text("metric"), .text("arm"), .text("reference", isHiddenOnPhones: true), .number("difference (95\u{A0}% CI)"),
         .number("corrected p", isHiddenOnPhones: true), .text("verdict"),
       ],
       rows: comparisons.map { comparison in
         let unit = comparison.metric.quantity.unit
         return [
-          RichText(comparison.title).noting(comparison.role == .primary ? nil : comparison.role.rawValue),
+          RichText(comparison.title).noting(
+            [.primary, .choice].contains(comparison.role) ? nil : comparison.role.rawValue),
           RichText(comparison.arm.name).noting(unit.text(comparison.armMean)),
           RichText(comparison.reference.name).noting(unit.text(comparison.referenceMean)),
           RichText(comparison.differenceText.value).noting(comparison.differenceText.interval),

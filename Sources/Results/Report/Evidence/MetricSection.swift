@@ -46,7 +46,8 @@ extension ExperimentAnalysis {
     }
     let sample = source.countsPatients(in: set.accuracy) ? "test set" : "models"
     let hasPositiveClass = source.format.classes.count == 2 && source.label == nil
-    let positive = hasPositiveClass ? " The positive class is \(source.positiveClassName.inQuotes)." : ""
+    let positive =
+      hasPositiveClass ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : ""
     // Arms are columns because there are many more metrics than arms.
     return Table(
       caption:

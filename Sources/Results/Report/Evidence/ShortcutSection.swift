@@ -47,7 +47,7 @@ extension ExperimentAnalysis {
 
   /// The columns that are associated with the class, except those that only repeat it.
   fileprivate var columnTable: Table {
-    let rows = columns.filter { $0.column.isNamed && ($0.column.variesWithinClass || $0.column.kind == .property) }
+    let rows = columns.filter(\.column.isNamed)
       .flatMap { analysis -> [[RichText]] in
         let name = RichText(analysis.column.name)
         guard !analysis.effects.isEmpty else { return [[name, "", "", "", "", "cannot be tested"]] }
@@ -69,12 +69,13 @@ extension ExperimentAnalysis {
   }
 
   fileprivate var groupTable: Table {
+    let unit = chosenArm.unitNoun
     let names = [screening.group] + shortcuts.map(\.column)
     let rows = columns.filter { names.contains($0.column.name) }.flatMap { analysis in
       analysis.cells.prefix(200).map { cell in
         [
-          cell.value.written(withColumn: analysis.column.name), cell.className, "\(cell.imageCount)",
-          "\(cell.patientCount)",
+          cell.value.written(withColumn: analysis.column.name), cell.className,
+          "\(cell.imageCount)" + (cell.patientCount < cell.imageCount ? " (\(cell.patientCount.counted(unit)))" : ""),
         ]
           + arms.map { NumberText.percent(cell.accuracies[$0.name]) }
       }
@@ -82,9 +83,9 @@ extension ExperimentAnalysis {
     return Table(
       caption: """
         Accuracy on the internal test set by group and class. Groups with fewer than \(Quantity.minPatientsPerSubgroup) \
-        patients are not considered for the worst-group accuracy.
+        \(unit)s are not considered for the worst-group accuracy.
         """,
-      columns: [.text("group"), .text("class")] + (["images", "patients"] + arms.map(\.name)).map { .number($0) },
+      columns: [.text("group"), .text("class")] + (["images"] + arms.map(\.name)).map { .number($0) },
       rows: rows.map { $0.map { RichText($0) } })
   }
 

@@ -33,7 +33,9 @@ extension ExperimentAnalysis {
 
   /// Returns a figure with a panel per metric; `nil` if no metric varies.
   private func stripPlots(_ metrics: [Metric], name: String, title: String, caption: String) -> Figure? {
-    let varying = metrics.filter { metric in Set(arms.flatMap { $0.values(of: metric) }).count > 1 }
+    let varying = metrics.filter { metric in
+      Set(arms.flatMap { $0.values(of: metric) }).count > 1 && arms.contains { $0.hasScatter(in: metric) }
+    }
     let plots = varying.map { StripPlot(metric: $0, source: source, arms: arms) }
     return figure(
       name, title: title, caption: "\(caption) \(StripPlot.legend(of: plots))", panels: plots.map(\.panel),

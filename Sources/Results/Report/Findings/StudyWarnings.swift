@@ -28,7 +28,7 @@ extension [DatasetRecord] {
       let notices = [dataset.unusableFiles.summary, dataset.grouping.map { SensitiveText($0) }].compactMap(\.self).map {
         DatasetWarning($0)
       }
-      for warning in dataset.weightWarnings + notices + dataset.warnings {
+      for warning in dataset.setupWarnings + notices + dataset.warnings {
         if let index = all.firstIndex(where: { $0.warning == warning }) {
           all[index].experiments.append(dataset.experiment)
         } else {

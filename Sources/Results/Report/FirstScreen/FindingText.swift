@@ -30,8 +30,9 @@ extension TaskAnalysis {
         : "\(hasOneArm ? "The model is not" : "No arm is") significantly better"
       let figures =
         "\(hasOneArm ? "Its" : "The best") \(phrase(metric)) is \(NumberText.percent(value)), and guessing gives \(NumberText.shortPercent(chance))."
-      return ["\(claim) than chance.", figures]
+      return ["\(claim) than chance\(hasLabels ? " in the mean over the labels" : "").", figures]
         + (isBelow ? ["Usually, a shortcut misleads, or labels are swapped."] : [])
+        + (value > (1 + chance) / 2 ? ["The test set is too small to rule out luck."] : [])
     case .shortcut(let shortcut):
       return sentences(about: shortcut)
     case .generalizationGap(let gap):
@@ -57,10 +58,14 @@ extension TaskAnalysis {
     arms.map { $0 == "baseline" ? "the baseline" : $0.inQuotes }.list("and")
   }
 
+  /// Returns the label of an experiment; `nil` unless there are several.
+  func label(of experiment: String) -> String? {
+    hasLabels ? experiments.first { $0.name == experiment }?.source.label : nil
+  }
+
   /// Returns a sentence that begins with its label, if there are several.
   private func claim(_ text: String, about experiment: String) -> String {
-    let label = hasLabels ? experiments.first { $0.name == experiment }?.source.label : nil
-    return label.map { "For the label \($0.inQuotes), \(text)" } ?? text.capitalizedStart
+    label(of: experiment).map { "For the label \($0.inQuotes), \(text)" } ?? text.capitalizedStart
   }
 
   private func sentences(about shortcut: Shortcut) -> [String] {
@@ -84,7 +89,7 @@ extension TaskAnalysis {
       }
       return [
         claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
-        "In the class \(high.className.inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but only \(counts[1]) \(values[1]).",
+        "In the class \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \(counts[1]) \(values[1]).",
       ]
     }
   }
@@ -112,7 +117,7 @@ extension Reliance {
   func evidence(about model: String, in source: ImageSource) -> String {
     """
     \(model.capitalizedStart) gets \(NumberText.percent(drop.before)) right if \(region(in: source)) agrees with the class, \
-    but only \(NumberText.percent(drop.after)) if it points to another class (\(metric.phrase(in: source))).
+    but \(NumberText.percent(drop.after)) if it points to another class (\(metric.phrase(in: source))).
     """
   }
 }

@@ -15,7 +15,6 @@ package struct ResultTable: Codable, Sendable, Equatable {
 
   init(of task: TaskAnalysis, finding: Finding, in study: Study) {
     let isFinished = if case .incomplete = finding { false } else { true }
-    // While trials are pending, test results could decide when the study is stopped.
     rows =
       task.hasLabels
       ? task.labelRows(isFinished: isFinished) : isFinished ? task.armRows(for: finding) : task.progressRows
@@ -43,6 +42,7 @@ extension TaskAnalysis {
 
   private func marked(_ arm: String) -> String { isChosen(arm) ? "* \(arm)" : arm }
 
+  /// The rows while trials are pending, when test results could decide when a study is stopped.
   fileprivate var progressRows: [[String]] {
     [["arm", "finished trials"]]
       + experiments[0].arms.map { [marked($0.name), "\($0.counts.finished) of \($0.counts.planned)"] }
@@ -102,7 +102,7 @@ extension TaskAnalysis {
         guard !hasOneArm else { return metric.quantity.unit.text(withInterval: estimate) }
         let verdict = set.map(experiment.verdicts)?.first { $0.arm.name == arm && $0.metric == metric && isFinished }?
           .verdict.word
-        return [metric.quantity.unit.text(estimate?.value), experiment.choice?.arm == arm ? "*" : nil, verdict]
+        return [experiment.choice?.arm == arm ? "*" : nil, metric.quantity.unit.text(estimate?.value), verdict]
           .compactMap(\.self).joined(separator: " ")
       }
       rows.append([experiment.source.label ?? experiment.name, positives.map(String.init) ?? "–"] + cells)
@@ -126,8 +126,8 @@ extension TaskAnalysis {
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
     let reason =
       choice.reason == .better
-      ? "its \(metric) is significantly better than the default arm’s"
-      : "it is the default arm, and no other is shown to have a better \(metric)"
+      ? "its \(metric) is significantly better than that of \(experiment.challenges[0].reference.quotedName)"
+      : "it is the default, unless another arm has a significantly better \(metric)"
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
     return "\(start): \(reason)." + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
   }
@@ -145,7 +145,7 @@ extension TaskAnalysis {
     let showsRates = !hasLabels && verdicts.isEmpty && source.format.classes.count == 2
     return
       "Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \(testSet.name == nil ? folds ?? models : models)."
-      + (showsRates ? " The positive class is \(source.positiveClassName.inQuotes)." : "")
+      + (showsRates ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : "")
   }
 
   /// The sentences that explain what would look like a contradiction in the table.
@@ -158,7 +158,10 @@ extension TaskAnalysis {
     let doubts = verdicts.compactMap(\.doubt).uniqued().map { doubt in
       "For \(verdicts.filter { $0.doubt == doubt }.map(\.arm.quotedName).shortList(maxCount: 3)), \(doubt)."
     }
-    return matching + doubts
+    let partial = verdicts.filter { $0.labelCount < experiments.count }.map {
+      "\($0.arm.quotedName) is compared on \($0.labelCount) of the labels."
+    }
+    return matching + partial + doubts
       + (verdicts.contains(where: \.omitsModels)
         ? ["Differences use only the seeds and folds that both arms have."] : [])
   }

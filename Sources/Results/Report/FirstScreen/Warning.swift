@@ -12,13 +12,13 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// A file with results cannot be read.
     case unreadable
 
-    /// The models are not what the user probably takes them for.
+    /// The models are not what the user probably takes them for, or a method cannot work as it is described.
     case setup
 
     /// A shortcut or a generalization gap that does not lead the report.
     case finding
 
-    /// The chosen arm misses a class, or an arm is worse than its reference by another metric.
+    /// The chosen arm guesses or misses a class, or an arm is worse than its reference by another metric.
     case harm
 
     /// The results look better than they are, since a choice was made on the test images.
@@ -27,7 +27,7 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// The results leave out some trials, folds or images.
     case incomplete
 
-    /// A problem of the images, or too few of them for a method.
+    /// A problem of the images.
     case dataset
 
     /// A test for a shortcut was skipped, or is inconclusive.
@@ -55,13 +55,8 @@ package struct Warning: Encodable, Sendable, Hashable {
   /// Returns the warnings of a study, the most important first. One that only some experiments have names them.
   static func all(in analysis: Analysis, of study: Study, besides others: [Warning]) -> [Warning] {
     let findings = zip(analysis.tasks, analysis.conclusions).enumerated().flatMap { index, item in
-      item.1.findings.dropFirst(index == 0 ? 1 : 0).compactMap { finding -> Warning? in
-        switch finding {
-        case .shortcut, .generalizationGap:
-          let text = item.0.sentences(about: finding).joined(separator: " ")
-          return Warning(.finding, index == 0 ? text : text.attributed(to: [item.0.name]))
-        default: return nil
-        }
+      item.0.warnings(about: item.1.findings.dropFirst(index == 0 ? 1 : 0)).map {
+        Warning(.finding, index == 0 ? $0 : $0.attributed(to: [item.0.name]))
       }
     }
     let byExperiment = analysis.tasks.enumerated().flatMap { index, task in
@@ -78,6 +73,26 @@ package struct Warning: Encodable, Sendable, Hashable {
     }
     let all = others + findings + study.labelWarnings.map { Warning(.incomplete, "\($0.capitalizedStart).") } + merged
     return Kind.allCases.flatMap { kind in all.filter { $0.kind == kind } }
+  }
+}
+
+extension TaskAnalysis {
+  /// Returns the texts of the findings that cast doubt on a model. All columns share one, since many say the same.
+  fileprivate func warnings(about findings: ArraySlice<Finding>) -> [String] {
+    var texts: [String] = []
+    var columns: [String] = []
+    for finding in findings {
+      switch finding {
+      case .shortcut(let shortcut) where shortcut.column != nil:
+        columns.append(
+          (shortcut.column ?? "").inQuotes + (label(of: shortcut.experiment).map { " (label \($0))" } ?? ""))
+      case .shortcut, .generalizationGap: texts.append(sentences(about: finding).joined(separator: " "))
+      default: break
+      }
+    }
+    return texts
+      + (columns.isEmpty
+        ? [] : ["The predictions follow these possible shortcuts: \(columns.shortList(maxCount: 5))."])
   }
 }
 
@@ -99,7 +114,7 @@ extension ExperimentAnalysis {
     if source.preprocessing.needsMasks {
       texts.append("These results hold only for images that come with masks, since all were cropped around them.")
     }
-    return (dataset?.weightWarnings ?? []).map { Warning(.setup, $0.problem, details: $0.details) }
+    return (dataset?.setupWarnings ?? []).map { Warning(.setup, $0.problem, details: $0.details) }
       + texts.map { Warning(.setup, $0) }
   }
 
@@ -110,7 +125,13 @@ extension ExperimentAnalysis {
     let external = mainReference.testSets.external.flatMap { test in
       test.warnings.map { Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details) }
     }
-    return external + own.map { Warning(.dataset, $0.problem, details: $0.details) }
+    return external
+      + own.map { warning in
+        guard let bias = warning.testSetBias else {
+          return Warning(.dataset, warning.problem, details: warning.details)
+        }
+        return Warning(.dataset, "Accuracy on images from elsewhere may be far lower: \(bias).", details: warning.text)
+      }
   }
 
   private func harms(besides shown: TestSet?) -> [Warning] {
@@ -120,13 +141,17 @@ extension ExperimentAnalysis {
       return
         "\(arm.quotedName) \(arm.missedClasses.clause(place: "in the \(arm.testSetTitle)", className: source.className))."
     }
-    let inTable = (shown.map(verdicts) ?? []).map(Difference.init)
-    let worse = comparisons.filter {
-      $0.verdict == .worse && $0.metric.method == nil && !inTable.contains(Difference($0))
-    }.map {
-      "\($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \($0.differenceText.text)."
+    let inTable = (shown.map(verdicts) ?? []).filter { $0.verdict == .worse }.map(\.arm.name)
+    let worse = comparisons.filter { $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name) }
+      .map {
+        "\($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \($0.differenceText.text)."
+      }
+    let own = testSets[0]
+    let learned = arms.filter { $0.scores(of: own.overall).isAboveChance(own.chance ?? 1, testCount: arms.count) }
+    let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
+      "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
     }
-    return (missed + worse).map { Warning(.harm, $0) }
+    return (guessing + missed + worse).map { Warning(.harm, $0) }
   }
 
   private var optimism: [Warning] {
@@ -153,14 +178,14 @@ extension ExperimentAnalysis {
       let images = Array(others.classes.indices)
       let reason =
         images.isEmpty
-        ? "which have no model"
+        ? "where the chosen arm has no model"
         : "where it is undefined. The accuracy there is \(NumberText.percent(others.accuracy(on: images)))"
       let unit = source.customDataset?.settings.folds == .sites ? "sites" : "folds"
       texts.append("The \(metric.phrase(in: source)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
     }
     for arm in arms where arm.winner == nil && arm.counts.excluded * 10 > arm.counts.planned {
       let counts = "\(arm.counts.excluded) of \(arm.counts.planned) trials of \(arm.quotedName)"
-      texts.append("\(counts) are excluded (\(arm.counts.exclusionSummary)), so that its result may not be typical.")
+      texts.append("The results leave out \(counts) (\(arm.counts.exclusionSummary)).")
     }
     for test in mainReference.testSets.externalTests(of: name) {
       let count = arms.flatMap(\.included).count { !test.hasResults(of: $0.trial) }
@@ -180,13 +205,20 @@ extension ExperimentAnalysis {
   private var untestedShortcuts: [Warning] {
     var texts: [String] = []
     let reliance = Reliance(of: chosenArm)
-    let isNamed = shortcuts.contains { $0.column == nil && $0.arms.contains(chosenArm.name) }
-    if let reliance, reliance.drop.size > Drop.tolerance, !isNamed {
-      let claim =
-        "\(chosenArm.quotedName) \(reliance.drop.isLarge ? "relies" : "may rely") on \(reliance.region(in: source))."
-      texts.append("\(claim) \(reliance.evidence(about: "it", in: source))")
+    if let reliance, reliance.drop.isUndecided {
+      texts.append(
+        "\(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \(reliance.evidence(about: "it", in: source))"
+      )
     }
-    if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested }) {
+    if !labelCopies.isEmpty {
+      texts.append(
+        "These columns repeat the labels, and so cannot be tested as shortcuts: \(labelCopies.map(\.inQuotes).shortList(maxCount: 4))."
+      )
+    }
+    let lacksTest = reliance == nil && settings.scoresRobustness && choice != nil
+    if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
+      ?? (lacksTest ? .noRegions : nil)
+    {
       texts.append(
         "The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than it was measured" : "is unknown"): \(reason.text)."
       )

@@ -56,7 +56,10 @@ package struct ResultsTable: Sendable {
     let columns: [(name: String, value: (EpochResult) -> Double?)] = [
       ("training_loss", \.trainingLoss), ("training_accuracy", \.trainingAccuracy),
       ("validation_loss", \.validationLoss), ("validation_accuracy", \.validationAccuracy),
-      (SelectionMetric.balancedAccuracy.columnName, { $0.balancedAccuracy ?? $0.validationAccuracy }),
+      (
+        SelectionMetric.balancedAccuracy.columnName,
+        { $0.score.metric == .balancedAccuracy ? $0.score.value : $0.balancedAccuracy ?? $0.validationAccuracy }
+      ),
       ("validation_robust_accuracy", \.robustAccuracy),
     ]
     let metrics = SelectionMetric.allCases.filter { $0 != .balancedAccuracy }

@@ -12,8 +12,9 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
-  /// The warnings about initial weights that need other conventions, or were trained on test or validation images.
-  package var weightWarnings: [DatasetWarning] = []
+  /// The warnings about initial weights that do not suit these images, and about methods and metrics that need more of
+  /// them.
+  package var setupWarnings: [DatasetWarning] = []
 
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
@@ -108,10 +109,10 @@ extension Study {
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
-      record.warnings = experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment)) + warnings
-      record.weightWarnings = try experiment.wrongInferenceSettingsWarnings(on: setsByFold[0].training)
-      record.weightWarnings += try experiment.leakageWarnings(
+      record.setupWarnings = try experiment.wrongInferenceSettingsWarnings(on: setsByFold[0].training)
+      record.setupWarnings += try experiment.leakageWarnings(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
+      record.setupWarnings += experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment))
       return record
     }
   }

@@ -20,6 +20,8 @@ struct ArmReader {
   /// - Parameter ranges: the ranges of the search space. In `fields`, each is replaced by its upper bound.
   func arm(named name: String, ranges: [SearchDimension]) throws -> Arm {
     var arm = try armWithDefaults(named: name)
+    // The pruner decides whether `grace_period` is read.
+    arm.pruner = try fields["pruner"]?.choice(PrunerKind.self) ?? arm.pruner
     try fields.read(usedSettings(of: arm).compactMap(\.reader), into: &arm)
     try readMitigations(into: &arm)
     if let field = fields["class_weights"] {

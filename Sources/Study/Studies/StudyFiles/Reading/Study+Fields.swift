@@ -17,8 +17,9 @@ extension Study {
       """
       The planned comparisons, a list of `{reference: ARM, arms: [...], metrics: [...], experiment: NAME}`. Without \
       `experiment`, one applies to every experiment that has the arms. p-values are corrected over all of them. By \
-      default, the first arm is compared with all others by `test_accuracy`, or by `balanced_accuracy` if a class is \
-      rare. If there are masks, it is also compared by `robust_accuracy` and `hirescam_inside`.
+      default, the first arm is compared with all others by the \
+      [metric of the verdict](statistics.md#the-comparison-of-two-arms). Secondary comparisons are by `test_accuracy`, \
+      or `balanced_accuracy` if a class is rare, and with masks by `robust_accuracy` and `hirescam_inside`.
       """),
     FieldDefinition(
       "equivalence_margin",
