@@ -158,8 +158,7 @@ let results = group(
     .target(
       name: "Conclusions",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Images", "Models", "PixelProcessing", "Search", "Statistics",
-        "Studies", "TrialResults",
+        "Attribution", "Datasets", "Documents", "Images", "Models", "Search", "Statistics", "Studies", "TrialResults",
       ]),
     .target(
       name: "Report",

@@ -7,7 +7,7 @@ import TrialResults
 
 /// The case of a `Finding`, without its values.
 enum FindingKind {
-  case incomplete, noModels, chance, belowChance, shortcut, generalizationGap, comparison, result
+  case incomplete, noModels, chance, belowChance, shortcut, generalizationGap, confounded, comparison, result
 
   init(_ finding: Finding) {
     self =
@@ -17,6 +17,7 @@ enum FindingKind {
       case .chance(_, _, _, let isBelow): isBelow ? .belowChance : .chance
       case .shortcut: .shortcut
       case .generalizationGap: .generalizationGap
+      case .confounded: .confounded
       case .comparison: .comparison
       case .result: .result
       }

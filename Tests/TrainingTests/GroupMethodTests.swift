@@ -151,7 +151,8 @@ import TrialTestKit
     var study = try folder.study(
       data: "group: marks", mitigation: "group_dro", settings: "keep: best\npatient_input: features")
     study.experiments[0].evaluation.sensitivity = sensitivity
-    let text = try study.datasetRecords(from: DatasetStore())[0].setupWarnings.map(\.text).joined()
+    let record = try study.datasetRecords(from: DatasetStore())[0]
+    let text = (record.setupWarnings + record.warnings).map(\.text).joined()
     withExtendedLifetime(folder) {}
     #expect(text.contains("score needs at least 3 validation ") && text.contains("of class 0 in group 1"), "\(text)")
     #expect(

@@ -163,7 +163,7 @@ extension EndToEndTests {
     }
 
     /// If no image contradicts the frame, nothing can show whether the model follows it.
-    @Test(arguments: [(8, "shortcut"), (1000, "result")])
+    @Test(arguments: [(8, "shortcut"), (1000, "confounded")])
     func `frame that reveals the class is on the first screen, until it is dismissed`(period: Int, finding: String)
       throws
     {

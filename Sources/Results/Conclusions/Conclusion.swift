@@ -26,15 +26,20 @@ extension TaskAnalysis {
       return [.noModels(trials: TrialCounts(experiments.flatMap(\.arms).flatMap(\.records)))]
     }
     let shortcuts = experiments.flatMap(\.shortcuts).map(Finding.shortcut)
-    let gaps = experiments.flatMap { GeneralizationGap.all(of: $0.chosenArm, in: $0) }.map(Finding.generalizationGap)
+    let gaps = experiments.flatMap(GeneralizationGap.all).filter(\.drop.isLarge)
+    let ownGaps = gaps.filter { $0.testSet == testSet.name }.map(Finding.generalizationGap)
+    let otherGaps = gaps.filter { $0.testSet != testSet.name }.map(Finding.generalizationGap)
+    let confounded = experiments.filter { !$0.confoundedProperties.isEmpty }.map {
+      Finding.confounded(experiment: $0.name, properties: $0.confoundedProperties)
+    }
     // Test images that were made to mislead are expected to bring a model with the shortcut below chance.
     let isMisled = experiments[0].source.hasMisleadingTestImages && !shortcuts.isEmpty
     let chance = [isMisled ? nil : chance].compactMap(\.self)
     // An external test set shows better than any test for shortcuts whether a model holds up. A fall to chance there is
     // a matter of that set, and not of the training.
     return testSet.name == nil
-      ? chance + shortcuts + gaps + [summary]
-      : gaps.filter(\.isExternal) + chance + [summary] + shortcuts + gaps.filter { !$0.isExternal }
+      ? chance + shortcuts + ownGaps + confounded + [summary] + otherGaps
+      : ownGaps + chance + [summary] + otherGaps + shortcuts + confounded
   }
 
   private var chance: Finding? {
@@ -71,8 +76,4 @@ extension TaskAnalysis {
       estimate(of: arm, by: testSet.metric).map { .result(arm: arm, metric: testSet.metric, estimate: $0) }
     }.first
   }
-}
-
-extension Finding {
-  fileprivate var isExternal: Bool { if case .generalizationGap(let gap) = self { gap.testSet != nil } else { false } }
 }

@@ -17,9 +17,17 @@ package enum Finding: Encodable, Sendable, Equatable {
   case shortcut(shortcut: Shortcut)
   case generalizationGap(gap: GeneralizationGap)
 
+  /// Some properties of the images reveal the class, with too few exceptions to test whether the models rely on them.
+  case confounded(experiment: String, properties: [String])
+
   /// The most promising arm against its reference.
   case comparison(difference: Difference)
 
   /// The value of an arm, if there is nothing to compare it with.
   case result(arm: String, metric: Metric, estimate: Estimate)
+
+  /// Whether the best arm is nearer to perfection than to chance, and the test set still cannot rule out that it guesses.
+  package var needsMoreTestImages: Bool {
+    if case .chance(_, let value, let chance, _) = self { value > (1 + chance) / 2 } else { false }
+  }
 }

@@ -2,7 +2,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// A large drop of the chosen arm: from the validation images to the study's own test images, or from these to an
+/// A drop of the chosen arm: from the validation images to the study's own test images, or from these to an
 /// external test set.
 package struct GeneralizationGap: Encodable, Sendable, Equatable {
   package let experiment: String
@@ -14,8 +14,9 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
   package let metric: Metric
   package let drop: Drop
 
-  /// Returns the large drops of an arm, the one on the latest test set first.
-  static func all(of arm: ArmAnalysis, in experiment: ExperimentAnalysis) -> [GeneralizationGap] {
+  /// Returns the drops that are large or may be, the one on the latest test set first.
+  package static func all(in experiment: ExperimentAnalysis) -> [GeneralizationGap] {
+    let arm = experiment.chosenArm
     let source = experiment.source
     guard !source.hasMisleadingTestImages else { return [] }
     return experiment.testSets.reversed().compactMap { set in
@@ -31,7 +32,7 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
           GeneralizationGap(experiment: experiment.name, arm: arm.name, testSet: set.name, metric: metric, drop: $0)
         }
       }
-      return all.first(where: \.drop.isLarge)
+      return all.first(where: \.drop.isLarge) ?? all.first(where: \.drop.isUndecided)
     }
   }
 

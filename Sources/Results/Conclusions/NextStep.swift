@@ -33,6 +33,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
   init(after finding: Finding, in task: TaskAnalysis) {
     switch finding {
     case .incomplete: self = .resume
+    case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
     case .noModels, .chance:
       let trained = task.experiments.flatMap(\.chosenArm.records).filter { $0.state == .done }
       let stalled = trained.filter(\.hasStalled)

@@ -61,10 +61,11 @@ package struct PooledDifference: Sendable {
     let factor = knowsPatients ? arm.varianceFactor : 0
     let metric = armMean.subtracting(referenceMean)
     let observationCount = Double(max(min(arm.observationCount, reference.observationCount), 1))
+    let isRandom = !arm.areDeterministic || !reference.areDeterministic
     unitCount = samples.map(\.count).min() ?? 1
     modelVariance =
       unitCount > 1 || (samples.isEmpty && knowsPatients)
-      ? samples.reduce(0) { $0 + arm.varianceOfMean(of: $1, patientFactor: factor) } : nil
+      ? samples.reduce(0) { $0 + arm.varianceOfMean(of: $1, patientFactor: factor, isRandom: isRandom) } : nil
     // One image in favor of each arm is added (Bonett and Price, Journal of Educational and Behavioral Statistics 37,
     // 2012), so that the interval has a width even if the arms agree on all images.
     patientVariance = knowsPatients ? factor * metric.variance + 2 / (observationCount * observationCount) : nil
@@ -129,10 +130,13 @@ extension ModelScores {
 
   /// Returns the variance of the mean of several seeds or folds that the sampling of their patients does not explain.
   /// - Parameter patientFactor: the factor with which the patients' variance counts; 0 if the patients are unknown.
-  fileprivate func varianceOfMean(of units: [LinearizedMetric], patientFactor: Double) -> Double {
+  fileprivate func varianceOfMean(of units: [LinearizedMetric], patientFactor: Double, isRandom: Bool) -> Double {
     guard let mean = LinearizedMetric.mean(units) else { return 0 }
     let deviations = (isCrossValidated ? LinearizedMetric.collapsed(units) : units).map { $0.subtracting(mean) }
-    let squares = deviations.reduce(0) { $0 + $1.value * $1.value - patientFactor * $1.variance }
+    // The factor of a cross-validation applies to the scatter of random training too. Without randomness, nearly all
+    // scatter is that of the patients, whose variance has the factor already.
+    let modelFactor = isRandom ? max(patientFactor, 1) : 1
+    let squares = deviations.reduce(0) { $0 + modelFactor * $1.value * $1.value - patientFactor * $1.variance }
     let overlap = foldCount.map { 1 / Double($0 - 1) } ?? 0
     return max(squares, 0) / Double(units.count - 1) * (1 / Double(units.count) + overlap)
   }

@@ -43,8 +43,9 @@ package struct StudyOverview: WatchedStatus {
       lines += summary.contents.rankings.flatMap(\.lines)
       if status.hasVerdict {
         lines += [""] + screen.lines(directory: directory, studyFile: nil, names: summary.names) + [""]
-      } else if let choice = summary.contents.choices.first {
-        lines += TerminalText.lines(["predict and export currently use \(choice.trials.shortList(maxCount: 3))"])
+      } else {
+        lines += TerminalText.lines(
+          summary.contents.choices.map { "predict and export currently use \($0.trials.shortList(maxCount: 3))" })
       }
     }
     if let reportLine { lines.append(reportLine) }

@@ -96,6 +96,12 @@ package struct ExperimentAnalysis: Sendable {
     shortcuts = Shortcut.all(of: tested, in: self)
   }
 
+  /// The properties that reveal the class with hardly any exception; empty if a shortcut was found, which says more.
+  package var confoundedProperties: [String] {
+    guard shortcuts.isEmpty else { return [] }
+    return columns.map(\.column).filter { $0.kind == .property && $0.isNamed && !$0.isContradicted }.map(\.name)
+  }
+
   // MARK: The choice of the model
 
   /// Returns the arms with the metrics of their score. The worst case covers the group and the regions that the study

@@ -11,8 +11,8 @@ extension TaskAnalysis {
     let remedies = conclusion.findings.dropFirst().filter {
       if case .comparison(let difference) = $0 { difference.verdict == .better } else { false }
     }
-    if case .chance = conclusion.findings[0] { return sentences(about: conclusion.findings[0]) }
-    return sentences(about: conclusion.findings[0]) + remedies.map { sentences(about: $0)[0] }
+    let isAtChance = conclusion.findings.contains { if case .chance = $0 { true } else { false } }
+    return sentences(about: conclusion.findings[0]) + (isAtChance ? [] : remedies).map { sentences(about: $0)[0] }
   }
 
   /// Returns a claim, which is followed by its evidence if that is not in the table.
@@ -32,7 +32,7 @@ extension TaskAnalysis {
         "\(hasOneArm ? "Its" : "The best") \(phrase(metric)) is \(NumberText.percent(value)), and guessing gives \(NumberText.shortPercent(chance))."
       return ["\(claim) than chance\(hasLabels ? " in the mean over the labels" : "").", figures]
         + (isBelow ? ["Usually, a shortcut misleads, or labels are swapped."] : [])
-        + (value > (1 + chance) / 2 ? ["The test set is too small to rule out luck."] : [])
+        + (finding.needsMoreTestImages ? ["The test set is too small to rule out luck."] : [])
     case .shortcut(let shortcut):
       return sentences(about: shortcut)
     case .generalizationGap(let gap):
@@ -42,6 +42,11 @@ extension TaskAnalysis {
       return [
         claim("\(subject([gap.arm])) is far worse on \(place) than on \(origin).", about: gap.experiment),
         "Its \(metric) falls \(gap.drop.text).",
+      ]
+    case .confounded(let experiment, let properties):
+      return [
+        claim("the result cannot be told from a shortcut.", about: experiment),
+        "The classes differ in \(properties.list("and")), with too few exceptions to test whether the models see anything else.",
       ]
     case .comparison(let difference):
       return [sentence(about: difference)]
@@ -54,7 +59,7 @@ extension TaskAnalysis {
 
   private func phrase(_ metric: Metric) -> String { (hasLabels ? "mean " : "") + metric.phrase(in: source) }
 
-  private func subject(_ arms: [String]) -> String {
+  func subject(_ arms: [String]) -> String {
     arms.map { $0 == "baseline" ? "the baseline" : $0.inQuotes }.list("and")
   }
 
@@ -89,7 +94,7 @@ extension TaskAnalysis {
       }
       return [
         claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
-        "In the class \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \(counts[1]) \(values[1]).",
+        "For \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \(counts[1]) \(values[1]).",
       ]
     }
   }

@@ -86,6 +86,11 @@ extension TaskAnalysis {
   /// Returns a row per label and their mean, with a column per arm. A single arm also has its average precision.
   fileprivate func labelRows(isFinished: Bool) -> [[String]] {
     let hasOneArm = armNames.count == 1
+    func text(_ estimate: Estimate?, of arm: String, by metric: Metric) -> String {
+      let isOptimistic = testSet.arms[named: arm]?.isOptimistic == true
+      return isOptimistic
+        ? metric.quantity.unit.text(estimate?.value) : metric.quantity.unit.text(withInterval: estimate)
+    }
     let metrics = [testSet.metric] + (hasOneArm ? [Metric(.averagePrecision, scope: testSet.overall.scope)] : [])
     let columns = armNames.flatMap { arm in metrics.uniqued().map { (arm: arm, metric: $0) } }
     var rows = [
@@ -99,7 +104,7 @@ extension TaskAnalysis {
       }.max()
       let cells = columns.map { arm, metric -> String in
         let estimate = set?.arms[named: arm]?.estimate(of: metric)
-        guard !hasOneArm else { return metric.quantity.unit.text(withInterval: estimate) }
+        guard !hasOneArm else { return text(estimate, of: arm, by: metric) }
         let verdict = set.map(experiment.verdicts)?.first { $0.arm.name == arm && $0.metric == metric && isFinished }?
           .verdict.word
         return [experiment.choice?.arm == arm ? "*" : nil, metric.quantity.unit.text(estimate?.value), verdict]
@@ -107,7 +112,7 @@ extension TaskAnalysis {
       }
       rows.append([experiment.source.label ?? experiment.name, positives.map(String.init) ?? "–"] + cells)
     }
-    rows.append(["mean", ""] + columns.map { $1.quantity.unit.text(withInterval: estimate(of: $0, by: $1)) })
+    rows.append(["mean", ""] + columns.map { text(estimate(of: $0, by: $1), of: $0, by: $1) })
     guard isFinished, !hasOneArm else { return rows }
     let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
     return rows + [
@@ -124,10 +129,15 @@ extension TaskAnalysis {
     let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
     guard !experiment.challenges.isEmpty, !hasLabels else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
+    let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""
     let reason =
-      choice.reason == .better
-      ? "its \(metric) is significantly better than that of \(experiment.challenges[0].reference.quotedName)"
-      : "it is the default, unless another arm has a significantly better \(metric)"
+      if choice.reason == .better {
+        "its trained model has a significantly better \(metric) than that of \(experiment.challenges[0].reference.quotedName)"
+      } else if experiment.challenges.allSatisfy({ $0.test == nil }) {
+        "it is the default, and the arms cannot be compared by their \(metric)"
+      } else {
+        "it is the default, unless another arm has a significantly better \(metric)\(correction)"
+      }
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
     return "\(start): \(reason)." + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
   }

@@ -15,7 +15,7 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// The models are not what the user probably takes them for, or a method cannot work as it is described.
     case setup
 
-    /// A shortcut or a generalization gap that does not lead the report.
+    /// A finding that casts doubt on a model, and that does not lead the report.
     case finding
 
     /// The chosen arm guesses or misses a class, or an arm is worse than its reference by another metric.
@@ -80,19 +80,22 @@ extension TaskAnalysis {
   /// Returns the texts of the findings that cast doubt on a model. All columns share one, since many say the same.
   fileprivate func warnings(about findings: ArraySlice<Finding>) -> [String] {
     var texts: [String] = []
-    var columns: [String] = []
+    var columns: [(arms: [String], name: String)] = []
     for finding in findings {
       switch finding {
       case .shortcut(let shortcut) where shortcut.column != nil:
-        columns.append(
-          (shortcut.column ?? "").inQuotes + (label(of: shortcut.experiment).map { " (label \($0))" } ?? ""))
-      case .shortcut, .generalizationGap: texts.append(sentences(about: finding).joined(separator: " "))
+        let label = label(of: shortcut.experiment).map { " (label \($0))" } ?? ""
+        columns.append((shortcut.arms, (shortcut.column ?? "").inQuotes + label))
+      case .shortcut, .generalizationGap, .confounded, .chance:
+        texts.append(sentences(about: finding).joined(separator: " "))
       default: break
       }
     }
     return texts
-      + (columns.isEmpty
-        ? [] : ["The predictions follow these possible shortcuts: \(columns.shortList(maxCount: 5))."])
+      + columns.map(\.arms).uniqued().map { arms in
+        let names = columns.filter { $0.arms == arms }.map(\.name).shortList(maxCount: 5)
+        return "The predictions of \(subject(arms)) follow \(names), which may be a shortcut."
+      }
   }
 }
 
@@ -120,7 +123,7 @@ extension ExperimentAnalysis {
 
   private var datasetWarnings: [Warning] {
     // A shortcut that was found says more than the warning that the images permit it.
-    let found = shortcuts.compactMap(\.column)
+    let found = shortcuts.compactMap(\.column) + confoundedProperties
     let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
     let external = mainReference.testSets.external.flatMap { test in
       test.warnings.map { Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details) }
@@ -151,7 +154,13 @@ extension ExperimentAnalysis {
     let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
       "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
     }
-    return (guessing + missed + worse).map { Warning(.harm, $0) }
+    let drops = GeneralizationGap.all(in: self).filter(\.drop.isUndecided).compactMap { gap in
+      gap.testSet.map { name in
+        let metric = Metric(gap.metric.quantity).phrase(in: source)
+        return "\(chosenArm.quotedName) may be far worse on \(name.inQuotes): its \(metric) falls \(gap.drop.text)."
+      }
+    }
+    return (guessing + missed + drops + worse).map { Warning(.harm, $0) }
   }
 
   private var optimism: [Warning] {

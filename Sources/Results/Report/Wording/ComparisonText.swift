@@ -24,10 +24,11 @@ extension ArmComparison {
     switch verdict.reason {
     case nil, .pending: nil
     case .noValues: "no models with a value can be compared"
-    case .optimistic: "a verdict needs an external test set, since a search has seen these images"
+    case .optimistic: "a verdict on the method needs an external test set, since a search has seen these images"
     case .lostModels: "excluded models may explain the result"
     case .emptyHeatmaps: "empty heatmaps explain the difference"
-    case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil: "a verdict needs more models"
+    case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil:
+      "a verdict on the method needs more models"
     case .fewModels, .fewPatients:
       test?.p ?? 1 < significanceLevel
         ? "the difference is not significant after the correction for multiple comparisons" : nil

@@ -12,8 +12,7 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
-  /// The warnings about initial weights that do not suit these images, and about methods and metrics that need more of
-  /// them.
+  /// The warnings about initial weights that do not suit these images, and about methods that need more of them.
   package var setupWarnings: [DatasetWarning] = []
 
   /// The files that `--skip-damaged` has left out.
@@ -112,7 +111,9 @@ extension Study {
       record.setupWarnings = try experiment.wrongInferenceSettingsWarnings(on: setsByFold[0].training)
       record.setupWarnings += try experiment.leakageWarnings(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
-      record.setupWarnings += experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment))
+      let (ofMethods, ofMetrics) = experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment))
+      record.setupWarnings += ofMethods
+      record.warnings += ofMetrics
       return record
     }
   }

@@ -18,14 +18,19 @@ extension ImageDataset {
 extension Experiment {
   /// Returns a warning for each method and metric that cannot work as described on these images.
   /// - Parameter seed: the seed of the experiment's images.
-  func requirementWarnings(folds: [ImageSets], seed: UInt64) -> [DatasetWarning] {
+  func requirementWarnings(folds: [ImageSets], seed: UInt64) -> (
+    ofMethods: [DatasetWarning], ofMetrics: [DatasetWarning]
+  ) {
     let used = folds.map(\.withoutUnselectedSlices)
     let counts = SampleCounts(used)
     let ofMethods = alternatives.flatMap(\.mitigations).map(\.type).uniqued().flatMap { kind in
       kind.sampleRequirements(hasMasks: !source.format.segments.isEmpty).map { ("`\(kind.name)`", $0) }
     }
-    return maskWarnings(on: used[0], seed: seed)
-      + (ofMethods + requirementsOfEvaluation).compactMap { counts.warning(about: $1, of: $0) }
+    let ofMasks = used.flatMap { maskWarnings(on: $0, seed: seed) }.uniqued()
+    return (
+      ofMasks + ofMethods.compactMap { counts.warning(about: $1, of: $0) },
+      requirementsOfEvaluation.compactMap { counts.warning(about: $1, of: $0) }
+    )
   }
 
   private var requirementsOfEvaluation: [(subject: String, SampleRequirement)] {

@@ -70,8 +70,11 @@ package struct SampleCounts {
     let each =
       switch requirement.cells {
       case .subgroups: " of each class in each group"
-      case .classes, .masksByClass: " of each class"
-      case .all, .positiveClass, .masks: ""
+      case .classes: " of each class"
+      case .masksByClass: " of each class with a mask"
+      case .positiveClass: " of the positive class"
+      case .masks: " with a mask"
+      case .all: ""
       }
     let place = foldCount > 1 && requirement.splits != [.test] ? "a fold has" : "there are"
     let problem =
