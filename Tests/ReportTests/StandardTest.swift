@@ -40,7 +40,8 @@ enum StandardTest {
     return isSignificant(differences.mean ?? 0, strata: grouped(differences, by: classes), level: level)
   }
 
-  /// Returns whether edited images lower the accuracy by significantly more than the ten points that count as a reliance.
+  /// Returns whether edited images lower the accuracy by significantly more than the ten points that count as a
+  /// reliance.
   static func findsReliance(of arm: ArmAnalysis) -> Bool {
     var drops: [Double] = []
     for result in arm.included.compactMap(\.result) {

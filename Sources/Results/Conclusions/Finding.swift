@@ -26,7 +26,8 @@ package enum Finding: Encodable, Sendable, Equatable {
   /// The value of an arm, if there is nothing to compare it with.
   case result(arm: String, metric: Metric, estimate: Estimate)
 
-  /// Whether the best arm is nearer to perfection than to chance, and the test set still cannot rule out that it guesses.
+  /// Whether the best arm is nearer to perfection than to chance, and the test set still cannot rule out that it
+  /// guesses.
   package var needsMoreTestImages: Bool {
     if case .chance(_, let value, let chance, _) = self { value > (1 + chance) / 2 } else { false }
   }

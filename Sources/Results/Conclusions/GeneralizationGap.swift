@@ -20,7 +20,8 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
     let source = experiment.source
     guard !source.hasMisleadingTestImages else { return [] }
     return experiment.testSets.reversed().compactMap { set in
-      // The test images of volumes include slices that show nothing, so that only their patients compare with validation.
+      // The test images of volumes include slices that show nothing, so that only their patients compare with
+      // validation.
       let own = source.format.hasVolumes ? set.accuracy : Metric(.balancedAccuracy)
       // The ranking of the images may carry over to another hospital although the threshold does not.
       let all = (set.name == nil ? [own] : [set.overall, set.accuracy]).compactMap { metric in

@@ -108,7 +108,8 @@ package struct ModelScores: Sendable {
         value: mean.value, interval: degreesOfFreedom > 0 ? interval(mean.value, halfWidth, confidence) : nil)
     }
     // The variance is largest if each patient is wholly right or wholly wrong. A sample with hardly any errors cannot
-    // show how far it is below that. We therefore add a quarter of an error to both variances, which moves their ratio to 1.
+    // show how far it is below that. We therefore add a quarter of an error to both variances, which moves their ratio
+    // to 1.
     let added = weight / Double(4 * max(observationCount, 1))
     let ratio = (variance + added) / (max(mean.value * (1 - mean.value), 0) * weight + added)
     let inflation = t / NormalDistribution.quantile(tail)

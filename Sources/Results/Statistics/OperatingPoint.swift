@@ -90,8 +90,9 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     let needed = minPositiveCount(forSensitivity: sensitivity)
     guard count < needed else { return nil }
     return """
-      A sensitivity of \(String(format: "%g", 100 * sensitivity)) % takes \(sensitivity < 1 ? "\(needed)" : "countless") \
-      positive validation cases; with \(count), expect \(100 * count / (count + 1)) %.
+      A sensitivity of \(String(format: "%g", 100 * sensitivity)) % takes \
+      \(sensitivity < 1 ? "\(needed)" : "countless") positive validation cases; with \(count), expect \
+      \(100 * count / (count + 1)) %.
       """
   }
 

@@ -74,8 +74,8 @@ package struct PooledDifference: Sendable {
     difference = Estimate(value: metric.value)
     guard knowsPatients || modelVariance != nil else { return }
 
-    // An exact test limits the p-value of small counts: if only k patients tell the arms apart, all of them favor the same
-    // arm with the probability 2 / 2^k. If the patients are unknown, the same holds for the models.
+    // An exact test limits the p-value of small counts: if only k patients tell the arms apart, all of them favor the
+    // same arm with the probability 2 / 2^k. If the patients are unknown, the same holds for the models.
     let differing = zip(metric.influences, metric.weights).count { abs($0 + $1 * metric.value) > 1e-12 }
     let counts = knowsPatients ? (differing, differing) : (samples.first?.count ?? 0, samples.last?.count ?? 0)
     let minP = smallestPossibleP(counts, isMatched: knowsPatients || samples.count == 1) ?? 0

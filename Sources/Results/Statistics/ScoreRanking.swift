@@ -96,8 +96,8 @@ struct ScoreRanking {
     return metric(value, positive: positiveInfluences, negative: negativeInfluences)
   }
 
-  /// `positive` and `negative` contain, for each tie, the influence of one of its observations of this kind. Both metrics
-  /// are means over the positive observations, so that only these have a weight.
+  /// `positive` and `negative` contain, for each tie, the influence of one of its observations of this kind. Both
+  /// metrics are means over the positive observations, so that only these have a weight.
   private func metric(_ value: Double, positive: [Double], negative: [Double]) -> LinearizedMetric {
     LinearizedMetric(
       value: value,

@@ -83,7 +83,8 @@ package struct StratifiedDifference: Sendable {
     p = min(max(2 * min(exact, approximate), .ulpOfOne), 1)
   }
 
-  /// Returns a table for each stratum. The exposed observations of a cluster together count as one, and so do its others.
+  /// Returns a table for each stratum. The exposed observations of a cluster together count as one, and so do its
+  /// others.
   private static func tables(_ outcomes: [Double], _ isExposed: [Bool], strata: [Int], clusters: [Int])
     -> [FourfoldTable]
   {

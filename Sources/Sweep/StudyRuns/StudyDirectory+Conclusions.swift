@@ -77,7 +77,10 @@ extension StudyDirectory {
       inputs.warnings.append(
         Warning(
           .unreadable,
-          "\(OutputEntry.externalTests.rawValue) cannot be read, so that no external test set counts. Run `heatsweep test` again."
+          """
+          \(OutputEntry.externalTests.rawValue) cannot be read, so that no external test set counts. Run `heatsweep \
+          test` again.
+          """
         ))
     }
     do {

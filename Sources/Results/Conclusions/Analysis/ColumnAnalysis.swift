@@ -96,7 +96,8 @@ package struct ColumnAnalysis: Sendable {
     }
   }
 
-  /// Returns the two cells of one class between which an arm's accuracy differs most clearly; `nil` if no class has two.
+  /// Returns the two cells of one class between which an arm's accuracy differs most clearly; `nil` if no class has
+  /// two.
   package func gap(of arm: String) -> (high: Cell, low: Cell)? {
     let known = cells.compactMap { cell in
       cell.accuracies[arm].map { (cell: cell, interval: wilsonInterval($0, observations: Double(cell.patientCount))) }

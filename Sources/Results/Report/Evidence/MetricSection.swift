@@ -51,7 +51,10 @@ extension ExperimentAnalysis {
     // Arms are columns because there are many more metrics than arms.
     return Table(
       caption:
-        "Means of each arm’s models on the \(set.arms[0].testSetTitle), with 95\u{A0}% confidence intervals over the \(sample).\(positive)",
+        """
+        Means of each arm’s models on the \(set.arms[0].testSetTitle), with 95\u{A0}% confidence intervals over the \
+        \(sample).\(positive)
+        """,
       columns: [.text("metric")] + arms.map { .number($0.name) }, rows: rows)
   }
 

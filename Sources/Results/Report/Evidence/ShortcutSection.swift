@@ -82,8 +82,8 @@ extension ExperimentAnalysis {
     }
     return Table(
       caption: """
-        Accuracy on the internal test set by group and class. Groups with fewer than \(Quantity.minPatientsPerSubgroup) \
-        \(unit)s are not considered for the worst-group accuracy.
+        Accuracy on the internal test set by group and class. Groups with fewer than \
+        \(Quantity.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy.
         """,
       columns: [.text("group"), .text("class")] + (["images"] + arms.map(\.name)).map { .number($0) },
       rows: rows.map { $0.map { RichText($0) } })

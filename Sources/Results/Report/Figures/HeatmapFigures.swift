@@ -74,7 +74,10 @@ struct HeatmapFigures {
     }
     let model = source.foldCount == nil ? "median model" : "model of the same fold"
     let pseudoMasks =
-      "Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web 8080."
+      """
+      Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web \
+      8080.
+      """
     let sentences = [
       "the first test images of the classes, with the HiResCAM heatmap of each arm’s \(model) for its predicted class.",
       "Yellow is highest. Click to enlarge.",

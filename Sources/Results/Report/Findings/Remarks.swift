@@ -129,7 +129,10 @@ extension StudyReport {
   private var swapObstacle: String? {
     guard main.swapObstacle == .body else { return nil }
     return
-      "Backgrounds were not swapped: \(SwapResult.Obstacle.body.text). To swap them, set `swap_test: always` in `evaluation`."
+      """
+      Backgrounds were not swapped: \(SwapResult.Obstacle.body.text). To swap them, set `swap_test: always` in \
+      `evaluation`.
+      """
   }
 
   /// The note that the images have no masks. It is not a warning, since it applies to every honest collection of images
@@ -193,7 +196,10 @@ extension ExperimentAnalysis {
     }
     let undefined = comparisons.map(\.metric).uniqued().flatMap { metric in
       arms.filter { $0.values(of: metric).count < $0.included.count }.map {
-        "\(metric.name) is undefined for \(($0.included.count - $0.values(of: metric).count).counted("model")) of \($0.name)."
+        """
+        \(metric.name) is undefined for \(($0.included.count - $0.values(of: metric).count).counted("model")) of \
+        \($0.name).
+        """
       }
     }
     return texts + undefined

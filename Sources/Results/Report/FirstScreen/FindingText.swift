@@ -29,7 +29,10 @@ extension TaskAnalysis {
         ? "\(hasOneArm ? "The model is" : "All arms are") worse"
         : "\(hasOneArm ? "The model is not" : "No arm is") significantly better"
       let figures =
-        "\(hasOneArm ? "Its" : "The best") \(phrase(metric)) is \(NumberText.percent(value)), and guessing gives \(NumberText.shortPercent(chance))."
+        """
+        \(hasOneArm ? "Its" : "The best") \(phrase(metric)) is \(NumberText.percent(value)), and guessing gives \
+        \(NumberText.shortPercent(chance)).
+        """
       return ["\(claim) than chance\(hasLabels ? " in the mean over the labels" : "").", figures]
         + (isBelow ? ["Usually, a shortcut misleads, or labels are swapped."] : [])
         + (finding.needsMoreTestImages ? ["The test set is too small to rule out luck."] : [])
@@ -46,7 +49,10 @@ extension TaskAnalysis {
     case .confounded(let experiment, let properties):
       return [
         claim("the result cannot be told from a shortcut.", about: experiment),
-        "The classes differ in \(properties.list("and")), with too few exceptions to test whether the models see anything else.",
+        """
+        The classes differ in \(properties.list("and")), with too few exceptions to test whether the models see \
+        anything else.
+        """,
       ]
     case .comparison(let difference):
       return [sentence(about: difference)]
@@ -94,7 +100,10 @@ extension TaskAnalysis {
       }
       return [
         claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
-        "For \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \(counts[1]) \(values[1]).",
+        """
+        For \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \
+        \(counts[1]) \(values[1]).
+        """,
       ]
     }
   }
@@ -121,8 +130,8 @@ extension Reliance {
   /// - Parameter model: the subject, such as "it".
   func evidence(about model: String, in source: ImageSource) -> String {
     """
-    \(model.capitalizedStart) gets \(NumberText.percent(drop.before)) right if \(region(in: source)) agrees with the class, \
-    but \(NumberText.percent(drop.after)) if it points to another class (\(metric.phrase(in: source))).
+    \(model.capitalizedStart) gets \(NumberText.percent(drop.before)) right if \(region(in: source)) agrees with the \
+    class, but \(NumberText.percent(drop.after)) if it points to another class (\(metric.phrase(in: source))).
     """
   }
 }

@@ -48,7 +48,8 @@ extension TaskAnalysis {
       + experiments[0].arms.map { [marked($0.name), "\($0.counts.finished) of \($0.counts.planned)"] }
   }
 
-  /// Returns the metrics that stand beside that of the verdict: what the finding is about, and what the choice rests on.
+  /// Returns the metrics that stand beside that of the verdict: what the finding is about, and what the choice rests
+  /// on.
   private func otherMetrics(for finding: Finding) -> [Metric] {
     var metrics: [Metric] = []
     if case .chance = finding { metrics.append(testSet.overall) }
@@ -127,12 +128,17 @@ extension TaskAnalysis {
       !hasLabels || armNames.count > 1
     else { return nil }
     let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
-    guard !experiment.challenges.isEmpty, !hasLabels else { return "\(start)." }
+    guard !experiment.challenges.isEmpty else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
     let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""
     let reason =
-      if choice.reason == .better {
-        "its trained model has a significantly better \(metric) than that of \(experiment.challenges[0].reference.quotedName)"
+      if hasLabels {
+        "each label has the default arm, unless another has a significantly better \(metric)"
+      } else if choice.reason == .better {
+        """
+        its trained model has a significantly better \(metric) than that of \
+        \(experiment.challenges[0].reference.quotedName)
+        """
       } else if experiment.challenges.allSatisfy({ $0.test == nil }) {
         "it is the default, and the arms cannot be compared by their \(metric)"
       } else {
@@ -154,8 +160,11 @@ extension TaskAnalysis {
     let folds = source.foldCount.map { $0.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold") }
     let showsRates = !hasLabels && verdicts.isEmpty && source.format.classes.count == 2
     return
-      "Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \(testSet.name == nil ? folds ?? models : models)."
-      + (showsRates ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : "")
+      """
+      Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \
+      \(testSet.name == nil ? folds ?? models : models).
+      """
+        + (showsRates ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : "")
   }
 
   /// The sentences that explain what would look like a contradiction in the table.

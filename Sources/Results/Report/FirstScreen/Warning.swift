@@ -142,12 +142,18 @@ extension ExperimentAnalysis {
     let missed = testSets.reversed().filter { source.countsPatients(in: $0.accuracy) }.compactMap { set -> String? in
       guard let arm = set.arms[named: chosenArm.name], !arm.missedClasses.isEmpty else { return nil }
       return
-        "\(arm.quotedName) \(arm.missedClasses.clause(place: "in the \(arm.testSetTitle)", className: source.className))."
+        """
+        \(arm.quotedName) \
+        \(arm.missedClasses.clause(place: "in the \(arm.testSetTitle)", className: source.className)).
+        """
     }
     let inTable = (shown.map(verdicts) ?? []).filter { $0.verdict == .worse }.map(\.arm.name)
     let worse = comparisons.filter { $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name) }
       .map {
-        "\($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \($0.differenceText.text)."
+        """
+        \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \
+        \($0.differenceText.text).
+        """
       }
     let own = testSets[0]
     let learned = arms.filter { $0.scores(of: own.overall).isAboveChance(own.chance ?? 1, testCount: arms.count) }
@@ -167,7 +173,10 @@ extension ExperimentAnalysis {
     var texts: [String] = []
     if choice?.isOptimistic == true, testSets.count == 1 {
       texts.append(
-        "The winner’s result is optimistic, since it was chosen on the images that test it. A second study on them would be too."
+        """
+        The winner’s result is optimistic, since it was chosen on the images that test it. A second study on them \
+        would be too.
+        """
       )
     }
     if testSets.flatMap(verdicts).contains(where: { $0.role == .exploratory }) {
@@ -216,12 +225,18 @@ extension ExperimentAnalysis {
     let reliance = Reliance(of: chosenArm)
     if let reliance, reliance.drop.isUndecided {
       texts.append(
-        "\(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \(reliance.evidence(about: "it", in: source))"
+        """
+        \(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \
+        \(reliance.evidence(about: "it", in: source))
+        """
       )
     }
     if !labelCopies.isEmpty {
       texts.append(
-        "These columns repeat the labels, and so cannot be tested as shortcuts: \(labelCopies.map(\.inQuotes).shortList(maxCount: 4))."
+        """
+        These columns repeat the labels, and so cannot be tested as shortcuts: \
+        \(labelCopies.map(\.inQuotes).shortList(maxCount: 4)).
+        """
       )
     }
     let lacksTest = reliance == nil && settings.scoresRobustness && choice != nil
@@ -229,7 +244,10 @@ extension ExperimentAnalysis {
       ?? (lacksTest ? .noRegions : nil)
     {
       texts.append(
-        "The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than it was measured" : "is unknown"): \(reason.text)."
+        """
+        The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than it was measured" : "is unknown"): \
+        \(reason.text).
+        """
       )
     }
     if reliance == nil, let obstacle = swapObstacle, obstacle != .body {
@@ -250,7 +268,10 @@ extension ExperimentAnalysis {
   private var heatmapWarnings: [Warning] {
     guard let method = testSets[0].metric.method else { return [] }
     let empty = arms.filter { $0.emptyMapFraction(method) ?? 0 > ArmAnalysis.maxEmptyMapFraction }.map {
-      "\(NumberText.percent($0.emptyMapFraction(method))) of the heatmaps of \($0.quotedName) are empty, and count as 0."
+      """
+      \(NumberText.percent($0.emptyMapFraction(method))) of the heatmaps of \($0.quotedName) are empty, and count as \
+      0.
+      """
     }
     return (empty + [arms.poolingNote].compactMap(\.self)).map { Warning(.heatmaps, $0) }
   }

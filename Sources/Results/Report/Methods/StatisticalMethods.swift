@@ -19,8 +19,8 @@ extension StudyReport {
     }
     return """
       Variances over \(unit)s were computed by the delta method, with classes, folds and labels as collapsed strata \
-      (Wolter, 2007). The mean of an arm has a score interval (Wilson, 1927) for the effective number of \(unit)s, in a \
-      variant of a method for surveys (Korn and Graubard, 1998).
+      (Wolter, 2007). The mean of an arm has a score interval (Wilson, 1927) for the effective number of \(unit)s, in \
+      a variant of a method for surveys (Korn and Graubard, 1998).
       """
   }
 
@@ -36,7 +36,8 @@ extension StudyReport {
     guard study.experiments.contains(where: { $0.source.foldCount != nil }) else { return nil }
     return """
       The errors of a cross-validation are correlated, and no estimator of their variance is unbiased (Bengio and \
-      Grandvalet, 2004). It was multiplied by \(NumberText.short(ModelScores.crossValidationFactor)), a factor from heatsweep’s own simulations.
+      Grandvalet, 2004). It was multiplied by \(NumberText.short(ModelScores.crossValidationFactor)), a factor from \
+      heatsweep’s own simulations.
       """
   }
 
@@ -60,16 +61,18 @@ extension StudyReport {
     if tested.contains(where: { $0.test?.patientVariance == nil }) {
       sentences.append(
         """
-        Without results for single test images, arms were compared by two-sided t tests over the models. By heatsweep’s \
-        own rule, no p-value is smaller than an exact rank test (Wilcoxon, 1945; Mann and Whitney, 1947) can give.
+        Without results for single test images, arms were compared by two-sided t tests over the models. By \
+        heatsweep’s own rule, no p-value is smaller than an exact rank test (Wilcoxon, 1945; Mann and Whitney, 1947) \
+        can give.
         """)
     }
     return sentences + [
       """
-      Models were paired by their seeds in \(tested.count(where: \.isMatched)) of \(tested.count.counted("comparison")). \
-      A difference is significant if its p-value is below \(NumberText.short(significanceLevel)) after Holm’s correction \
-      (Holm, 1979). Otherwise, arms are equivalent if the 95\u{A0}% confidence interval is within \
-      ±\(NumberText.short(study.equivalenceMargin * 100)) percentage points.
+      Models were paired by their seeds in \(tested.count(where: \.isMatched)) of \
+      \(tested.count.counted("comparison")). A difference is significant if its p-value is below \
+      \(NumberText.short(significanceLevel)) after Holm’s correction (Holm, 1979). Otherwise, arms are equivalent if \
+      the 95\u{A0}% confidence interval is within ±\(NumberText.short(study.equivalenceMargin * 100)) percentage \
+      points.
       """
     ]
   }
@@ -88,8 +91,8 @@ extension StudyReport {
       Columns were tested for an association with the class by permuting the training \(unit)s, at a level of \
       \(AssociationTest.level) for all together. For each associated column, the predictions for test images with and \
       without a value were compared within the true classes (Mantel and Haenszel, 1959), by an exact test over the \
-      \(unit)s (Birch, 1964) and by a cluster-robust t test, with Bonferroni’s correction for the two tests, the values, \
-      the columns and the arms.
+      \(unit)s (Birch, 1964) and by a cluster-robust t test, with Bonferroni’s correction for the two tests, the \
+      values, the columns and the arms.
       """
   }
 }

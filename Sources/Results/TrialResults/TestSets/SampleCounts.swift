@@ -78,7 +78,10 @@ package struct SampleCounts {
       }
     let place = foldCount > 1 && requirement.splits != [.test] ? "a fold has" : "there are"
     let problem =
-      "\(subject) needs at least \(requirement.minPatientCount.counted(unit))\(each), but \(place) \(found.shortList(maxCount: 3))."
+      """
+      \(subject) needs at least \(requirement.minPatientCount.counted(unit))\(each), but \(place) \
+      \(found.shortList(maxCount: 3)).
+      """
     return DatasetWarning(
       "\(problem) \(requirement.consequence)", details: "Add such images, or change the split.",
       canOverturnConclusion: true)

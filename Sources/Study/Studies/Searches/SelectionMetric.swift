@@ -20,7 +20,8 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
     worstCase.map { [balancedAccuracy, balancedAccuracy, $0] } ?? [balancedAccuracy]
   }
 
-  /// Creates the metric of an experiment on validation images. Without a worst case, the score is the balanced accuracy.
+  /// Creates the metric of an experiment on validation images. Without a worst case, the score is the balanced
+  /// accuracy.
   package init(of experiment: Experiment) {
     let hasWorstCase = experiment.scoresRobustness || experiment.source.format.hasGroupColumn
     self = experiment.evaluation.metric == .score && !hasWorstCase ? .balancedAccuracy : experiment.evaluation.metric
