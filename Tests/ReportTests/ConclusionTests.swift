@@ -60,11 +60,11 @@ import TrialResults
     #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm0" && report.warningKinds == [.untested])
   }
 
-  @Test func `external test that speaks against the choice is the headline, and changes nothing`() {
+  @Test func `earlier external test that speaks against the choice is a warning, and changes nothing`() {
     let swaps = [[1, 0.5], [1, 1]]
     let report = photographs(swaps, external: [[4, 1], [4, 4]]).report()
     #expect(report.choice?.arm == "arm1" && report.choice == photographs(swaps).report().choice)
-    #expect(report.findingKinds[0] == .generalizationGap && report.gaps.map(\.testSet) == ["hospital0"])
+    #expect(report.warningKinds.first == .finding && report.gaps.map(\.testSet) == ["hospital0"])
     #expect(report.warningKinds.contains(.harm) && report.advisedArms.isEmpty)
   }
 
@@ -86,7 +86,8 @@ import TrialResults
     let experiment = study.report().experiment
     let challenge = try #require(experiment.challenges.first)
     #expect(experiment.members(of: challenge.arm).map(\.trial.id) == study.records.suffix(5).map(\.trial.id))
-    #expect(challenge.gain > 0.1 && challenge.verdict == .undecided(.optimistic))
+    #expect(challenge.gain > 0.1 && challenge.verdict == .better)
+#expect(study.report().verdicts == [.undecided(.optimistic)])
   }
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {
@@ -127,7 +128,7 @@ import TrialResults
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
     let report = study.report()
     #expect(
-      report.findingKinds.prefix(2) == [.generalizationGap, .chance] && report.warningKinds == [.harm])
+      report.findingKinds.prefix(2) == [.generalizationGap, .chance] && report.warningKinds == [.finding, .harm])
     #expect(report.task.testSet.arms[0].missedClasses.map(\.name) == ["malignant"])
     let captions = try report.html().matches(of: /<caption>(.*?)<\/caption>/).map { String($0.1) }
     for table in ["Confusion matrix", "most confident errors"] {

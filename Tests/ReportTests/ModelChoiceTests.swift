@@ -72,9 +72,9 @@ import TrialResults
     #expect(report(skills: [-0.1, 4], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
   }
 
-  @Test func `one model per arm decides nothing`() {
+  @Test func `one model per arm decides the choice, but not the verdict`() {
     let report = PatientStudy(.init(skills: [0.8, 3], trials: 1)).report()
-    #expect(report.choice?.reason == .default && report.verdicts == [.undecided(.fewModels)])
+    #expect(report.choice?.reason == .better && report.verdicts == [.undecided(.fewModels)])
     #expect(report.nextStep == .trainMoreModels(field: "trials_per_arm", count: 10))
   }
 

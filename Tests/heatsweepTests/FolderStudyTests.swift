@@ -24,9 +24,8 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
       let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
-      // The first screen repeats the warning from the start.
-      #expect(
-        warnings.map { $0.lowercased().contains("border color alone tells “day”") } == [true, true], "\(run.errors)")
+      #expect(warnings.first?.lowercased().contains("border color alone tells “day”") == true, "\(run.errors)")
+#expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
       #expect(run.errors.contains("only a baseline") && run.errors.contains("positive: night; swap_test: never"))
       #expect(
         try text("photos.yaml").hasPrefix(

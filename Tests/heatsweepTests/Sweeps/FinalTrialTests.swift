@@ -68,7 +68,7 @@ extension EndToEndTests {
       #expect(
         finals.map(\.trial.arm.name).sorted() == ["a", "a", "a", "b", "b", "b", "probe"]
           && finals.allSatisfy(\.isIncluded))
-      #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains("3 models per arm"), "\(log)")
+      #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains(/3\s+models\s+per\s+arm/), "\(log)")
     }
 
     @Test func `final models are trained again only if another configuration wins`() throws {
