@@ -87,7 +87,7 @@ import TrialResults
     let challenge = try #require(experiment.challenges.first)
     #expect(experiment.members(of: challenge.arm).map(\.trial.id) == study.records.suffix(5).map(\.trial.id))
     #expect(challenge.gain > 0.1 && challenge.verdict == .better)
-#expect(study.report().verdicts == [.undecided(.optimistic)])
+    #expect(study.report().verdicts == [.undecided(.optimistic)])
   }
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {

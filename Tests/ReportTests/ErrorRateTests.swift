@@ -126,7 +126,7 @@ import Testing
     let results = zip(0..<warmup + count, designs).map { seed, design in
       let found = findings(of: NullStudy(design, seed: seed, effect: effect))
       // In some designs, no effect brings the standard test that far.
-effect = min(effect * exp((found.standard ? -1 : 9) * (seed < warmup ? 0.05 : 0.01)), 4)
+      effect = min(effect * exp((found.standard ? -1 : 9) * (seed < warmup ? 0.05 : 0.01)), 4)
       return found
     }.suffix(count)
     let (standard, own) = (results.count(where: \.standard), results.count(where: \.own))

@@ -25,7 +25,7 @@ extension EndToEndTests {
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
       let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
       #expect(warnings.first?.lowercased().contains("border color alone tells “day”") == true, "\(run.errors)")
-#expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
+      #expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
       #expect(run.errors.contains("only a baseline") && run.errors.contains("positive: night; swap_test: never"))
       #expect(
         try text("photos.yaml").hasPrefix(

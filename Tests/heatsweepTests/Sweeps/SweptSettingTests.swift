@@ -91,7 +91,7 @@ extension EndToEndTests {
       let row = try #require(try sandbox.results()["size-tiny-01"])
       #expect(row["model"] == "layers" && row["weights"] == "random" && row["match_id"] == "size-compact-01")
       #expect(try sandbox.column("weights")["size-compact-00"] == "start.safetensors")
-      #expect(sandbox.text("output/report.html").contains(/paired by their seeds in (\d+) of \1 /))
+      #expect(sandbox.text("output/report.html").contains(/paired by their seeds in (\d+) of \1 comparison/))
       try sandbox.succeed(["export", "output", "--trial", "size-tiny-00", "--output", "tiny.onnx"])
     }
   }

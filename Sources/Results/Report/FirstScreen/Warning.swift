@@ -239,7 +239,9 @@ extension ExperimentAnalysis {
         """
       )
     }
-    let lacksTest = reliance == nil && settings.scoresRobustness && chosenArm.included.contains { $0.result?.robustness?.misledAccuracy == .undefined }
+    let lacksTest =
+      reliance == nil && settings.scoresRobustness
+      && chosenArm.included.contains { $0.result?.robustness?.misledAccuracy == .undefined }
     if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
       ?? (lacksTest ? .noRegions : nil)
     {

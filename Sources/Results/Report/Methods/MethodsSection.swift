@@ -81,7 +81,7 @@ extension StudyReport {
     let quantities = metrics.map(\.quantity).uniqued()
     guard !quantities.isEmpty else { return [] }
     let definitions = quantities.map { $0.definition + $0.credit.citation }.joined(separator: "; ")
-.replacing("patient", with: main.chosenArm.unitNoun)
+      .replacing("patient", with: main.chosenArm.unitNoun)
     var sentences = ["The included models were compared on test images by \(definitions)."]
     // The swap test has a paragraph of its own, since it is also done without a comparison.
     sentences += quantities.filter { !$0.isSwapTestMetric }.compactMap(\.origin).uniqued()
