@@ -157,6 +157,8 @@ enum StyleSheet {
       th, td { padding-right: 8px; }
       td .muted, #verdict td { white-space: normal; }
       #verdict table { font-size: 0.875rem; }
+      #comparisons table { font-size: 0.75rem; }
+      #comparisons th, #comparisons td { white-space: normal; overflow-wrap: anywhere; }
       #verdict th, #verdict td { padding-right: 8px; }
     }
     @page { size: A4; margin: 14mm 13mm; }
