@@ -157,7 +157,7 @@ import TrialResults
     study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
     let report = study.report()
     #expect(report.conclusions.map { FindingKind($0.findings[0]) } == [.result, .shortcut])
-    #expect(report.warningKinds == [.finding])
+    #expect(report.warningKinds == [.finding, .untested])
   }
 
   @Test func `adjusted arm that makes the groups worse is not chosen`() {

@@ -111,7 +111,7 @@ import TrialResults
     let sets = report.experiment.testSets.dropFirst()
     #expect(sets.map { $0.arms[0].mean(of: $0.metric) == 1 } == [false, true])
     #expect(sets.flatMap(report.experiment.verdicts).map(\.verdict) == [.worse, .equivalent])
-    #expect(report.task.testSet.name == "hospital1" && Set(report.warningKinds) == [.harm])
+    #expect(report.task.testSet.name == "hospital1" && Set(report.warningKinds) == [.harm, .untested])
   }
 
   @Test(arguments: [(-0.3, NextStep.addCounterexamples), (0.8, .addCounterexamples), (3, .predict(arm: nil))])
@@ -128,7 +128,8 @@ import TrialResults
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
     let report = study.report()
     #expect(
-      report.findingKinds.prefix(2) == [.generalizationGap, .chance] && report.warningKinds == [.finding, .harm])
+      report.findingKinds.prefix(2) == [.generalizationGap, .chance]
+        && report.warningKinds == [.finding, .harm, .untested])
     #expect(report.task.testSet.arms[0].missedClasses.map(\.name) == ["malignant"])
     let captions = try report.html().matches(of: /<caption>(.*?)<\/caption>/).map { String($0.1) }
     for table in ["Confusion matrix", "most confident errors"] {
@@ -159,8 +160,8 @@ import TrialResults
     study.external[0].name = "St. Mary"
     study.external[0].warnings = [DatasetWarning("2 images do not count.", details: "They are a and b.")]
     let report = study.report()
-    #expect(report.warningKinds == [.dataset] && report.warnings.first?.details == "They are a and b.")
-    #expect(report.firstScreen.warnings == ["Test set “St. Mary”: 2 images do not count."])
+    #expect(report.warningKinds == [.dataset, .untested] && report.warnings.first?.details == "They are a and b.")
+    #expect(report.firstScreen.warnings.prefix(1) == ["Test set “St. Mary”: 2 images do not count."])
   }
 
   @Test func `pairs that differ in instruction set or build are named, unlike replicates that do`() {
@@ -176,9 +177,9 @@ import TrialResults
       MachineInfo(cpu: "A CPU", instructionSet: isWide ? "avx512" : "avx2", threads: 1, build: build)
     }
 
-    #expect(warnings { _, replicate in machine(isWide: replicate < 2, build: "\(replicate)") } == [])
-    #expect(warnings { arm, replicate in machine(isWide: arm == 1 && replicate < 2) } == [.mixed])
-    #expect(warnings { arm, _ in machine(isWide: true, build: "a\(arm)") } == [.mixed])
+    #expect(warnings { _, replicate in machine(isWide: replicate < 2, build: "\(replicate)") } == [.untested])
+    #expect(warnings { arm, replicate in machine(isWide: arm == 1 && replicate < 2) } == [.untested, .mixed])
+    #expect(warnings { arm, _ in machine(isWide: true, build: "a\(arm)") } == [.untested, .mixed])
   }
 
   @Test func `heatmaps that pooling confines are not credited to a loss`() {

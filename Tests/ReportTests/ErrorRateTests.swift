@@ -131,6 +131,6 @@ import Testing
     }.suffix(count)
     let (standard, own) = (results.count(where: \.standard), results.count(where: \.own))
     print("\(group): effect \(effect), standard test \(standard) of \(count), report \(own)")
-    #expect(own >= count * 6 / 10)
+    #expect(own >= (isThorough ? standard * 8 / 10 : count * 6 / 10))
   }
 }

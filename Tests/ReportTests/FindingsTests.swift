@@ -110,7 +110,7 @@ import Testing
     let control = Self.fractions(16, around: 0.37, seed: 5)
     let study = Self.study(control, control.enumerated().map { $0 % 2 == 0 ? nil : $1 + 0.45 })
     let report = study.report()
-    #expect(report.verdicts == [.undecided(.lostModels)] && report.warningKinds == [.incomplete])
+    #expect(report.verdicts == [.undecided(.lostModels)] && report.warningKinds == [.incomplete, .untested])
   }
 
   @Test func `decrease due to empty heatmaps is explained`() throws {
@@ -126,7 +126,7 @@ import Testing
   func `arm with many empty heatmaps has a warning`(emptyCount: Int, warnings: [Warning.Kind]) {
     let fractions = Self.fractions(8, around: 0.3, seed: 6)
     let models = [6, emptyCount].map { count in fractions.map { Model(fraction: $0, empty: count) } }
-    #expect(Self.study(models[0], models[1]).report().warningKinds == warnings)
+    #expect(Self.study(models[0], models[1]).report().warningKinds == [.untested] + warnings)
   }
 
   @Test func `cost of an improvement is a warning`() throws {

@@ -76,7 +76,7 @@ struct SearchVerdictTests {
 
   @Test func `default arm that has lost models says so, and one without any is replaced`() {
     let partial = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2])).report()
-    #expect(partial.choice?.arm == "arm0" && partial.warningKinds == [.incomplete, .incomplete])
+    #expect(partial.choice?.arm == "arm0" && partial.warningKinds == [.incomplete, .incomplete, .untested])
     let choice = PatientStudy(.init(foldCount: 5, failed: Set(0..<5))).report().choice
     #expect(choice?.arm == "arm1" && choice?.reason == .default)
   }
@@ -150,7 +150,7 @@ struct SearchVerdictTests {
 
   @Test func `pruned trials are counted, but neither chosen nor excluded`() throws {
     let report = try report(Self.range + "\npruner: asha", [(0.5, 0.5), (0.875, .nan), (0.25, .nan), (0.75, 0.625)])
-    #expect(report.choice?.trials == ["e-a-03"] && report.warnings.isEmpty, "\(report.warnings)")
+    #expect(report.choice?.trials == ["e-a-03"] && report.warningKinds == [.untested], "\(report.warnings)")
     let html = try report.html()
     #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
     #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))

@@ -241,7 +241,7 @@ extension ExperimentAnalysis {
     }
     let lacksTest =
       reliance == nil && settings.scoresRobustness
-      && chosenArm.included.contains { $0.result?.robustness?.misledAccuracy == .undefined }
+      && choice != nil
     if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
       ?? (lacksTest ? .noRegions : nil)
     {
