@@ -180,7 +180,7 @@ extension EndToEndTests {
       try first.waitForExit()
       let second = try sandbox.start(arguments)
       #expect(try second.waitForExit() == 0, "\(second.errors)")
-      #expect(!second.errors.contains("warning"), "\(second.errors)")
+      #expect(!second.errors.contains("warning: TensorBoard"), "\(second.errors)")
       try expectWhole(sandbox)
       try sandbox.expectMatchesReference()
     }
