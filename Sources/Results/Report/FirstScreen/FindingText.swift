@@ -109,7 +109,9 @@ extension TaskAnalysis {
   }
 
   private func sentence(about difference: Difference) -> String {
-    let (arm, reference, metric) = (difference.arm.inQuotes, subject([difference.reference]), phrase(difference.metric))
+    let arm = difference.arm.inQuotes
+    let reference = subject([difference.reference])
+    let metric = phrase(difference.metric)
     let unit = difference.metric.quantity.unit
     let values = "\(unit.text(difference.armMean)) against \(unit.text(difference.referenceMean))"
     // A heatmap on the relevant region is not by itself a reason to use a model.

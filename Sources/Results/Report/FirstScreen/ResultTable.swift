@@ -68,7 +68,8 @@ extension TaskAnalysis {
   }
 
   fileprivate func armRows(for finding: Finding) -> [[String]] {
-    let (metric, others, verdicts) = (testSet.metric, otherMetrics(for: finding), verdicts)
+    let metric = testSet.metric
+    let others = otherMetrics(for: finding)
     let titles =
       ["arm", metric.phrase(in: source)]
       + (verdicts.isEmpty ? ["95\u{A0}% CI"] : ["difference (95\u{A0}% CI)", "verdict"])
