@@ -113,6 +113,14 @@ import Testing
     #expect(report.verdicts == [.undecided(.lostModels)] && report.warningKinds == [.incomplete, .untested])
   }
 
+  @Test func `lost models count only against the arm that leads`() {
+    let full = Self.fractions(16, around: 0.5, seed: 5)
+    func halved(adding gain: Double) -> [Double?] { full.enumerated().map { $0 % 2 == 0 ? nil : $1 + gain } }
+    #expect(Self.study(halved(adding: 0.3), full).report().verdicts == [.undecided(.lostModels)])
+    #expect(Self.study(halved(adding: -0.3), full).report().verdicts == [.better])
+    #expect(Self.study(full, halved(adding: -0.3)).report().verdicts == [.worse])
+  }
+
   @Test func `decrease due to empty heatmaps is explained`() throws {
     let control = Self.fractions(20, around: 0.24, spread: 0.01, seed: 6)
     let noise = Self.fractions(20, around: 0, spread: 0.004, seed: 7)

@@ -104,6 +104,19 @@ struct SearchVerdictTests {
     #expect(report.choice?.trials == ["scans-arm0-00"] && report.verdicts == [.worse])
   }
 
+  @Test func `winners with one model each lead to final trials`() throws {
+    let accuracies = [0.5, 0.5, 0.75, 0.875].map { (validation: $0, test: $0) }
+    let report = try report("\(Self.range)\noptimizer: [adamw, sgd]", accuracies + accuracies)
+    #expect(report.verdicts == [.undecided(.fewModels)])
+    #expect(report.nextStep == .trainMoreModels(field: "final_trials", count: 10))
+  }
+
+  @Test func `winner of a cross-validation has an interval only on external images`() {
+    let sets = searches(winners: [2], others: [0], foldCount: 3).report().experiment.testSets
+    let estimates = sets.compactMap { $0.arms[0].estimate(of: $0.overall) }
+    #expect(estimates.map { $0.interval != nil } == [false, true])
+  }
+
   @Test func `reliance of a search is that of its winner`() {
     var study = searches(winners: [6], others: [5])
     study.external = []

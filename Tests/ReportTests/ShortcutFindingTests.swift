@@ -162,6 +162,20 @@ import TrialResults
     #expect(report.firstScreen.table.rows.dropFirst().map { $0[1] } == ["≤\u{A0}25.0\u{A0}%", "≤\u{A0}96.0\u{A0}%"])
   }
 
+  @Test(arguments: [
+    ("mitigated", 0.96, Verdict.undecided(.upperBound)), ("mitigated", 0.04, .worse), ("plain", 0.04, .better),
+    ("plain", 0.96, .undecided(.upperBound)), ("plain", 0.5, .undecided(.upperBound)),
+  ])
+  func `upper bound gives a verdict only against its arm`(arm: String, bound: Double, verdict: Verdict) throws {
+    var study = Self.study(try Self.stamps(), ["plain", "mitigated"].map { ($0, Models()) })
+    for (index, record) in study.records.enumerated() {
+      study.records[index].result?.robustness = Robustness(
+        record.trial.arm.name == arm ? .atMost(bound, because: .uncheckedObjects) : .measured(0.5))
+    }
+    let report = study.report()
+    #expect(report.verdicts == [verdict] && report.nextStep == .testExternally)
+  }
+
   @Test func `images without masks have no robust accuracy`() throws {
     let source = try Self.photos("", [])
     let study = Self.study(source, [("plain", Models(test: 0.8)), ("other", Models(test: 0.9))])

@@ -21,6 +21,9 @@ package enum Verdict: Sendable, Equatable {
     /// The arm that looks better has lost many models, which may have been its bad ones.
     case lostModels = "lost_models"
 
+    /// Only an upper bound of a value is known. More models would not help, but an external test set does.
+    case upperBound = "upper_bound"
+
     /// The difference disappears if the heatmaps without a positive value are left out.
     case emptyHeatmaps = "empty_heatmaps"
 

@@ -88,6 +88,11 @@ package struct ArmAnalysis: Sendable {
     return (metric.value(of: record) ?? bound).flatMap { $0.isFinite ? $0 : nil }
   }
 
+  /// Returns whether only an upper bound of a metric is known for some model.
+  package func isUpperBound(_ metric: Metric) -> Bool {
+    zip(included, valuesByModel(of: metric)).contains { metric.value(of: $0) == nil && $1 != nil }
+  }
+
   /// Returns whether several models have values of their own.
   package func hasScatter(in metric: Metric) -> Bool {
     values(of: metric).count > 1 && (source.foldCount == nil || !Metric.pooledOverFolds.contains(metric))
@@ -124,10 +129,12 @@ package struct ArmAnalysis: Sendable {
   }
 
   /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
+  /// The winner of a search has no interval on the images that have chosen it, where none would hold.
   package func estimate(of metric: Metric) -> Estimate? {
     estimates.value(for: metric) {
       let scores = scores(of: metric)
       guard let mean = scores.mean() else { return nil }
+      guard !isOptimistic || metric.scope.contains(.external) else { return Estimate(value: mean.value) }
       return source.countsPatients(in: metric) ? mean : Estimate(value: mean.value, interval: scores.intervalOverModels)
     }
   }

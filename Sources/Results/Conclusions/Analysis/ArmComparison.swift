@@ -91,11 +91,17 @@ package struct ArmComparison: Sendable {
       return .undecided(.optimistic)
     }
     guard let modelVariance = test.modelVariance ?? (role == .choice ? 0 : nil) else { return .undecided(.fewModels) }
-    let hasLostModels = pairs.contains { $0.arm.hasLostManyMoreModels(than: $0.reference) }
+    // An arm must not owe its lead to the models that it has lost, or to a value that is only an upper bound.
+    let isBehind = gain < 0 && adjustedP < significanceLevel
+    let ordered = pairs.map { (leader: isBehind ? $0.reference : $0.arm, other: isBehind ? $0.arm : $0.reference) }
+    let hasLostModels = ordered.contains { $0.leader.hasLostManyMoreModels(than: $0.other) }
+    let restsOnBound = ordered.contains {
+      $0.leader.isUpperBound(metric) || (adjustedP >= significanceLevel && $0.other.isUpperBound(metric))
+    }
+    guard role == .choice || !restsOnBound else { return .undecided(.upperBound) }
     if adjustedP < significanceLevel {
       guard !isDueToEmptyHeatmaps else { return .undecided(.emptyHeatmaps) }
-      guard gain > 0 else { return .worse }
-      return hasLostModels ? .undecided(.lostModels) : .better
+      return hasLostModels ? .undecided(.lostModels) : gain > 0 ? .better : .worse
     }
     guard let interval = test.difference.interval, -margin < interval.lower, interval.upper < margin else {
       return .undecided(modelVariance < test.patientVariance ?? 0 ? .fewPatients : .fewModels)

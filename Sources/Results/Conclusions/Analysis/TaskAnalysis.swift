@@ -71,6 +71,8 @@ package struct TaskAnalysis: Sendable {
 
   /// Returns the value of an arm with its interval; `nil` if it has none.
   package func estimate(of name: String, by metric: Metric) -> Estimate? {
-    hasLabels ? scores(of: name, by: metric)?.mean() : testSet.arms[named: name]?.estimate(of: metric)
+    let arm = testSet.arms[named: name]
+    guard hasLabels else { return arm?.estimate(of: metric) }
+    return scores(of: name, by: metric)?.mean().map { arm?.isOptimistic == true ? Estimate(value: $0.value) : $0 }
   }
 }

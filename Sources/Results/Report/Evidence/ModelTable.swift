@@ -15,6 +15,11 @@ struct ModelTable: Encodable {
 
     /// The estimates by the name of their quantity.
     let metrics: [String: Estimate]
+
+    /// The titles of the metrics, which tell whether they count patients.
+    let titles: [Quantity: String]
+
+    private enum CodingKeys: CodingKey { case name, metrics }
   }
 
   private static let quantities: [Quantity] = [.auroc, .balancedAccuracy, .sensitivity, .specificity]
@@ -48,13 +53,20 @@ struct ModelTable: Encodable {
             ? chosen.estimate(of: metric) : set.arms[0].testSets.scores(ofMeanOf: members, by: metric).mean()
         )
       }
+      let scope = set.accuracy.scope.subtracting(.external)
+      let titles = Self.quantities.map { ($0, Metric($0, scope: scope).title(in: experiment.source)) }
       return Row(
-        name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: estimates).compactMapValues(\.self))
+        name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: estimates).compactMapValues(\.self),
+        titles: Dictionary(uniqueKeysWithValues: titles))
     }
   }
 
   var table: Table {
-    let shown = Self.quantities.filter { quantity in testSets.contains { $0.metrics[quantity.rawValue] != nil } }
+    // One test set may have patients, and another only images.
+    let shown = Self.quantities.flatMap { quantity in
+      testSets.filter { $0.metrics[quantity.rawValue] != nil }.compactMap { $0.titles[quantity] }.uniqued()
+        .map { (quantity: quantity, title: $0) }
+    }
     return Table(
       caption: """
         The model that predict uses, with 95\u{A0}% confidence intervals. It is an ensemble if it has several members. \
@@ -67,7 +79,9 @@ struct ModelTable: Encodable {
           RichText(arm).noting(trials.count.counted("member")), RichText(threshold.map(NumberText.threshold) ?? "–"),
           RichText(row.name),
         ]
-          + shown.map { .estimate(row.metrics[$0.rawValue], .fraction) }
+          + shown.map {
+            .estimate(row.titles[$0.quantity] == $0.title ? row.metrics[$0.quantity.rawValue] : nil, .fraction)
+          }
       })
   }
 }

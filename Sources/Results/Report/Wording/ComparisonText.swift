@@ -26,6 +26,7 @@ extension ArmComparison {
     case .noValues: "no models with a value can be compared"
     case .optimistic: "a verdict on the method needs an external test set, since a search has seen these images"
     case .lostModels: "excluded models may explain the result"
+    case .upperBound: "an upper bound (≤) allows no verdict"
     case .emptyHeatmaps: "empty heatmaps explain the difference"
     case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil:
       "a verdict on the method needs more models"
@@ -46,8 +47,7 @@ extension ArmAnalysis {
 
   /// Returns the arm's value of a metric, with a sign if it is only an upper bound.
   func text(of metric: Metric) -> String {
-    let isBound = metric == .robustAccuracy && unreliability != nil && mean(of: metric) != nil
-    return (isBound ? "≤\u{A0}" : "") + metric.quantity.unit.text(mean(of: metric))
+    (isUpperBound(metric) ? "≤\u{A0}" : "") + metric.quantity.unit.text(mean(of: metric))
   }
 
   /// The size of the test set, such as "240 images of 226 patients".
