@@ -11,11 +11,15 @@ import TrialResults
 /// To rewrite the files in `Golden`, run this suite with `REWRITE_GOLDEN=1`, and read the differences.
 @Suite struct FirstScreenTests {
   enum Screen: String, CaseIterable {
-    case incomplete, chance, column, region, gap, better, undecided, result, labels
+    case incomplete, chance, column, region, gap, confounded, better, undecided, result, labels
     case noModels = "no-models"
   }
 
-  private func study(_ shape: PatientStudy.Shape, arm: String = "name: sgd, optimizer: sgd") throws -> PatientStudy {
+  private func study(_ shape: PatientStudy.Shape, arm: String = "name: sgd, optimizer: sgd", hasMasks: Bool = false)
+    throws -> PatientStudy
+  {
+    var shape = shape
+    shape.hasMasks = hasMasks
     var study = PatientStudy(shape)
     let arms = ["{name: baseline}", "{\(arm)}"].prefix(shape.skills.count)
     try study.replaceArms(by: "arms: [\(arms.joined(separator: ", "))]")
@@ -33,10 +37,14 @@ import TrialResults
     case .column: return try study(.init(skills: [2], foldCount: 5, markEffects: [4])).report()
     case .region:
       return try study(
-        .init(skills: [4, 3.5], foldCount: 5, hasMasks: false, swaps: [[1, 0.5], [1, 0.9375]]),
+        .init(skills: [4, 3.5], foldCount: 5, swaps: [[1, 0.5], [1, 0.9375]]),
         arm: "name: energy, mitigation: energy"
       ).report()
     case .gap: return try study(.init(skills: [3], externalSkills: [[0.8]], foldCount: 5)).report()
+    case .confounded:
+      var study = try study(.init(skills: [4], foldCount: 5))
+      study.addColumn("image size", kind: .property, values: ["as in benign", "as in malignant"]) { $0 % 2 }
+      return study.report()
     case .better: return try study(.init(skills: [1, 2.5], foldCount: 5, slicesPerPatient: 2)).report()
     case .undecided:
       var study = try study(.init(skills: [2, 2.1], foldCount: 5, patientCount: 60, failed: [1]))
@@ -45,7 +53,7 @@ import TrialResults
         DatasetWarning("4 test images are copies of \($0) images.", canOverturnConclusion: true)
       }
       return study.report()
-    case .result: return try study(.init(skills: [2], foldCount: 5)).report()
+    case .result: return try study(.init(skills: [2], foldCount: 5), hasMasks: true).report()
     case .labels:
       let skills: [[Double]] = [[1, 2.5], [1.5, 1.6], [3, 20]]
       return try StudyReport(

@@ -150,7 +150,7 @@ extension EndToEndTests {
       let conclusion = try #require(last.conclusion)
       let summary = try sandbox.summary()
       #expect(summary.findings == ["no_models"] && conclusion.finding == summary.finding)
-      #expect(summary.finding.contains("4 below the accuracy threshold"), "the trials of the first experiment")
+      #expect(summary.finding.contains(/^No trial of “.+” .*: 4 below the accuracy threshold/))
       #expect(conclusion.report.hasPrefix("<!DOCTYPE html>"))
       #expect(Set(last.heatmaps.map(\.className)) == ["NOR", "DCM", "HCM", "ARV"])
       let excluded = last.trials.filter { $0.state == .excluded }

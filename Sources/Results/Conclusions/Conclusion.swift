@@ -12,6 +12,9 @@ package struct Conclusion: Encodable, Sendable, Equatable {
 
   package let nextStep: NextStep
 
+  /// Whether no arm is significantly better than guessing.
+  package var isAtChance: Bool { findings.contains { if case .chance = $0 { true } else { false } } }
+
   /// - Parameter counts: the numbers of trials in the whole study.
   init(of task: TaskAnalysis, counts: TrialCounts) {
     experiment = task.name

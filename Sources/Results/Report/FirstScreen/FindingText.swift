@@ -11,8 +11,8 @@ extension TaskAnalysis {
     let remedies = conclusion.findings.dropFirst().filter {
       if case .comparison(let difference) = $0 { difference.verdict == .better } else { false }
     }
-    let isAtChance = conclusion.findings.contains { if case .chance = $0 { true } else { false } }
-    return sentences(about: conclusion.findings[0]) + (isAtChance ? [] : remedies).map { sentences(about: $0)[0] }
+    return sentences(about: conclusion.findings[0])
+      + (conclusion.isAtChance ? [] : remedies).map { sentences(about: $0)[0] }
   }
 
   /// Returns a claim, which is followed by its evidence if that is not in the table.
@@ -21,7 +21,7 @@ extension TaskAnalysis {
     case .incomplete(let trials):
       return ["No verdict yet: \(trials.pending) of \(trials.planned.counted("trial")) pending."]
     case .noModels(let trials):
-      return ["No trial has given a usable model: \(trials.outcomeSummary)."]
+      return ["No trial of \(name.inQuotes) has given a usable model: \(trials.outcomeSummary)."]
     case .chance(let metric, let value, let chance, let isBelow):
       let hasOneArm = armNames.count == 1
       let claim =
@@ -41,7 +41,7 @@ extension TaskAnalysis {
     case .generalizationGap(let gap):
       let (place, origin) =
         gap.testSet.map { ($0.inQuotes, "the study’s own test images") } ?? ("the test images", "the validation images")
-      let metric = Metric(gap.metric.quantity, scope: gap.metric.scope.subtracting(.external)).phrase(in: source)
+      let metric = gap.metric.onAnyTestSet.phrase(in: source)
       return [
         claim("\(subject([gap.arm])) is far worse on \(place) than on \(origin).", about: gap.experiment),
         "Its \(metric) falls \(gap.drop.text).",
@@ -57,13 +57,18 @@ extension TaskAnalysis {
     case .comparison(let difference):
       return [sentence(about: difference)]
     case .result(let arm, let metric, let estimate):
-      return ["The \(phrase(metric)) of \(subject([arm])) is \(metric.quantity.unit.text(estimate.value))."]
+      return ["The \(phrase(metric, of: arm)) is \(metric.quantity.unit.text(estimate.value))."]
     }
   }
 
   private var source: ImageSource { experiments[0].source }
 
-  private func phrase(_ metric: Metric) -> String { (hasLabels ? "mean " : "") + metric.phrase(in: source) }
+  /// Returns words such as "mean AUROC of the baseline on “hospital”".
+  private func phrase(_ metric: Metric, of arm: String? = nil) -> String {
+    let owner = arm.map { " of \(subject([$0]))" } ?? ""
+    let place = testSet.name.map { " on \($0.inQuotes)" } ?? ""
+    return "\(hasLabels ? "mean " : "")\(metric.onAnyTestSet.phrase(in: source))\(owner)\(place)"
+  }
 
   func subject(_ arms: [String]) -> String {
     arms.map { $0 == "baseline" ? "the baseline" : $0.inQuotes }.list("and")
@@ -115,7 +120,9 @@ extension TaskAnalysis {
     let unit = difference.metric.quantity.unit
     let values = "\(unit.text(difference.armMean)) against \(unit.text(difference.referenceMean))"
     // A heatmap on the relevant region is not by itself a reason to use a model.
-    let isAdvised = isChosen(difference.arm) && difference.metric.method == nil
+    let isAdvised =
+      isChosen(difference.arm) && difference.metric.method == nil && source.stampedClass == nil
+      && experiments.contains { testSet(of: $0)?.isAboveChance(difference.arm) == true }
     return switch difference.verdict {
     case .better: "\(isAdvised ? "Use \(arm): it" : arm) is better than \(reference) in \(metric), with \(values)."
     case .worse: "\(arm) is worse than \(reference) in \(metric), with \(values)."

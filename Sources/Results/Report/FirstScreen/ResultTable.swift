@@ -71,33 +71,27 @@ extension TaskAnalysis {
     let metric = testSet.metric
     let others = otherMetrics(for: finding)
     let titles =
-      ["arm", metric.phrase(in: source)]
+      ["arm", metric.onAnyTestSet.phrase(in: source)]
       + (verdicts.isEmpty ? ["95\u{A0}% CI"] : ["difference (95\u{A0}% CI)", "verdict"])
     let rows = armNames.compactMap { testSet.arms[named: $0] }.map { arm -> [String] in
-      // The interval of a search's winner does not hold on the images that have chosen it.
-      let interval = metric.quantity.unit.text(arm.isOptimistic ? nil : arm.estimate(of: metric)?.interval) ?? "–"
+      let interval = metric.quantity.unit.text(arm.estimate(of: metric)?.interval) ?? "–"
       let comparison = verdicts.first { $0.arm.name == arm.name }.map {
         [$0.differenceText.withoutUnit, $0.verdict.word]
       }
       return [marked(arm.name), arm.text(of: metric)]
         + (verdicts.isEmpty ? [interval] : comparison ?? ["", "reference"]) + others.map(arm.text)
     }
-    return [titles + others.map { $0.phrase(in: source) }] + rows
+    return [titles + others.map { $0.onAnyTestSet.phrase(in: source) }] + rows
   }
 
   /// Returns a row per label and their mean, with a column per arm. A single arm also has its average precision.
   fileprivate func labelRows(isFinished: Bool) -> [[String]] {
     let hasOneArm = armNames.count == 1
-    func text(_ estimate: Estimate?, of arm: String, by metric: Metric) -> String {
-      let isOptimistic = testSet.arms[named: arm]?.isOptimistic == true
-      return isOptimistic
-        ? metric.quantity.unit.text(estimate?.value) : metric.quantity.unit.text(withInterval: estimate)
-    }
     let metrics = [testSet.metric] + (hasOneArm ? [Metric(.averagePrecision, scope: testSet.overall.scope)] : [])
     let columns = armNames.flatMap { arm in metrics.uniqued().map { (arm: arm, metric: $0) } }
     var rows = [
       ["label", "positive images"]
-        + columns.map { "\($1.phrase(in: source)) " + (hasOneArm ? "(95\u{A0}% CI)" : "of \($0)") }
+        + columns.map { "\($1.onAnyTestSet.phrase(in: source)) " + (hasOneArm ? "(95\u{A0}% CI)" : "of \($0)") }
     ]
     for experiment in experiments {
       let set = testSet(of: experiment)
@@ -106,7 +100,7 @@ extension TaskAnalysis {
       }.max()
       let cells = columns.map { arm, metric -> String in
         let estimate = set?.arms[named: arm]?.estimate(of: metric)
-        guard !hasOneArm else { return text(estimate, of: arm, by: metric) }
+        guard !hasOneArm else { return metric.quantity.unit.text(withInterval: estimate) }
         let verdict = set.map(experiment.verdicts)?.first { $0.arm.name == arm && $0.metric == metric && isFinished }?
           .verdict.word
         return [experiment.choice?.arm == arm ? "*" : nil, metric.quantity.unit.text(estimate?.value), verdict]
@@ -114,7 +108,7 @@ extension TaskAnalysis {
       }
       rows.append([experiment.source.label ?? experiment.name, positives.map(String.init) ?? "–"] + cells)
     }
-    rows.append(["mean", ""] + columns.map { text(estimate(of: $0, by: $1), of: $0, by: $1) })
+    rows.append(["mean", ""] + columns.map { $1.quantity.unit.text(withInterval: estimate(of: $0, by: $1)) })
     guard isFinished, !hasOneArm else { return rows }
     let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
     return rows + [
@@ -147,6 +141,7 @@ extension TaskAnalysis {
       }
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
     return "\(start): \(reason)." + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
+      + (hasLabels ? " To use another arm, add `--arm`." : "")
   }
 
   /// The test set and the number of models; `nil` without models.

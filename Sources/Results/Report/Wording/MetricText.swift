@@ -16,6 +16,9 @@ extension Metric {
     return scope.contains(.patients) ? "\(title) per patient" : title
   }
 
+  /// The metric without “external” in its title, for texts that name the test set.
+  var onAnyTestSet: Metric { scope.contains(.external) ? Metric(quantity, scope: scope.subtracting(.external)) : self }
+
   /// Returns the title as it stands within a sentence.
   func phrase(in source: ImageSource) -> String {
     method == nil ? title(in: source).lowercasedStart : title(in: source)

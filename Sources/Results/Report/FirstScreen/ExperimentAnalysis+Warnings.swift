@@ -1,0 +1,232 @@
+import Conclusions
+import Datasets
+import Documents
+import Statistics
+import Studies
+import TrialResults
+
+/// The rules for the warnings about one experiment.
+extension ExperimentAnalysis {
+  /// - Parameter shown: the test set whose verdicts are on the first screen; `nil` if that is about another experiment.
+  func warnings(besides shown: TestSet?, isFinished: Bool) -> [Warning] {
+    let ofResults = isFinished ? harms(besides: shown) + optimism + omissions + untestedShortcuts + heatmapWarnings : []
+    return setupWarnings + datasetWarnings + ofResults + mixedConditions
+  }
+
+  private var setupWarnings: [Warning] {
+    var texts: [String] = []
+    if let arm = settings.alternatives.first(where: settings.freezesRandomWeights) {
+      texts.append("The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(arm.fixForRandomWeights).")
+    }
+    if let name = source.stampedClass {
+      texts.append("Do not use these models on real images: a letter was stamped on the images of \(name.inQuotes).")
+    }
+    if source.preprocessing.needsMasks {
+      texts.append("These results hold only for images that come with masks, since all were cropped around them.")
+    }
+    return (dataset?.setupWarnings ?? []).map { Warning(.setup, $0.problem, details: $0.details) }
+      + texts.map { Warning(.setup, $0) }
+  }
+
+  private var datasetWarnings: [Warning] {
+    // A shortcut that was found says more than the warning that the images permit it.
+    let found = shortcuts.compactMap(\.column) + confoundedProperties
+    let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
+    let external = mainReference.testSets.external.flatMap { test in
+      test.warnings.map { Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details) }
+    }
+    return external
+      + own.map { warning in
+        guard let bias = warning.testSetBias else {
+          return Warning(.dataset, warning.problem, details: warning.details)
+        }
+        return Warning(.dataset, "Accuracy on images from elsewhere may be far lower: \(bias).", details: warning.text)
+      }
+  }
+
+  private func harms(besides shown: TestSet?) -> [Warning] {
+    // In a demo, the shortcut may mislead in the test images on purpose.
+    let missed = testSets.reversed().filter { source.countsPatients(in: $0.accuracy) }.compactMap { set -> String? in
+      guard let arm = set.arms[named: chosenArm.name], !arm.missedClasses.isEmpty else { return nil }
+      return
+        """
+        \(arm.quotedName) \
+        \(arm.missedClasses.clause(place: "in the \(arm.testSetTitle)", className: source.className)).
+        """
+    }
+    let inTable = (shown.map(verdicts) ?? []).filter { $0.verdict == .worse }.map(\.arm.name)
+    let worse = comparisons.filter { $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name) }
+      .map {
+        """
+        \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \
+        \($0.differenceText.text).
+        """
+      }
+    let learned = arms.filter { testSets[0].isAboveChance($0.name) }
+    let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
+      "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
+    }
+    let drops = GeneralizationGap.all(in: self).filter(\.drop.isUndecided).compactMap { gap in
+      gap.testSet.map { name in
+        let metric = Metric(gap.metric.quantity).phrase(in: source)
+        return "\(chosenArm.quotedName) may be far worse on \(name.inQuotes): its \(metric) falls \(gap.drop.text)."
+      }
+    }
+    return (guessing + missed + drops + worse).map { Warning(.harm, $0) }
+  }
+
+  private var optimism: [Warning] {
+    var texts: [String] = []
+    if choice?.isOptimistic == true, testSets.count == 1 {
+      texts.append(
+        """
+        The winner’s result is optimistic, since it was chosen on the images that test it. A second study on them \
+        would be too.
+        """
+      )
+    }
+    if testSets.flatMap(verdicts).contains(where: { $0.role == .exploratory }) {
+      texts.append("A comparison was added when its result was known. Confirm it in a new study with another seed.")
+    }
+    return texts.map { Warning(.optimistic, $0) }
+  }
+
+  private var omissions: [Warning] {
+    var texts: [String] = []
+    let metric = testSets[0].overall
+    let folds = Set(
+      zip(chosenArm.included, chosenArm.valuesByModel(of: metric)).filter { $1 != nil }.map(\.0.trial.fold))
+    if let total = source.foldCount, (1..<total).contains(folds.count) {
+      let others = PooledPredictions(
+        chosenArm.included.filter { !folds.contains($0.trial.fold) }, in: chosenArm.testSets)
+      let images = Array(others.classes.indices)
+      let reason =
+        images.isEmpty
+        ? "where the chosen arm has no model"
+        : "where it is undefined. The accuracy there is \(NumberText.percent(others.accuracy(on: images)))"
+      let unit = source.customDataset?.settings.folds == .sites ? "sites" : "folds"
+      texts.append("The \(metric.phrase(in: source)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
+    }
+    let planned = comparisons.filter { $0.role == .primary && !$0.metric.scope.contains(.external) }.map(\.metric)
+    for metric in planned.uniqued() where choice != nil && !hasValues(metric) {
+      texts.append("The arms cannot be compared in \(metric.phrase(in: source)), since no model has a value.")
+    }
+    for arm in arms where arm.winner == nil && arm.counts.excluded * 10 > arm.counts.planned {
+      let counts = "\(arm.counts.excluded) of \(arm.counts.planned) trials of \(arm.quotedName)"
+      texts.append("The results leave out \(counts) (\(arm.counts.exclusionSummary)).")
+    }
+    for test in mainReference.testSets.externalTests(of: name) {
+      let count = arms.flatMap(\.included).count { !test.hasResults(of: $0.trial) }
+      if count > 0 {
+        texts.append("The results on \(test.name.inQuotes) lack \(count.counted("model")). Run `heatsweep test` again.")
+      }
+    }
+    if source.customDataset != nil,
+      verdicts(on: testSets[0]).compactMap(\.test).contains(where: { $0.patientVariance == nil })
+    {
+      texts.append(
+        "The intervals leave out the uncertainty from the test set, since the results of single images are unknown.")
+    }
+    return texts.map { Warning(.incomplete, $0) }
+  }
+
+  private var untestedShortcuts: [Warning] {
+    var texts: [String] = []
+    let reliance = Reliance(of: chosenArm)
+    if let reliance, reliance.drop.isUndecided {
+      texts.append(
+        """
+        \(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \
+        \(reliance.evidence(about: "it", in: source))
+        """
+      )
+    }
+    let uncontradicted = columns.map(\.column).filter { $0.kind != .property && $0.isNamed && !$0.isContradicted }
+    let untestable = labelCopies + uncontradicted.map(\.name).filter { !shortcuts.map(\.column).contains($0) }
+    if !untestable.isEmpty {
+      texts.append(
+        """
+        These columns repeat the labels with hardly any exception, and so cannot be tested as shortcuts: \
+        \(untestable.map(\.inQuotes).shortList(maxCount: 4)).
+        """
+      )
+    }
+    let lacksTest =
+      reliance == nil && settings.scoresRobustness
+      && choice != nil
+    if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
+      ?? (lacksTest ? .noRegions : nil)
+    {
+      texts.append(
+        """
+        The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than it was measured" : "is unknown"): \
+        \(reason.text).
+        """
+      )
+    }
+    if reliance == nil, let obstacle = swapObstacle, obstacle != .body {
+      texts.append("The background was not tested: \(obstacle.text).")
+    }
+    return texts.map { Warning(.untested, $0) }
+  }
+
+  /// The reason why the reference has no swap test; `nil` if it has one, or if the images are not in color.
+  var swapObstacle: SwapResult.Obstacle? {
+    guard !mainReference.included.isEmpty, mainReference.mean(of: .swapAccuracy) == nil else { return nil }
+    // Reddish photographs pass for tissue, so that the report has to name this guess.
+    if source.subject == .tissue, settings.resolvedEvaluation.swapTest == .never { return .body }
+    let isExpected = source.subject == .photographs && settings.resolvedEvaluation.swapTest != .never
+    return mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first ?? (isExpected ? .notRun : nil)
+  }
+
+  private var heatmapWarnings: [Warning] {
+    guard let method = testSets[0].metric.method else { return [] }
+    let empty = arms.filter { $0.emptyMapFraction(method) ?? 0 > ArmAnalysis.maxEmptyMapFraction }.map {
+      """
+      \(NumberText.percent($0.emptyMapFraction(method))) of the heatmaps of \($0.quotedName) are empty, and count as \
+      0.
+      """
+    }
+    return (empty + [arms.poolingNote].compactMap(\.self)).map { Warning(.heatmaps, $0) }
+  }
+
+  private var mixedConditions: [Warning] {
+    let records = arms.flatMap(\.records)
+    let replicates = Dictionary(grouping: records, by: \.trial.replicate).values.map { $0.compactMap(\.result) }
+    let searches = Dictionary(grouping: records) { "\($0.trial.arm.name) \($0.trial.fold ?? 0)" }.values
+    // Each item has the values within the sets of models that are compared with each other.
+    let conditions: KeyValuePairs<String, [[String]]> = [
+      "training versions of heatsweep": [replicates.joined().map { "\($0.trainingVersion)" }],
+      "builds of heatsweep": replicates.map { $0.compactMap(\.machine?.build) },
+      "kinds of processors": replicates.map {
+        $0.compactMap(\.machine).map { $0.gpu == nil ? $0.instructionSet : "GPU" }
+      },
+      "objectives of their search": searches.map { $0.compactMap(\.objectiveOfSearch) },
+    ]
+    return conditions.compactMap { name, sets in
+      let values = Set(sets.filter { Set($0).count > 1 }.joined()).sorted()
+      let text =
+        "Models that are compared had different \(name) (\(values.list("and"))), which may explain their differences."
+      return values.isEmpty
+        ? nil
+        : Warning(
+          .mixed, text,
+          details: "To rule that out, run the study again under equal conditions, with another `--output`.")
+    }
+  }
+}
+
+extension TrialRecord {
+  /// The metric by which the pruner or the sampler has compared the trial; `nil` if neither has. It differs between
+  /// trials if `evaluation` was edited during the search.
+  fileprivate var objectiveOfSearch: String? {
+    guard isValidated, let result else { return nil }
+    // For a pruner, the first epoch that it compares counts, since a new evaluation changes the last one.
+    let epoch =
+      trial.arm.firstPrunableEpoch.map { result.epochs.dropFirst($0 - 1).first }
+      ?? (trial.arm.isAdaptive ? result.selectedEpoch : nil)
+    return epoch.map {
+      $0.score.metric.title + ($0.score.metric == .score && $0.robustAccuracy != nil ? " with robust accuracy" : "")
+    }
+  }
+}
