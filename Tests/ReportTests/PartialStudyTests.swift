@@ -155,14 +155,12 @@ import TrialResults
     #expect([report, study.report()].map { $0.experiment.arms[0].counts.excluded } == [0, 1])
   }
 
-  /// The threshold includes the models that rely on a shortcut and excludes those that don't.
-  @Test func `accuracy threshold that excludes the better models is reported`() throws {
+  @Test func `arm whose models are all below the accuracy threshold has a warning and no verdict`() throws {
     var study = SyntheticStudy(trials: [4])
     #expect(study.report().warnings == [])
     for index in study.records.indices {
       let isMitigated = study.records[index].trial.arm.name == "heatmap"
       study.records[index].result?.epochs[4].setValidationAccuracy(isMitigated ? 0.93 : 0.96)
-      study.records[index].result?.test?.accuracy = isMitigated ? 0.78 : 0.41
     }
     let report = try report(study)
     #expect(report.warningKinds.contains(.incomplete) && report.missingTrials.count == 1)
@@ -178,6 +176,14 @@ import TrialResults
       PlannedComparison(metric: $0, reference: "cce", arm: "heatmap")
     }
     return study
+  }
+
+  @Test func `default comparisons count once per pair of arms`() {
+    var study = study(trials: 6, comparisons: 0)
+    study.experiments[0].arms.removeAll { !["cce", "heatmap"].contains($0.name) }
+    #expect(study.plannedComparisons.count > 1 && study.statisticalPowerWarning == nil)
+    study.experiments[0].trialsPerArm = 5
+    #expect(study.statisticalPowerWarning != nil)
   }
 
   /// The smallest p-value of the signed-rank test for n pairs is 2 / 2^n.

@@ -62,6 +62,20 @@ extension EndToEndTests {
       try expectWarning("0 of class healthy in group B", lacksGroup)
     }
 
+    @Test(arguments: [5, 6]) func `last-layer retraining needs six validation patients per group`(count: Int) throws {
+      try writeStudy(data: "group: scanner", "arms: [{name: a, mitigation: last_layer_retraining}]")
+      let table = try String(contentsOf: sandbox.root.appending(path: "labels.csv"), encoding: .utf8)
+      try sandbox.write(
+        table.replacing("ill,B,validation", with: "ill,A,validation", maxReplacements: 6 - count), to: "labels.csv")
+      try expectWarning("`last_layer_retraining` needs", count == 5)
+    }
+
+    @Test func `full sensitivity asks for no number of patients`() throws {
+      try writeStudy(data: "group: scanner", "arms: [{name: a}]\nevaluation: {sensitivity: 1}")
+      let check = try sandbox.succeed("check", "scans.yaml")
+      #expect((check.output + check.errors).contains("No number of patients"))
+    }
+
     @Test func `worst-group accuracy needs groups`() throws {
       try writeStudy(data: "irrelevant: [1]", "arms: [{name: a}]\nevaluation: {metric: worst_group_accuracy}")
       try expectSingleLineError(try sandbox.start(["check", "scans.yaml"]), ["evaluation: ", "needs groups"])

@@ -75,7 +75,11 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
     return switch requirement {
     case .groups: [SampleRequirement(1, in: [.training], per: .subgroups, otherwise: unlearned)]
     // The last layer is retrained on half of the validation patients, and calibrated on the others.
-    case .counterexamples: [SampleRequirement(2, in: [.validation], per: .subgroups, otherwise: unlearned)]
+    case .counterexamples:
+      [
+        SampleRequirement(
+          6, in: [.validation], per: .subgroups, otherwise: "The smallest group limits what it learns from.")
+      ]
     case .masks where hasMasks:
       [SampleRequirement(2, in: [.training], per: .masks, otherwise: "It has little or no effect.")]
     case .masks, nil: []

@@ -77,7 +77,9 @@ extension Study {
     }
     // The others are compared over the models alone, by p-values that have a minimum.
     guard custom.isEmpty, !compared.isEmpty else { return nil }
-    let planned = plannedComparisons
+    // By default, each pair of arms has one verdict.
+    let planned =
+      comparisons.isEmpty ? plannedComparisons.uniqued { [$0.experiment, $0.arm, $0.reference] } : plannedComparisons
 
     func isEnough(_ trialsPerArm: (Experiment) -> Int) -> Bool {
       planned.contains { comparison in

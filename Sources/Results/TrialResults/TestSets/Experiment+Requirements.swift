@@ -27,9 +27,13 @@ extension Experiment {
       kind.sampleRequirements(hasMasks: !source.format.segments.isEmpty).map { ("`\(kind.name)`", $0) }
     }
     let ofMasks = used.flatMap { maskWarnings(on: $0, seed: seed) }.uniqued()
+    let unreachable = DatasetWarning(
+      "No number of patients can ensure `sensitivity: 1`. The sensitivity on new images will be lower.",
+      canOverturnConclusion: true)
     return (
       ofMasks + ofMethods.compactMap { counts.warning(about: $1, of: $0) },
       requirementsOfEvaluation.compactMap { counts.warning(about: $1, of: $0) }
+        + (evaluation.sensitivity == 1 ? [unreachable] : [])
     )
   }
 
@@ -53,7 +57,7 @@ extension Experiment {
       }
       all += needs.map { ("The \(metric.title)", $0) }
     }
-    if let sensitivity = evaluation.sensitivity {
+    if let sensitivity = evaluation.sensitivity, sensitivity < 1 {
       // The inner folds of a refit hold out each training image once.
       let hasInnerFolds = alternatives.allSatisfy(\.refit) && source.customDataset?.settings.folds != .sites
       let need = SampleRequirement(
