@@ -41,7 +41,7 @@ struct NullStudy {
   private var externalLogits: [String: ClassLogits] = [:]
 
   /// - Parameter effect: how much the background, or else the second arm's features, say about the class.
-  init(_ design: NullDesign, seed: Int, effect: Double = 0, inAllLabels: Bool = false) {
+  init(_ design: NullDesign, seed: Int, effect: Double = 0) {
     self.design = design
     random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "study"))
     for (part, counts) in design.patientCounts.enumerated() {
@@ -62,7 +62,7 @@ struct NullStudy {
       let network = design.isSearch ? trial.winnerRound ?? trial.round : 0
       if trial.replicate == 0 { seen = [:] }
       let hasEffect =
-        design.testsReliance || (trial.arm.name == "arm1" && (inAllLabels || trial.experiment.name == "scans0"))
+        design.testsReliance || (trial.arm.name == "arm1" && trial.experiment.name == "scans0")
       seen[network] =
         seen[network]
         ?? seenByAnotherNetwork(imagesByLabel[trial.experiment.name] ?? [], effect: hasEffect ? effect : 0)
@@ -75,20 +75,7 @@ struct NullStudy {
     }
   }
 
-  var report: StudyReport { report(of: records) }
-
-  /// The report before the last trial has finished.
-  var interimReport: StudyReport { report(of: records.dropLast()) }
-
-  /// The report if the last trial, which is one of the last label, has failed.
-  var reportWithFailure: StudyReport {
-    let failed = records.suffix(1).map {
-      TrialRecord(trial: $0.trial, state: .failed, result: nil, failure: nil, worker: "w", attempts: 1)
-    }
-    return report(of: records.dropLast() + failed)
-  }
-
-  private func report(of records: [TrialRecord]) -> StudyReport {
+  var report: StudyReport {
     let folds = (0..<(design.foldCount ?? 1)).map { fold in list(images.filter { $0.part == fold }) }
     let others = images.filter { $0.part == nil }
     var stored = ExternalTest.Predictions(images: list(others), trueClasses: others.map(\.classIndex))

@@ -53,7 +53,7 @@ import Testing
     let found = [difference.value, difference.p]
     let expected = [0.585_820_895_5, 2 * 0.000_955_488_82]
     #expect(zip(found, expected).allSatisfy { isClose($0, $1, relative: 1e-6) }, "\(found)")
-    #expect(difference.isSignificant(testCount: 26) && !difference.isSignificant(testCount: 27))
+    #expect(26 * difference.p < significanceLevel && 27 * difference.p >= significanceLevel)
   }
 
   @Test func `166 of 167 against 1 of 6 is significant, even among many tests`() {
@@ -61,7 +61,7 @@ import Testing
     let difference = StratifiedDifference(
       outcomes: images.map { (1...167).contains($0) ? 1 : 0 }, isExposed: images.map { $0 < 167 },
       strata: images.map { _ in 0 }, clusters: images)
-    #expect(difference?.isSignificant(testCount: 10_000) == true)
+    #expect(10_000 * (difference?.p ?? 1) < significanceLevel)
   }
 
   @Test func `many images of two exposed patients count as two observations`() throws {
@@ -152,7 +152,7 @@ import Testing
       }
       let difference = ColumnContrast.all(counts: counts).first?.effect(
         on: predictions, values: column, strata: classes, patients: patients)
-      return difference?.isSignificant(testCount: testCount) == true
+      return Double(testCount) * (difference?.p ?? 1) < significanceLevel
     }
   }
 

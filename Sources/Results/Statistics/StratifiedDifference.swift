@@ -101,11 +101,6 @@ package struct StratifiedDifference: Sendable {
     }
   }
 
-  /// Returns whether the difference is significant, with Bonferroni's correction for a number of tests.
-  package func isSignificant(testCount: Int) -> Bool {
-    p * Double(testCount) < significanceLevel
-  }
-
   /// Returns the variance of the sum of all products if the exposure has no effect.
   /// - Parameter cells: the sums over the observations of each cluster in each stratum.
   private static func varianceOfProducts(strata: [Sums], cells: [(stratum: Int, sums: Sums)]) -> Double {

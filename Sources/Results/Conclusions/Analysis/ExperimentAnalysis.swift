@@ -104,8 +104,8 @@ package struct ExperimentAnalysis: Sendable {
 
   // MARK: The choice of the model
 
-  /// Returns the arms with the metrics of their score. The worst case covers the group and the regions that the study
-  /// file declares. An arm that lacks one of these metrics has no score, since leaving it out would favor that arm.
+  /// Returns the arms with the metrics of their score. The worst case covers the group, the masks and the swap test.
+  /// An arm that lacks one of these metrics has no score, since leaving it out would favor that arm.
   private static func scoring(_ arms: [ArmAnalysis]) -> [ArmAnalysis] {
     let source = arms[0].source
     let others =

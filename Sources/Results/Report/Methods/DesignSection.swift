@@ -120,7 +120,7 @@ extension Experiment {
     }
     if let minSelectionAccuracy {
       let percentage = NumberText.shortPercent(minSelectionAccuracy)
-      criteria.append("validation accuracy with exchanged irrelevant regions of at least \(percentage)")
+      criteria.append("robust accuracy on the validation images of at least \(percentage)")
     }
     return criteria.isEmpty ? nil : criteria.joined(separator: " and ")
   }

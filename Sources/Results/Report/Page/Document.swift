@@ -92,7 +92,6 @@ indirect enum Block {
   case heading(String)
   case paragraph(RichText)
   case note(String)
-  case placeholder(String)
   case list([String])
   case table(Table)
   case figure(Figure)

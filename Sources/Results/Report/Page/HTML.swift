@@ -172,7 +172,6 @@ struct HTMLWriter {
     case .heading(let title): return element("h3") { title }
     case .paragraph(let text): return element("p") { text.markup }
     case .note(let text): return element("p", ["class": "note"]) { text }
-    case .placeholder(let text): return element("p", ["class": "placeholder"]) { text }
     case .list(let items):
       return element("ul") { items.map { item in element("li") { RichText(markingCodeIn: item).markup } } }
     case .table(let table): return write(table)

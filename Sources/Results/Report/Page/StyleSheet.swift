@@ -91,7 +91,6 @@ enum StyleSheet {
     .warning li { max-width: 110ch; }
     .note { color: var(--muted); font-size: 0.9rem; max-width: 110ch; }
     .muted { color: var(--muted); font-size: 0.88em; }
-    .placeholder { color: var(--muted); font-style: italic; }
     .highlighted { color: var(--text); background: var(--highlight); padding: 0 4px; border-radius: 3px;
       font-weight: 600; }
     a { color: var(--link); }

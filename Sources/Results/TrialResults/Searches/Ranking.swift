@@ -4,9 +4,8 @@ import Studies
 package struct Ranking: Sendable {
   package let metric: SelectionMetric
 
-  /// The configurations that have an included model. The best comes first. Of equally good ones, the earlier one does.
-  /// Those that still wait for folds, or have lost most of them, come last, since
-  /// their values are less certain.
+  /// The configurations that have an included model. The best comes first, and the lower loss breaks a tie. Those that
+  /// still wait for folds, or have lost most of them, come last, since their values are less certain.
   package let configurations: [Configuration]
 
   /// The number of configurations that each arm has tried, with or without an included model, by its name.

@@ -44,7 +44,7 @@ package struct SwapTest {
   /// points.
   package static let maxObjectCount = 250
 
-  /// Chooses the objects, equally many of each class and one per patient.
+  /// Chooses the objects, one per patient. The classes take turns, as long as they have objects left.
   /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
   package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Localizer?) throws {
     self.images = images
