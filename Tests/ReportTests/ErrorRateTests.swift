@@ -61,6 +61,22 @@ import Testing
     }
   }
 
+  @Test func `mean over rare labels of few patients with many images is rarely taken for a result`() {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: [5, 1], count: 4)
+    design.hasFolds = true
+    design.armCount = 1
+    design.labelCount = 8
+    design.maxImagesPerPatient = 16
+    design.correlation = 0.95
+    let studies = (0..<100).map { falseClaims(in: NullStudy(design, seed: $0)) }
+    for claim in [Claim.aboveChance, .intervalExcludesChance, .generalizationGap] {
+      let events = studies.compactMap { $0[claim] }
+      #expect(events.count == studies.count)
+      print("rare labels, \(claim): \(expectRate(of: events, atMost: 0.08, "\(claim)")) %")
+    }
+  }
+
   /// A fixed model gives normally distributed logits, so that its true metrics are known.
   @Test func `intervals cover the true metrics of a good model`() throws {
     var random = RandomGenerator(seed: 1)

@@ -84,7 +84,9 @@ import TrialResults
     for index in study.records.indices {
       study.records[index].result?.robustness = Robustness(.measured(index % 5 < 2 ? 0 : 1))
     }
-    #expect(study.report().choice?.reason == .default)
+    let report = study.report()
+    #expect(report.choice?.reason == .default)
+    #expect(report.experiment.challenges[0].test != nil && abs(report.experiment.challenges[0].gain) < 0.03)
   }
 
   @Test(arguments: [

@@ -110,6 +110,7 @@ struct NullDesign {
       "rare class": 3 * (testedCounts.min() ?? 0) <= testedCounts.max() ?? 0, "many patients": balancedCount >= 60,
       "many classes": classCount > 2, "labels": labelCount > 1, "seeds": training == .seeds, "search": isSearch,
       "external test set": !externalCounts.isEmpty, "edited images": testsReliance, "groups": groupAgreement != nil,
+      "labels with similar images": labelCount > 1 && hasManyImages && correlation > 0.7,
     ]
     return traits.filter(\.value).map(\.key)
   }

@@ -34,6 +34,12 @@ import TrialTestKit
     return ImageSets(training: all.subset(0..<160), validation: all.subset(160..<240), test: all.subset(240..<320))
   }()
 
+  @Test func `score leaves out groups with fewer than three patients, however many images these have`() {
+    // Each of the four subgroups has two patients in the first 16 images, and two of them gain one in the next four.
+    #expect(Self.sets.validation.subset(0..<16).scoredSubgroups.isEmpty)
+    #expect(Self.sets.validation.subset(0..<20).scoredSubgroups.map(\.count) == [6, 6])
+  }
+
   private func trial(_ kind: MitigationKind?) -> Trial {
     var arm = Arm(name: "a", trainableLayers: .head, learningRate: 3e-3, epochs: 3, batchSize: 16)
     arm.mitigations = kind.map { [MitigationSettings($0)] } ?? []

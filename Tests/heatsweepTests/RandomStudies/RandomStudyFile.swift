@@ -5,6 +5,7 @@ import Mitigations
 import ModelExchange
 import Networks
 import Randomness
+import Studies
 
 /// A study file whose fields are drawn from all that the reference lists, and the files that it names.
 ///
@@ -267,6 +268,8 @@ struct RandomStudyFile {
     ]
     draw.some(of: options, 0.25, into: &evaluation)
     if format.classCount == 2 { draw.some(of: ["sensitivity": ["0.9", "1"]], 0.2, into: &evaluation) }
+    let metrics = SelectionMetric.allCases.filter { $0 != .worstGroupAccuracy || dataset?.data["group"] != nil }
+    draw.some(of: ["metric": metrics.map(\.rawValue)], 0.3, into: &evaluation)
     if !evaluation.names.isEmpty { experiment["evaluation"] = "\(evaluation)" }
   }
 
