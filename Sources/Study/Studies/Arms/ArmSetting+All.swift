@@ -191,9 +191,9 @@ extension ArmSetting {
     ArmSetting(
       "patience", \.patience, requiresGradientDescent: true,
       """
-      Ends the training after this number of epochs without a higher validation score (the one that `keep: best` \
-      maximizes); `none` by default, shown as 0 in result tables. Epochs of the warm-up do not count, and \
-      `lr_schedule` still spans all `epochs`.
+      Ends the training after this number of epochs without a better `evaluation.metric` on the validation images; \
+      `none` by default, shown as 0 in result tables. Epochs of the warm-up do not count, and `lr_schedule` still \
+      spans all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [
@@ -205,8 +205,8 @@ extension ArmSetting {
     .choice(
       "keep", \.keep, title: "tested epoch", requiresGradientDescent: true,
       """
-      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest \
-      [validation score](searching.md#what-counts-as-best).
+      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the best \
+      [`evaluation.metric`](searching.md#what-counts-as-best) on the validation images.
       """),
     .hyperparameter(
       "batch_size", \.batchSize, in: StudyLimits.batchSize,
