@@ -80,7 +80,7 @@ struct ColumnCoding: Sendable {
       let isRole = if case .cell = source { false } else { true }
       guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }
       let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
-      let hasFileNames = !isRole && images.allSatisfy { ImageFileName.isVisibleImage(source.text(of: $0)) }
+      let hasFileNames = !isRole && texts.known.allSatisfy { ImageFileName.isVisibleImage($0.text) }
       if !hasFileNames, let coding = ColumnCoding(name, source, texts) {
         codings.append(coding)
       } else {
