@@ -174,6 +174,7 @@ import TrialResults
     }
     let report = study.report()
     #expect(report.verdicts == [verdict] && report.nextStep == .testExternally)
+    #expect(report.experiment.arms.filter { $0.isUpperBound(Metric(.score)) }.map(\.name) == [arm])
   }
 
   @Test func `images without masks have no robust accuracy`() throws {

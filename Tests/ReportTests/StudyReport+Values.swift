@@ -52,9 +52,7 @@ extension StudyReport {
   }
 
   /// The arms that the first screen says to use.
-  var advisedArms: [String] {
-    finding.components(separatedBy: "Use “").dropFirst().map { String($0.prefix { $0 != "”" }) }
-  }
+  var advisedArms: [String] { [conclusions[0].advisedArm].compactMap(\.self) }
 
   /// The summary for a terminal, with a line for each warning or remark, however long it is.
   func unwrappedSummary() -> [String] {

@@ -23,6 +23,23 @@ import TrialResults
     #expect(report.advisedArms.isEmpty)
   }
 
+  @Test func `better arm is not advised if it relies on a shortcut that may explain its lead`() {
+    let report = PatientStudy(.init(skills: [0.5, 2], foldCount: 5, hasMasks: false, markEffects: [0, 4])).report()
+    #expect(report.verdicts == [.better] && report.choice?.arm == "arm1" && report.shortcuts.map(\.arms) == [["arm1"]])
+    #expect(report.advisedArms.isEmpty)
+  }
+
+  @Test func `warning about another test set than that of the table names it`() {
+    let report = PatientStudy(.init(skills: [3, 1.5], externalSkills: [[0.5, 2]], foldCount: 5)).report()
+    #expect(report.verdicts == [.better])
+    #expect(report.warnings.contains { $0.text.contains("is worse than “arm0” in AUROC on the study’s own test") })
+  }
+
+  @Test func `label without a model is not said to guess`() throws {
+    let shapes = [[], Set(0..<5)].map { PatientStudy.Shape(skills: [3], foldCount: 5, hasMasks: false, failed: $0) }
+    #expect(try !StudyReport(labels: shapes.map(PatientStudy.init)).warningKinds.contains(.finding))
+  }
+
   @Test func `better arm is not advised if its images were stamped`() throws {
     var study = PatientStudy(.init(skills: [1, 3], foldCount: 5, hasMasks: false))
     #expect(study.report().advisedArms == ["arm1"])

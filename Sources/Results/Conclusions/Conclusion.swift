@@ -10,6 +10,9 @@ package struct Conclusion: Encodable, Sendable, Equatable {
   /// All findings that apply; at least one. The first one leads the report.
   package let findings: [Finding]
 
+  /// The arm that the first screen says to use; `nil` for none.
+  package let advisedArm: String?
+
   package let nextStep: NextStep
 
   /// Whether no arm is significantly better than guessing.
@@ -19,6 +22,7 @@ package struct Conclusion: Encodable, Sendable, Equatable {
   init(of task: TaskAnalysis, counts: TrialCounts) {
     experiment = task.name
     findings = counts.pending > 0 ? [.incomplete(trials: counts)] : task.findings
+    advisedArm = task.advisedArm(after: findings)
     nextStep = counts.pending == 0 && counts.failed > 0 ? .retry : NextStep(after: findings[0], in: task)
   }
 }
@@ -43,6 +47,25 @@ extension TaskAnalysis {
     return testSet.name == nil
       ? chance + shortcuts + ownGaps + confounded + [summary] + otherGaps
       : ownGaps + chance + [summary] + otherGaps + shortcuts + confounded
+  }
+
+  /// Returns the chosen arm if it is better than its reference, has learned something, and does not owe its lead to a
+  /// shortcut for all we know.
+  fileprivate func advisedArm(after findings: [Finding]) -> String? {
+    guard let comparison = leadingComparison, comparison.verdict == .better else { return nil }
+    let arm = comparison.arm.name
+    let isInDoubt = findings.prefix { $0 != self.comparison }.contains { finding in
+      switch finding {
+      case .shortcut(let shortcut): shortcut.arms.contains(arm) && shortcut.metric != comparison.metric
+      case .generalizationGap, .comparison, .result: false
+      case .incomplete, .noModels, .chance, .confounded: true
+      }
+    }
+    let hasLearned = experiments.contains { label in testSet(of: label).map { label.isAboveChance(arm, on: $0) } == true
+    }
+    // A heatmap on the relevant region is no reason to use a model, and one that has seen stamped images is unfit.
+    let isUsable = comparison.metric.method == nil && experiments[0].source.stampedClass == nil
+    return isChosen(arm) && hasLearned && isUsable && !isInDoubt ? arm : nil
   }
 
   private var chance: Finding? {

@@ -90,7 +90,8 @@ package struct ArmAnalysis: Sendable {
 
   /// Returns whether only an upper bound of a metric is known for some model.
   package func isUpperBound(_ metric: Metric) -> Bool {
-    zip(included, valuesByModel(of: metric)).contains { metric.value(of: $0) == nil && $1 != nil }
+    guard metric.quantity != .score else { return scoreMetrics.worstCases.contains(where: isUpperBound) }
+    return zip(included, valuesByModel(of: metric)).contains { metric.value(of: $0) == nil && $1 != nil }
   }
 
   /// Returns whether several models have values of their own.

@@ -152,6 +152,12 @@ package struct ExperimentAnalysis: Sendable {
     arms.reduce(0) { $0 + ($1.isOptimistic ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
   }
 
+  /// Returns whether an arm is significantly better than guessing, with a correction for all that were tried.
+  package func isAboveChance(_ arm: String, on set: TestSet) -> Bool {
+    set.arms[named: arm]?.scores(of: set.overall).isAboveChance(set.chance ?? 0, testCount: testCount(of: set.arms))
+      == true
+  }
+
   /// Returns the number of configurations that an arm and the others of its list have tried.
   func searchedCount(with arm: Arm) -> Int {
     let listed = arms.filter { $0.settings.baseName == arms[named: arm.name]?.settings.baseName }

@@ -39,11 +39,6 @@ package struct TestSet: Sendable {
     metric = preferred.first(where: arms.haveValues) ?? overall
   }
 
-  /// Returns whether an arm is significantly better than guessing, with a correction for the number of arms.
-  package func isAboveChance(_ arm: String) -> Bool {
-    arms[named: arm]?.scores(of: overall).isAboveChance(chance ?? 0, testCount: arms.count) == true
-  }
-
   /// The highest value of `overall` that guessing can reach, which depends on the classes that each fold tests. It is
   /// `nil` if the images are all of one class.
   package var chance: Double? {

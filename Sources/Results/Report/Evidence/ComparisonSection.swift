@@ -29,12 +29,15 @@ extension StudyReport {
         .number("corrected p", isHiddenOnPhones: true), .text("verdict"),
       ],
       rows: comparisons.map { comparison in
-        let unit = comparison.metric.quantity.unit
+        func text(_ value: Double?, of arm: ArmAnalysis) -> String {
+          arm.boundSign(of: comparison.metric) + comparison.metric.quantity.unit.text(value)
+        }
+
         return [
           RichText(comparison.title).noting(
             [.primary, .choice].contains(comparison.role) ? nil : comparison.role.rawValue),
-          RichText(comparison.arm.name).noting(unit.text(comparison.armMean)),
-          RichText(comparison.reference.name).noting(unit.text(comparison.referenceMean)),
+          RichText(comparison.arm.name).noting(text(comparison.armMean, of: comparison.arm)),
+          RichText(comparison.reference.name).noting(text(comparison.referenceMean, of: comparison.reference)),
           RichText(comparison.differenceText.value).noting(comparison.differenceText.interval),
           RichText(comparison.adjustedP.map(NumberText.probability) ?? "–"),
           RichText.markingVerdict(comparison.verdict.word).noting(comparison.doubt),

@@ -99,7 +99,10 @@ extension ExperimentAnalysis {
         ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope).map { results -> [RichText] in
           let size = results.count.counted(scope.isEmpty ? "image" : "patient")
           return [RichText(results.value.written(withColumn: column.name)), .arm(arm), RichText(size)]
-            + quantities.map { .estimate(results.estimate(of: $0), $0.unit) }
+            + quantities.map { quantity in
+              let estimate = results.estimate(of: quantity)
+              return .estimate(arm.isOptimistic ? estimate.map { Estimate(value: $0.value) } : estimate, quantity.unit)
+            }
         }
       }
     }

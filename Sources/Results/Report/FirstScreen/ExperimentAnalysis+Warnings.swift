@@ -58,21 +58,28 @@ extension ExperimentAnalysis {
     let worse = comparisons.filter { $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name) }
       .map {
         """
-        \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \($0.title.lowercasedStart): \
+        \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \(phrase($0.metric, on: $0.testSet)): \
         \($0.differenceText.text).
         """
       }
-    let learned = arms.filter { testSets[0].isAboveChance($0.name) }
+    let learned = arms.filter { isAboveChance($0.name, on: testSets[0]) }
     let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
       "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
     }
     let drops = GeneralizationGap.all(in: self).filter(\.drop.isUndecided).compactMap { gap in
       gap.testSet.map { name in
-        let metric = Metric(gap.metric.quantity).phrase(in: source)
+        let metric = gap.metric.onAnyTestSet.phrase(in: source)
         return "\(chosenArm.quotedName) may be far worse on \(name.inQuotes): its \(metric) falls \(gap.drop.text)."
       }
     }
     return (guessing + missed + drops + worse).map { Warning(.harm, $0) }
+  }
+
+  /// Returns a metric by its name in the table, followed by its test set if there are several.
+  /// - Parameter testSet: the name of an external test set; `nil` for the study's own test images.
+  private func phrase(_ metric: Metric, on testSet: String?) -> String {
+    let place = testSet?.inQuotes ?? "the study’s own test images"
+    return metric.onAnyTestSet.phrase(in: source) + (testSets.count > 1 ? " on \(place)" : "")
   }
 
   private var optimism: [Warning] {
@@ -105,7 +112,7 @@ extension ExperimentAnalysis {
         ? "where the chosen arm has no model"
         : "where it is undefined. The accuracy there is \(NumberText.percent(others.accuracy(on: images)))"
       let unit = source.customDataset?.settings.folds == .sites ? "sites" : "folds"
-      texts.append("The \(metric.phrase(in: source)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
+      texts.append("The \(phrase(metric, on: nil)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
     }
     let planned = comparisons.filter { $0.role == .primary && !$0.metric.scope.contains(.external) }.map(\.metric)
     for metric in planned.uniqued() where choice != nil && !hasValues(metric) {
@@ -142,18 +149,15 @@ extension ExperimentAnalysis {
       )
     }
     let uncontradicted = columns.map(\.column).filter { $0.kind != .property && $0.isNamed && !$0.isContradicted }
-    let untestable = labelCopies + uncontradicted.map(\.name).filter { !shortcuts.map(\.column).contains($0) }
-    if !untestable.isEmpty {
-      texts.append(
-        """
-        These columns repeat the labels with hardly any exception, and so cannot be tested as shortcuts: \
-        \(untestable.map(\.inQuotes).shortList(maxCount: 4)).
-        """
-      )
-    }
-    let lacksTest =
-      reliance == nil && settings.scoresRobustness
-      && choice != nil
+    let untestable = [
+      ("These columns repeat the labels, and so cannot be tested as shortcuts", labelCopies),
+      (
+        "Too few patients can show whether the models rely on these columns",
+        uncontradicted.map(\.name).filter { !shortcuts.map(\.column).contains($0) }
+      ),
+    ]
+    texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
+    let lacksTest = reliance == nil && settings.scoresRobustness && choice != nil
     if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
       ?? (lacksTest ? .noRegions : nil)
     {

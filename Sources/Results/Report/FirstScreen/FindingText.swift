@@ -8,15 +8,19 @@ import TrialResults
 extension TaskAnalysis {
   /// Returns the sentences of the leading finding. If an arm is better in spite of it, a last sentence says so.
   func sentences(about conclusion: Conclusion) -> [String] {
+    let leading = conclusion.findings[0]
     let remedies = conclusion.findings.dropFirst().filter {
-      if case .comparison(let difference) = $0 { difference.verdict == .better } else { false }
+      if case .comparison(let difference) = $0 {
+        difference.verdict == .better && !conclusion.isAtChance
+      } else {
+        false
+      }
     }
-    return sentences(about: conclusion.findings[0])
-      + (conclusion.isAtChance ? [] : remedies).map { sentences(about: $0)[0] }
+    return ([leading] + remedies).flatMap { sentences(about: $0, advising: conclusion.advisedArm) }
   }
 
   /// Returns a claim, which is followed by its evidence if that is not in the table.
-  func sentences(about finding: Finding) -> [String] {
+  func sentences(about finding: Finding, advising advisedArm: String? = nil) -> [String] {
     switch finding {
     case .incomplete(let trials):
       return ["No verdict yet: \(trials.pending) of \(trials.planned.counted("trial")) pending."]
@@ -55,7 +59,7 @@ extension TaskAnalysis {
         """,
       ]
     case .comparison(let difference):
-      return [sentence(about: difference)]
+      return [sentence(about: difference, isAdvised: difference.arm == advisedArm)]
     case .result(let arm, let metric, let estimate):
       return ["The \(phrase(metric, of: arm)) is \(metric.quantity.unit.text(estimate.value))."]
     }
@@ -113,16 +117,12 @@ extension TaskAnalysis {
     }
   }
 
-  private func sentence(about difference: Difference) -> String {
+  private func sentence(about difference: Difference, isAdvised: Bool) -> String {
     let arm = difference.arm.inQuotes
     let reference = subject([difference.reference])
     let metric = phrase(difference.metric)
     let unit = difference.metric.quantity.unit
     let values = "\(unit.text(difference.armMean)) against \(unit.text(difference.referenceMean))"
-    // A heatmap on the relevant region is not by itself a reason to use a model.
-    let isAdvised =
-      isChosen(difference.arm) && difference.metric.method == nil && source.stampedClass == nil
-      && experiments.contains { testSet(of: $0)?.isAboveChance(difference.arm) == true }
     return switch difference.verdict {
     case .better: "\(isAdvised ? "Use \(arm): it" : arm) is better than \(reference) in \(metric), with \(values)."
     case .worse: "\(arm) is worse than \(reference) in \(metric), with \(values)."

@@ -125,6 +125,7 @@ extension TaskAnalysis {
     let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
     guard !experiment.challenges.isEmpty else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
+    let hasBound = experiment.arms.contains { $0.isUpperBound(experiment.selectionMetric) }
     let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""
     let reason =
       if hasLabels {
@@ -140,7 +141,8 @@ extension TaskAnalysis {
         "it is the default, unless another arm has a significantly better \(metric)\(correction)"
       }
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
-    return "\(start): \(reason)." + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
+    return "\(start): \(reason)\(hasBound ? ", if bounds count as values" : "")."
+      + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
       + (hasLabels ? " To use another arm, add `--arm`." : "")
   }
 

@@ -77,7 +77,9 @@ extension TaskAnalysis {
   /// Returns a sentence about the labels whose model guesses, which a mean above chance would hide.
   fileprivate func unlearnedLabels(in conclusion: Conclusion) -> [String] {
     if case .incomplete = conclusion.findings[0] { return [] }
-    let unlearned = experiments.filter { testSet(of: $0)?.isAboveChance($0.chosenArm.name) == false }
+    let unlearned = experiments.filter { label in
+      label.choice != nil && testSet(of: label).map { label.isAboveChance(label.chosenArm.name, on: $0) } == false
+    }
     guard hasLabels, !conclusion.isAtChance, !unlearned.isEmpty else { return [] }
     let names = unlearned.compactMap(\.source.label?.inQuotes).shortList(maxCount: 5)
     return ["The models of these labels are not significantly better than chance: \(names)."]

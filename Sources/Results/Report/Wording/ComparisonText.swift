@@ -47,8 +47,11 @@ extension ArmAnalysis {
 
   /// Returns the arm's value of a metric, with a sign if it is only an upper bound.
   func text(of metric: Metric) -> String {
-    (isUpperBound(metric) ? "≤\u{A0}" : "") + metric.quantity.unit.text(mean(of: metric))
+    boundSign(of: metric) + metric.quantity.unit.text(mean(of: metric))
   }
+
+  /// Returns the sign that precedes a value which is only an upper bound; empty for other values.
+  func boundSign(of metric: Metric) -> String { isUpperBound(metric) ? "≤\u{A0}" : "" }
 
   /// The size of the test set, such as "240 images of 226 patients".
   var sampleSize: String {

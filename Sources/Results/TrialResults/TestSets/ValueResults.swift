@@ -15,6 +15,7 @@ package struct ValueResults: Sendable {
 
   package let value: String
   private let positiveClass: Int
+  private let isCrossValidated: Bool
 
   /// The folds of a cross-validation are joined, since each has only a few images with a value.
   private var rounds: [Int: Round] = [:]
@@ -25,7 +26,10 @@ package struct ValueResults: Sendable {
     of records: [TrialRecord], by column: ScreenedColumn, in testSets: TestSets, scope: Metric.Scope
   ) -> [ValueResults] {
     let positiveClass = records.first?.trial.experiment.source.format.positiveClass ?? 1
-    var results = column.values.map { ValueResults(value: $0, positiveClass: positiveClass) }
+    let isCrossValidated = records.first?.trial.fold != nil
+    var results = column.values.map {
+      ValueResults(value: $0, positiveClass: positiveClass, isCrossValidated: isCrossValidated)
+    }
     for record in records {
       guard let tested = testSets.tested(record, scope: scope).first,
         let byImage = tested.images.column(column)?.indices
@@ -57,6 +61,7 @@ package struct ValueResults: Sendable {
         logits: round.logits
       )?.withPositiveClass(positiveClass).linearized(quantity, patients: round.patients)?.clustered(by: round.patients)
     }
-    return ModelScores(byReplicate: metrics, foldCount: nil, observationCount: count).mean()
+    // The joined folds count as one.
+    return ModelScores(byReplicate: metrics, foldCount: isCrossValidated ? 1 : nil, observationCount: count).mean()
   }
 }
