@@ -47,6 +47,11 @@ import Testing
     return screening
   }
 
+  @Test func `column of file names is not screened, even if some of its cells are empty`() throws {
+    let screening = try screening([("source", { $0 == 7 ? "" : Self.isSuspicious($0) ? "a.png" : "b.png" })])
+    #expect(screening.unscreened == ["source"])
+  }
+
   @Test func `associated column is listed with its counts, and the others by name`() throws {
     let columns: [Column] = [
       ("side", { $0 % 4 < 2 ? "left" : "right" }), Self.column("Marks", "Yes", "No"), ("Resolution", { _ in "32x32" }),
@@ -104,10 +109,10 @@ import Testing
     let screening = try screening([
       ("acquired", { "2021-03-0\($0 / 20 + 4) 10:\(10 + $0):00" }), ("version", { $0 < 20 ? "2.1" : "2.10" }),
       ("length", { ["5 mm", "0.5 cm", "1 cm", "20 mm"][$0 / 10] }), ("room", { $0 < 20 ? "1_12" : "11_2" }),
-      ("ward", { "\($0 % 13 + 1)B" }),
+      ("station", { "\($0 % 13 + 1)B" }),
     ])
     let columns = Dictionary(uniqueKeysWithValues: screening.columns.map { ($0.name, $0) })
-    #expect(columns.mapValues(\.values.count) == ["acquired": 2, "version": 2, "length": 3, "room": 2, "ward": 13])
+    #expect(columns.mapValues(\.values.count) == ["acquired": 2, "version": 2, "length": 3, "room": 2, "station": 13])
     #expect(columns["acquired"]?.values == ["2021-03-04", "2021-03-05"] && columns["length"]?.kind == .number)
   }
 
@@ -176,7 +181,7 @@ import Testing
     // Six patients, of whom three have the class `b` and the scanner `new`.
     let scanner: Column = ("scanner", { $0.isMultiple(of: 2) ? "old" : "new" })
     try withTable([scanner, ("person", { "p\($0 % 6)" })]) { folder in
-      let isNamed = try ["", "columns: {patient: person}"].map { yaml in
+      let isNamed = try ["patients: none", "columns: {patient: person}"].map { yaml in
         let columns = try folder.prepare("\(Self.table)\n\(yaml)").summary.screening.columns
         return columns.contains { $0.name == "scanner" && $0.isNamed }
       }

@@ -19,7 +19,9 @@ import Testing
         if number == 1 { mask = mask.map { _ in 1 } }
         if number == 2 { mask = mask.map { _ in 0 } }
         try NumPyWriter.npy(shape: [32, 40], uint8: values).write(to: folder.appendingPathComponent("i\(number).npy"))
-        try NumPyWriter.npy(shape: [32, 40], uint8: mask).write(to: folder.appendingPathComponent("m\(number).npy"))
+        if number != 3 {
+          try NumPyWriter.npy(shape: [32, 40], uint8: mask).write(to: folder.appendingPathComponent("m\(number).npy"))
+        }
         let split = number < 8 ? "train" : number < 10 ? "val" : "test"
         rows.append(
           """
@@ -212,7 +214,7 @@ import Testing
       try NumPyWriter.npy(shape: [12], uint8: (0..<12).map { $0 % 2 }).write(to: folder.appending(path: "labels.npy"))
       let warnings = try settings("npy: {images: images.npy, labels: labels.npy, masks: masks.npy}", in: folder)
         .prepare(seed: 1).summary.warnings.map(\.text)
-      #expect(warnings.contains { $0.hasPrefix("Masks cover 2.8 % of the images") } == isSmall, "\(warnings)")
+      #expect(warnings.contains { $0.hasPrefix("Masks cover 2.8 % of an image") } == isSmall, "\(warnings)")
       #expect(warnings.contains { $0.contains("what models should ignore") } == isSmall)
     }
   }

@@ -106,8 +106,9 @@ import Testing
       #expect(prepared.byName["train/3.jpg"]?.mask?.count { $0 != 0 } == 32)
       let notes = prepared.summary.warnings.map(\.text)
       #expect(notes.contains("Ignored images without annotated objects: 3, such as `test/5.jpg`."), "\(notes)")
-      let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(survey.classes == ["fertile", "infertile"] && survey.hasMasks)
+      // The few numbers that name the files could be classes too.
+      let proposal = try #require(try DatasetSurvey(folder: folder.url.path).proposals.last)
+      #expect(proposal.classes == ["fertile", "infertile"] && proposal.settings.annotations != nil)
 
       // Irrelevant objects do not define classes.
       try annotate(folder, splits, objects + [(0, 3), (2, 3), (5, 3)])
@@ -139,13 +140,13 @@ import Testing
   @Test(arguments: [("images/SPLIT", "labels/SPLIT"), ("SPLIT/images", "SPLIT/labels")])
   func `datasets of YOLO are read without a study file`(images: String, labels: String) throws {
     let paths = ["train", "val", "test"].flatMap { split in
-      (0..<4).map { "\(images.replacing("SPLIT", with: split))/\($0).jpg" }
+      (0..<4).map { "\(images.replacing("SPLIT", with: split))/\(split.count)\($0).jpg" }
     }
     try inFolder(paths) { folder in
       for split in ["train", "val", "test"] {
         for number in 0..<4 {
           let text = "\(number % 2) 0.25 0.5 0.25 0.125\n"
-          try folder.write(text, to: "\(labels.replacing("SPLIT", with: split))/\(number).txt")
+          try folder.write(text, to: "\(labels.replacing("SPLIT", with: split))/\(split.count)\(number).txt")
         }
       }
       try folder.write("train: images/train\nval: images/val\nnc: 2\nnames: ['cat', 'dog']\n", to: "data.yaml")
@@ -182,15 +183,14 @@ import Testing
     }
   }
 
-  @Test func `tables that cannot be used are named if the folders define the classes instead`() throws {
+  @Test func `tables that disagree are both offered`() throws {
     let paths = (0..<40).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
     try inFolder(paths) { folder in
-      let rows = paths.dropLast().map { "\($0),\($0.prefix(3))\n" }
-      for name in ["first.csv", "second.csv"] {
-        try folder.write("image,label\n" + rows.joined(), to: name)
+      for (name, count) in [("first.csv", 10), ("second.csv", 20)] {
+        try folder.write("image,label", paths.enumerated().map { "\($1),\($0 < count ? "old" : "new")" }, to: name)
       }
-      let notes = try DatasetSurvey(folder: folder.url.path).notes
-      #expect(notes.contains { $0.contains("several tables list images") }, "\(notes)")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice && Set(survey.proposals.map(\.name)).count == 2)
     }
   }
 

@@ -226,9 +226,10 @@ import Testing
     try DatasetSurvey(folder: set.url.path).settings.source.layout
   }
 
-  /// The lines that the error offers for a study file.
+  /// Returns the line that names the label in each alternative; empty if the user need not choose.
   private func choices(_ set: LesionFolder) -> [String] {
-    set.surveyError().filter { $0.hasPrefix("      ") }.map { String($0.dropFirst(6)) }
+    guard let survey = try? DatasetSurvey(folder: set.url.path), survey.needsChoice else { return [] }
+    return survey.proposals.compactMap { $0.settings.source.layout?.summaryLines.first { $0.contains(/\blabel\b/) } }
   }
 
   @Test func `folders of patients with views get the class from a table`() throws {
@@ -253,7 +254,8 @@ import Testing
       #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
       #expect(choices(set) == [])
       #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
-      try set.writeTable(header: "Patient,grade,kind,age", row: "AB_N,D,C,N", to: "data.csv")
+      let rows = LesionFolder.numbers.map { LesionFolder.path("AB_N,D,\($0 < 6 ? "old" : "new"),N", $0) }
+      try set.folder.write("Patient,grade,kind,age", rows, to: "data.csv")
       #expect(choices(set) == ["grade", "kind"].map { "columns: {patient: Patient, label: \($0)}" })
       #expect(try source(set)?.images[0].text == "{patient}_{id}/{patient}_{id}_{slice}.png")
     }
@@ -265,7 +267,7 @@ import Testing
         try set.write(images: "STS_N/\(view)/scan.png", masks: "STS_N/\(view)/scan_mask.png")
       }
       #expect(try source(set)?.images[0].text == "{patient}/{view}/scan.png")
-      #expect(try DatasetSurvey(folder: set.url.path).classes == [])
+      #expect(try DatasetSurvey(folder: set.url.path).needsChoice)
     }
   }
 
@@ -276,9 +278,9 @@ import Testing
         try set.writeImage(number, to: "images/\(name)")
         try set.writeMask(number, to: "masks/\(name)")
       }
-      #expect(set.surveyError().contains("  {field2}: ax (4), co (4), sa (4)"))
+      #expect(try DatasetSurvey(folder: set.url.path).proposals.last?.classes == ["ax", "co", "sa"])
       let lines = choices(set)
-      #expect(lines.first == #"images: "images/set_{id}_{label}_{field2}_t1.png""# && lines.count == 2)
+      try #require(lines.first == #"images: "images/set_{id}_{label}_{field2}_t1.png""# && lines.count == 2)
       let masks = try #require(try source(set)?.masks?.text)
       let image = try set.folder.prepare("\(lines[0])\nmasks: '\(masks)'").byName["images/set_101_malignant_co_t1.png"]
       #expect(image?.label == "malignant" && image?.mask == LesionFolder.mask(1))
@@ -385,8 +387,6 @@ import Testing
       }
       try set.writeImage(0, to: "repository/tools/icons/open.png")
       try set.writeImage(1, to: "repository/tools/logo.png")
-      #expect(try DatasetSurvey(folder: set.url.path).classes == [])
-      #expect(try source(set)?.images[0].text == "repository/boards/{field1}/{patient}_{view}.png")
       #expect(choices(set).last == #"images: "repository/boards/{field1}/{patient}_{label}.png""#)
     }
   }
@@ -457,7 +457,7 @@ import Testing
     }
   }
 
-  @Test func `tables that name folders are ranked by the matches in their own folders`() throws {
+  @Test func `tables that name folders are both offered, each with its own folder`() throws {
     try LesionFolder.with { set in
       for (name, count) in [("set 1", 8), ("set 2", 12)] {
         for number in 0..<count {
@@ -465,7 +465,10 @@ import Testing
         }
         try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
       }
-      #expect(PatternProposer(folder: set.url.path)?.proposal.layout.images[0].text == "set 2/{id}.png")
+      #expect(
+        try DatasetSurvey(folder: set.url.path).proposals.map { $0.settings.source.layout?.images[0].text } == [
+          "set 1/{id}.png", "set 2/{id}.png",
+        ])
     }
   }
 

@@ -125,17 +125,16 @@ private func expectLesions(
 
 /// Classes and patients in the names of files.
 @Suite struct NamePatternTests {
-  @Test func `only candidate for the class is taken and named, unless it describes the patient`() throws {
+  @Test func `only candidate for the class is taken, unless it describes the patient`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C_N.png")
       #expect(try set.survey().labels["malignant_101.png"] == "malignant")
-      let notes = try DatasetSurvey(folder: set.url.path).notes
-      #expect(notes.contains { $0.contains("from the names of the files: benign (6), malignant (6)") })
+      #expect(try !DatasetSurvey(folder: set.url.path).needsChoice)
     }
     try LesionFolder.with { set in
       try set.write(images: "N.png")
       try set.writeTable(header: "scan,sex,weight", row: "N.png,D,N", to: "patients.csv")
-      #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
+      #expect(try DatasetSurvey(folder: set.url.path).needsChoice)
     }
   }
 
@@ -226,7 +225,7 @@ private func expectLesions(
       let rows = LesionFolder.numbers.map { LesionFolder.path("\(path),C\n", $0).replacing("SET", with: set.url.path) }
       try set.folder.write("filename,diagnosis\n" + rows.joined(), to: "lists/images.csv")
       let error = message { _ = try DatasetSurvey(folder: set.url.path + "/lists") } ?? ""
-      #expect(error.contains("images.csv line 2") && error.contains("root: FOLDER}`"), "\(error)")
+      #expect(error.contains("images.csv: the table is not beside") && error.contains("root: FOLDER}`"), "\(error)")
       let columns = "columns: {image: filename, label: diagnosis}"
       let labels = try set.folder.prepare("table: lists/images.csv\nroot: .\n\(columns)").labels
       #expect(labels.count == 12 && labels["scans/101.png"] == "malignant")
@@ -293,7 +292,7 @@ private func expectLesions(
         label, set `labels: all`
         """
       #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
-      #expect(try DatasetSurvey(folder: set.url.path).notes.contains { $0.contains("from the column `Edema`") })
+      #expect(try DatasetSurvey(folder: set.url.path).name.contains("column `Edema`"))
     }
   }
 }

@@ -76,16 +76,7 @@ import Testing
         "lesion_id,image_id,dx,dx_type,age,sex,localization\n" + rows.joined(separator: "\n"),
         to: "HAM10000_metadata.csv")
       let yaml = "table: HAM10000_metadata.csv\ncolumns: {image: image_id, label: dx"
-      let question = try folder.prepare(yaml + "}").summary.warnings.filter {
-        $0.text.contains("lesion_id") && $0.canOverturnConclusion
-      }
-      #expect(
-        question.map(\.text) == [
-          """
-          8 images have no patient: each file counts as a separate patient, so images of one person may be in several \
-          splits. Is the column `lesion_id` the patient? Then set `columns: {patient: lesion_id}`.
-          """
-        ])
+      #expect(try folder.prepare(yaml + "}").account.size == "8 images of 6 patients")
       let prepared = try folder.prepare(yaml + ", patient: lesion_id}")
       #expect(prepared.labels["HAM10000_images_part_2/ISIC_0027415.jpg"] == "nv")
       #expect(!prepared.summary.warnings.contains { $0.text.contains("lesion_id") })
@@ -120,18 +111,19 @@ import Testing
   }
 
   /// Irvin et al., 2019: 1 is positive, 0 negative and -1 uncertain; other findings are not mentioned.
-  @Test func `uncertain and missing labels of CheXpert are left out`() throws {
+  @Test func `uncertain and missing labels of CheXpert are left out of its classes`() throws {
     let paths = (1...9).map { "train/patient0000\($0)/study1/view1_frontal.jpg" }
     try inFolder(paths) { folder in
       let labels = ["1.0", "0.0", "", "1.0", "0.0", "-1.0", "1.0", "0.0", ""]
       let rows = zip(paths, labels).map { "CheXpert-v1.0-small/\($0),Female,68,Frontal,AP,1.0,\($1)\n" }
       try folder.write("Path,Sex,Age,Frontal/Lateral,AP/PA,Edema,Pleural Effusion\n" + rows.joined(), to: "train.csv")
-      let prepared = try folder.prepare("table: train.csv\ncolumns: {image: Path, label: Pleural Effusion}")
+      let prepared = try folder.prepare(
+        "table: train.csv\ncolumns: {image: Path, label: Pleural Effusion}\nclasses: [0.0, 1.0]")
       #expect(prepared.training.format.classes == ["0.0", "1.0"] && prepared.byName.count == 6)
       let warnings = prepared.summary.warnings.map(\.text)
-      #expect(warnings.contains { $0.hasPrefix("Left out 3 images without a label, such as ") }, "\(warnings)")
+      #expect(warnings.contains { $0.hasPrefix("Left out 2 images without a label, such as ") }, "\(warnings)")
     }
-    // Without 0, -1 is a class, as in CelebA.
+    // In CelebA, -1 is a class.
     let names = (0..<6).map { "\($0).jpg" }
     try inFolder(names) { folder in
       let rows = names.enumerated().map { "\($1),\($0 % 2 == 0 ? 1 : -1)\n" }

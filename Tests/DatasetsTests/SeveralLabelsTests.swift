@@ -86,7 +86,14 @@ extension ImageFolder {
       try write(source, to: folder)
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(survey.labels == ["Hernia", "Infiltration", "Mass"])
-      let both = try ["Infiltration", "Mass"].map { try dataset(of: $0, survey.settings) }
+      var settings = survey.settings
+      if source == .nih, var layout = settings.source.layout, var policy = settings.labelPolicy {
+        #expect(try settings.prepare(seed: 1).seriousWarnings.contains("`label_aliases: {Infiltrate: LABEL}`"))
+        policy.aliases = ["Infiltrate": "Infiltration"]
+        layout.labelRule = .several(policy)
+        settings.source = .files(layout)
+      }
+      let both = try ["Infiltration", "Mass"].map { try dataset(of: $0, settings) }
       expectMasks(of: "Infiltration", area: 64, in: both[0])
       expectMasks(of: "Mass", area: 256, in: both[1])
       #expect(both[0].names == both[1].names && both[0].fileDigest == both[1].fileDigest)
@@ -102,7 +109,9 @@ extension ImageFolder {
     }
   }
 
-  @Test(arguments: [("", [30, 15]), ("uncertain_labels: positive", [30, 30]), ("blank_labels: ignore", [15, 15])])
+  @Test(arguments: [
+    ("", [30, 15]), ("uncertain_labels: positive", [30, 30]), ("label_values: {'': missing}", [15, 15]),
+  ])
   func `blank and uncertain values of CheXpert mean what the study says`(field: String, counts: [Int]) throws {
     let paths = Self.numbers.map { "train/patient00\($0)/study1/view1_frontal.png" }
     try ImageFolder.withNoise(paths) { folder in
@@ -119,12 +128,13 @@ extension ImageFolder {
     }
   }
 
-  @Test(arguments: [("scans/scans", ["DME"]), ("grade_", []), ("", [])])
-  func `table comes before folders that only count`(prefix: String, labels: [String]) throws {
+  @Test(arguments: ["scans/scans", "grade_", ""])
+  func `columns and folders are all offered if none is called a label`(prefix: String) throws {
     try ImageFolder.withNoise(Self.numbers.map { "\(prefix)\($0 / 20 - 4)/0\($0)_f.png" }) { folder in
       try folder.write(
         "Name,DME,DR", Self.numbers.map { "0\($0)_f,\($0 % 2),\(["a", "b", "c"][$0 % 3])" }, to: "scans.csv")
-      #expect(try DatasetSurvey(folder: folder.url.path).labels == labels)
+      let proposals = try DatasetSurvey(folder: folder.url.path).proposals
+      #expect(proposals.map(\.labels) == [["DME"], [], []] && proposals[1].classes == ["a", "b", "c"])
     }
   }
 
@@ -155,8 +165,8 @@ extension ImageFolder {
         return "\(file),\"\(own.joined(separator: separators[random.uniform() < 0.2 ? 1 : 0]))\""
       }
       try folder.write("image,label", rows, to: "t.csv")
-      let manifest = try settings("table: t.csv\nlabels: all", in: folder.url).manifest()
-      #expect(manifest.labels == names && manifest.entries.count { $0.labels["Mass"] == .present } == 30)
+      let manifest = try DatasetSurvey(folder: folder.url.path).settings.manifest()
+      #expect(manifest.labels == names && manifest.entries.count { $0.labels["Mass"] == .positive } == 30)
     }
   }
 
@@ -174,7 +184,7 @@ extension ImageFolder {
       let shared = model.shared(byLabels: ["Mass", "Pleural Effusion"])
       let list = try ImageList(ExternalDataset(path: folder.url.appending(path: "new.csv").path), for: shared)
       let labels = try shared.read(list, allowsMismatch: false) { _ in }.labels
-      #expect(labels.map { $0["Pleural Effusion"] == .present } == [true, false])
+      #expect(labels.map { $0["Pleural Effusion"] == .positive } == [true, false])
     }
   }
 
@@ -190,7 +200,10 @@ extension ImageFolder {
 
       try write(trainingSplit: "train")
       let text = try folder.prepare("table: t.csv\nlabels: all").summary.text
-      for part in ["images of the column `right`", "`Scar` is no label", "UID` the patient", "`fold` is not used"] {
+      for part in [
+        "images of the column `right`", "`Scar` is not a label", "by the column `StudyInstanceUID`",
+        "`fold` is not used",
+      ] {
         #expect(text.contains(part))
       }
       try write(trainingSplit: "")
@@ -206,7 +219,9 @@ extension ImageFolder {
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(survey.labels == ["Drusen", label])
       let images = try dataset(of: label, survey.settings)
-      #expect(images.sets.all.count == 59 && images.summary.text.contains("`\(cell)` in line 3"))
+      #expect(
+        images.sets.all.count == 59
+          && images.account.rows.contains { $0.text.hasSuffix("\(cell.lowercased()) = missing") })
     }
   }
 

@@ -94,17 +94,16 @@ import Testing
   }
 
   @Test func `labels are shown with what became of them`() throws {
-    let labels = ["1", "0", "1", "0", "1", "0", "-1", "", "NaN", "unknown", "unknown", "unknown"]
+    let labels = ["1", "0", "1", "0", "1", "0", "-1", "-1", "-1", "", "NaN", "unknown", "unknown", "unknown"]
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, labels.indices.map { "\($0).png" })
       try folder.write("image,label\n" + labels.enumerated().map { "\($0).png,\($1)\n" }.joined(), to: "images.csv")
       let prepared = try folder.prepare("table: images.csv")
-      #expect(prepared.hasWarning(#"If it is a class, set `classes: ["-1", 0, 1, unknown]`"#))
-      #expect(prepared.hasWarning("To leave it out, set `classes: [0, 1]`"))
+      #expect(prepared.seriousWarnings.contains("`-1`") && prepared.seriousWarnings.contains("set `classes: [0, 1]`"))
       let expected = """
         Label in the table  became                      files
         (empty)             left out: no label              1
-        -1                  left out: no label              1
+        -1                  left out: not in `classes`      3
         0                   class 0                         3
         1                   class 1                         3
         NaN                 left out: no label              1

@@ -20,7 +20,7 @@ import Testing
     try withColumn(name) {
       "\($0 / 12 + 1)"
     } check: { folder in
-      #expect(try DatasetSurvey(folder: folder.url.path).folds?.column == name)
+      #expect(try DatasetSurvey(folder: folder.url.path).settings.folds == .column(name))
       #expect(try caveats(in: folder).contains("set `split: {folds: \(name)}`"))
       let sets = try folder.prepare("table: t.csv\nsplit: {folds: \(name)}").sets
       #expect(Set(sets.fold(2, of: 4).test.names) == Set((24..<36).map { "images/\($0).png" }))
@@ -48,14 +48,15 @@ import Testing
   @Test(arguments: [
     ("meta.csv", "lesion_id", "`lesion_id` of `meta.csv` is not used"),
     ("p.csv", "partition", "`partition` of `p.csv`"),
-    ("valid.csv", "label,age", "is not that of `valid.csv`"), ("test.csv", "weight", nil),
+    ("valid.csv", "label,age", "`valid.csv` is not used"), ("test.csv", "weight", nil),
   ])
   func `splits and patients of another table are named`(file: String, columns: String, warning: String?) throws {
     try withColumn("age") {
       "\($0)"
     } check: { folder in
+      let numbers = file == "valid.csv" ? 48..<60 : 0..<48
       try folder.write(
-        "image,\(columns)", (0..<48).map { "\($0),\(columns.replacing(/\w+/, with: "\($0 / 16)"))" }, to: file)
+        "image,\(columns)", numbers.map { "\($0),\(columns.replacing(/\w+/, with: "\($0 / 16)"))" }, to: file)
       let caveats = try caveats(in: folder)
       #expect(caveats.contains(warning ?? file) == (warning != nil))
     }

@@ -107,32 +107,26 @@ import Testing
     }
   }
 
-  @Test(arguments: [
-    ("cat/1.txt", "0 0.5 0.5 0.4 0.4", "the annotations of 1 image are not used"),
-    ("labels/cat/1.txt", "0 0.5 0.5 0.4 0.4", "photos/labels` to `data`"),
-    ("annotations.json", "{\"images\": [", "annotations are not used: "),
-    ("via.json", #"{"1.jpg": {"regions": [{"shape_attributes": {}}]}}"#, "via.json seems to have annotations"),
-    ("metadata.jsonl", #"{"file_name": "cat/1.jpg", "objects": {"bbox": []}}"#, "jsonl seems to have annotations"),
-    ("drawn.csv", "file,bbox\ncat/1.jpg,1 1 9 9", "drawn.csv seems to have boxes"),
-  ])
-  func `annotations that a study does not use are named`(path: String, text: String, expected: String) throws {
+  @Test(arguments: [("cat/1.txt", "photos"), ("labels/cat/1.txt", "photos/labels")])
+  func `annotations that a study does not use are found`(path: String, source: String) throws {
     try inFolder(["cat", "dog"]) { folder in
-      func note(_ yaml: String = "") throws -> String? {
-        LayoutProposal.note(onMasksUnusedBy: try settings("folder: .\n\(yaml)", in: folder.url))
+      func lines(_ yaml: String = "") throws -> [String] {
+        try settings("folder: .\n\(yaml)", in: folder.url).linesForUnusedMasks(searchesAnnotations: true)
       }
 
       try folder.write("A caption.", to: "cat/2.txt")
       try folder.write(#"{"license": "CC BY"}"#, to: "info.json")
-      #expect(try note() == nil)
-      try folder.write(text, to: path)
-      #expect(try note()?.contains(expected) == true)
-      #expect(try note("masks: none") == nil)
+      #expect(try lines() == [])
+      try folder.write("0 0.5 0.5 0.4 0.4", to: path)
+      #expect(try lines().map { $0.hasPrefix("annotations: ") && $0.hasSuffix(source) } == [true])
+      #expect(try lines("masks: none") == [])
     }
   }
 
   @Test func `folder whose name begins with a combining mark is sampled`() throws {
     try inFolder(["a/\u{301}b"], 8) { folder in
-      #expect(PatternProposer(folder: folder.url.path) != nil)
+      let files = try FileTree(below: folder.url).files
+      #expect(!PatternProposer.all(in: folder.url.path, files: files, tables: []).isEmpty)
     }
   }
 

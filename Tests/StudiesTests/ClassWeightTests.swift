@@ -1,3 +1,6 @@
+import Foundation
+import Images
+import Randomness
 import Studies
 import StudyTestKit
 import Testing
@@ -22,6 +25,24 @@ import TrialTestKit
     let study = try StudyFile.parse(text: text("{\(classes[2]): 5, \(classes[0]): 20}"), name: "study.yaml")
     #expect(study.experiments[0].arms[0].classWeights == .values([20, 1, 5, 1]))
     #expect(StudySamples.failure(text("{unicorn: 2}"))?.contains("known are \(classes[0]), ") == true)
+  }
+
+  @Test func `each label takes its own weight`() throws {
+    let directory = try TrialDirectory()
+    var random = RandomGenerator(seed: 1)
+    var table = "image,Effusion,Mass\n"
+    for number in 0..<60 {
+      try PNGWriter.encode((0..<1024).map { _ in UInt8(random.uniform(below: 256)) }, width: 32, height: 32, as: .gray)
+        .write(to: directory.url.appending(path: "\(number).png"))
+      table += "\(number).png,\(number % 2),\(number / 2 % 2)\n"
+    }
+    try Data(table.utf8).write(to: directory.url.appending(path: "t.csv"))
+    let text = """
+      {name: s, class_weights: {Effusion: 2, Mass: 6}, arms: [{name: a}],
+        experiments: [{name: e, data: {table: t.csv, labels: all}}]}
+      """
+    let study = try StudyFile.parse(text: text, name: "s.yaml", directory: directory.url)
+    #expect(study.experiments.map(\.arms[0].classWeights) == [.values([1, 2]), .values([1, 6])])
   }
 
   /// The weights of scikit-learn's `compute_class_weight("balanced")`.

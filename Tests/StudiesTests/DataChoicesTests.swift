@@ -34,14 +34,10 @@ import TrialTestKit
     return try StudyFile.parse(text: text, name: "eyes.yaml", directory: directory.url)
   }
 
-  @Test func `photographs with patients get the swap test, and all guesses are named`() throws {
+  @Test func `photographs with patients get the swap test and the background exchange`() throws {
     let experiment = try study().experiments[0]
-    let expected = [
-      "folder: photos", "patients: {patient}_*", "positive: glaucoma",
-      "swap_test: always (the images look like photographs)", "patient_input: logits",
-      "mitigation: `recommended` is background_exchange",
-    ]
-    #expect(DataChoices(of: experiment)?.lines == expected)
+    #expect(experiment.source.format.positiveClass == 0)
+    #expect(experiment.arms[0].patientInput == .logits && experiment.arms[0].recommendation == .backgroundExchange)
     #expect(experiment.evaluates(.swapAccuracy))
   }
 

@@ -18,6 +18,12 @@ import Testing
       "augmentation: {noise: 0.1, shift: {low: 0, high: 0.2}}", "augmentation.shift: 0.1",
       "augmentation: {noise: 0.1, shift: 0.1}"
     ),
+    ("epochs: 2", "lr_schedule.decay: cosine", "lr_schedule: {warmup_ratio: 0.1, decay: cosine}"),
+    ("lr_schedule: constant", "lr_schedule.decay: cosine", "lr_schedule: {warmup_ratio: 0, decay: cosine}"),
+    (
+      "model: dinov2_small, weights: facebook/dinov2-small", "lr_multipliers.all: 0.5",
+      "lr_multipliers: {head: 100, all: 0.5}"
+    ),
     ("mitigation: [dice, paper]", "mitigation2.weight: 3", "mitigation: [dice, {type: paper, weight: 3}]"),
     ("mitigation: [dice, {choice: [paper, l1]}]", "mitigation2: l1", "mitigation: [dice, l1]"),
   ])

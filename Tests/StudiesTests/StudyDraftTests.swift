@@ -265,7 +265,7 @@ import Testing
       }
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
-      #expect(draft.text.contains(#"masks: "masks/{label}/{id}.png""#), "\(draft.text)")
+      #expect(draft.text.contains("masks: photos/masks "), "\(draft.text)")
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
       #expect(study.experiments[0].arms[1].isAlwaysRecommended)
@@ -290,7 +290,7 @@ import Testing
         try write([UInt8](repeating: UInt8(number), count: 120 * 160), to: directory.appending(path: "flat/\(name)"))
       }
       let draft = try StudyDraft(folder: directory.appending(path: "flat"), directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{label}.png\"\n"), "\(draft.text)")
+      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{label}.png\" "), "\(draft.text)")
       let external = "external: {root: \(photos.lastPathComponent), images: '{label}/{id,1.}.png'}\n"
       let text = draft.text + external
       let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
@@ -310,7 +310,7 @@ import Testing
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "gt/\(number)_gt.png"))
       }
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      masks: \"gt/{id}_gt.png\"\n"), "\(draft.text)")
+      #expect(draft.text.contains("\n      masks: auto "), "\(draft.text)")
       #expect(try study(draft, directory).experiments[0].source.format.regions == [.inside])
     }
   }
@@ -343,7 +343,7 @@ import Testing
     }
   }
 
-  @Test func `table in the folder has precedence over folders`() throws {
+  @Test func `column that is called a label is the label, whatever the folders are`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let rows = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png,\($0 < 6 ? "old" : "new")\n" }
@@ -352,20 +352,29 @@ import Testing
       try Data("file_name,target\nnone.png,a\n".utf8).write(to: photos.appending(path: "notes.csv"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(
-        draft.text.contains("\n      table: photos/list.csv\n      columns: {image: file_name, label: target}\n"),
-        "\(draft.text)")
+        StudyFile.guesses(in: draft.text).prefix(2) == [
+          "table: photos/list.csv", "columns: {image: file_name, label: target}",
+        ])
       #expect(try study(draft, directory).experiments[0].source.format.classes == ["new", "old"])
     }
   }
 
-  /// Like those of Kaggle: the other column must be the label.
-  @Test func `table of two columns needs no names`() throws {
+  @Test func `each alternative becomes a study if the lines that the error names are enabled`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let rows = (0..<12).map { "\($0),\($0 < 6 ? "pug" : "beagle")\n" }
       try Data(("id,breed\n" + rows.joined()).utf8).write(to: photos.appending(path: "labels.csv"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(try study(draft, directory).experiments[0].source.format.classes == ["beagle", "pug"], "\(draft.text)")
+      let error = try #require(draft.choiceError(inFile: "photos.yaml", text: draft.text))
+      let classes = try "\(error)".split(separator: "Labels from").dropFirst().map { alternative in
+        var lines = draft.text.components(separatedBy: "\n")
+        for number in alternative.matches(of: /line (\d+)/).compactMap({ Int($0.1) }) {
+          lines[number - 1].replace("# ", with: "", maxReplacements: 1)
+        }
+        let study = try StudyFile.parse(text: lines.joined(separator: "\n"), name: "photos.yaml", directory: directory)
+        return study.experiments[0].source.format.classes
+      }
+      #expect(classes == [["beagle", "pug"], ["cat", "dog"]])
     }
   }
 

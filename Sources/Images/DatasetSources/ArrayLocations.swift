@@ -11,6 +11,9 @@ package struct ArrayLocations: Codable, Sendable, Equatable {
   package var split: String?
   package var groups: String?
 
+  /// How `labels` is read if it has the shape (N, labels); `nil` if it has a class per image.
+  package var labelPolicy: LabelPolicy?
+
   package init() {}
 
   /// - Parameter parseName: parses the name or path of an array.

@@ -4,6 +4,14 @@ package struct ColumnNames {
   package var site = FieldName.site
   package var view = FieldName.view  // The imaging view, such as AP or PA.
 
+  // These are `nil` unless a table has them.
+  package var label: String?
+  package var patient: String?
+  package var split: String?
+
   /// The placeholders and table columns without a built-in meaning; see `ManifestEntry.cells`.
   package var others: [String] = []
+
+  /// Those of `others` that are only in the paths, and not in a table.
+  package var placeholders: [String] = []
 }

@@ -9,7 +9,8 @@ extension DatasetManifest {
     let outside = entries.filter { $0.split == nil }
     guard outside.count < entries.count else { return }
     entries.removeAll { $0.split == nil }
-    notes.add(.omission, "Left out images outside the splits", files: outside.map(\.name))
+    notes.add(
+      .omission, "Left out images outside the splits", files: outside.map(\.name), classes: outside.map(\.classes))
   }
 
   /// Marks the images from which the splits that the dataset lacks will be sampled.
@@ -87,6 +88,6 @@ extension DatasetManifest {
     let count = splits.values.count { $0.count > 1 }
     guard count > 0 else { return }
     let copies = "Augmented copies of \(count.counted("image"))"
-    notes.append("\(copies) are in several splits, according to their file names: the splits are not independent.")
+    notes.warn("\(copies) are in several splits, according to their file names: the splits are not independent.")
   }
 }

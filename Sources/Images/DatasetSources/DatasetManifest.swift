@@ -3,8 +3,8 @@ import Images
 
 /// The images of a dataset, before any pixels are read.
 package struct DatasetManifest {
-  /// The maximum number of images in a dataset. CelebA, a common dataset with shortcuts, has 202,599 images.
-  package static let maxImages = 300_000
+  /// The maximum number of images in a dataset. MIMIC-CXR has 377,110.
+  package static let maxImages = 400_000
 
   /// The images in the order of the table or the directory listing, except that entries of one volume are adjacent.
   package var entries: [ManifestEntry] = []
@@ -15,14 +15,20 @@ package struct DatasetManifest {
   /// The class order if the study file gives none; `nil` to sort the classes.
   package var classOrder: [String]?
 
-  /// The column of a table that probably contains the patient ID, although the study file does not select it.
-  package var suspectedPatientColumn: String?
+  /// The number of rows in the table, and of those that belong to an image.
+  package var rowCounts = (all: 0, used: 0)
 
   /// The names of the metadata columns, such as the site.
   package var columnNames = ColumnNames()
 
   /// The columns that have one label each; empty unless they are the labels of a multi-label dataset.
   package var labelColumns: [String] = []
+
+  /// The distinct values in the columns of the findings.
+  package var labelValues: [String] = []
+
+  /// The labels that the study file names; empty for `all`.
+  var namedLabels: [String] = []
 
   /// Messages for the user, such as files that were ignored.
   package var notes: [ManifestNote] = []

@@ -58,19 +58,16 @@ extension DatasetSettings {
 
   /// Rejects labels that list several classes, such as `Effusion|Infiltration`: each combination would become a class.
   private func rejectMultiLabels(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
-    let areTags = manifest.hasLabelColumn && LabelList.areTags(labels)
-
     func isList(_ label: String) -> Bool {
-      if areTags { return label.contains(" ") }
       // Pairs of numbers are rather intervals.
-      if let items = LabelList.items(ofPythonList: label), items.contains(where: { decimalNumber($0) == nil }) {
-        return items.count > 1
+      if let items = LabelList.items(ofPythonList: label) {
+        return items.count > 1 && items.contains { decimalNumber($0) == nil }
       }
-      return MultiLabel.separators.contains { separator in
+      return (manifest.hasLabelColumn ? "|;, " : "|;,").contains { separator in
         let parts = label.split(separator: separator).map(trimmed)
-        guard parts.count > 1 else { return false }
-        // Commas and semicolons also occur in class names. They are separators only if every part is a label.
-        return separator == "|" ? parts.contains(where: labels.contains) : parts.allSatisfy(labels.contains)
+        // The other characters also occur in class names. They are separators only if every part is a label.
+        return parts.count > 1
+          && (separator == "|" ? parts.contains(where: labels.contains) : labels.isSuperset(of: parts))
       }
     }
 

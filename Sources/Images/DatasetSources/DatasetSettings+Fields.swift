@@ -126,7 +126,9 @@ extension DatasetSettings {
       the dataset defines splits, a missing validation split is taken from the training images, and a missing test \
       split from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
       `{folds: site}` to test each [site](testing.md#sites) with models that have not seen it, or \
-      `{folds: NAME}` for the folds in a column.
+      `{folds: NAME}` for the folds in a column. Or [files](datasets.md#official-splits) that list the images of \
+      each split, such as `{training: train.txt, test: test.txt}`, or `{table: splits.csv}` for a table with a column \
+      `split` or, together with `folds`, a column `fold`.
       """),
     FieldDefinition(
       "balance",

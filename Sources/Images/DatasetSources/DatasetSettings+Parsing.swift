@@ -14,7 +14,7 @@ extension DatasetSettings {
     try readGeometry(fields)
     try readAppearance(fields)
     try readMetadata(fields)
-    try readSplit(fields)
+    try readSplit(fields, directory: directory)
   }
 
   /// Reads which images and classes the dataset has.
@@ -71,13 +71,15 @@ extension DatasetSettings {
     }
   }
 
-  /// Reads `split`, which has either `folds` or a fraction per split, and `balance`, which needs the latter.
-  private mutating func readSplit(_ fields: DocumentFields) throws {
-    let split = try fields["split"]?.fields(known: ["folds", "training", "validation", "test"])
+  /// Reads `split`, which has folds, fractions or files, and `balance`, which cannot be used with folds.
+  private mutating func readSplit(_ fields: DocumentFields, directory: URL?) throws {
+    let split = try fields["split"]?.fields(known: ["folds", "training", "validation", "test", "table"])
+    splitFiles = try split.flatMap { try SplitFiles($0, directory: directory) }
     if let field = split?["folds"] {
       try split?.reject(DatasetSplit.allCases.map(\.rawValue), "the folds determine the splits")
       folds = try Folds(field)
-    } else {
+      if folds?.areGiven == true { try split?["table"]?.reject("the dataset defines the folds") }
+    } else if splitFiles == nil {
       splitFractions = try split.map(SplitFractions.init)
     }
     guard let field = fields["balance"] else { return }

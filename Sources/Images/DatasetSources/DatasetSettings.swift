@@ -72,6 +72,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The folds of a cross-validation, each of which is the test set of one model; `nil` for a single test set.
   package var folds: Folds?
 
+  /// The files that say which images are in which split or fold; `nil` for none.
+  package var splitFiles: SplitFiles?
+
   /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
 
@@ -92,8 +95,13 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var name: String { source.name }
 
-  /// The meaning of blank and uncertain labels; `nil` unless the field `labels` is set.
-  package var labelPolicy: LabelPolicy? { source.layout?.labelRule.policy }
+  /// How labels are read; `nil` unless the field `labels` is set.
+  package var labelPolicy: LabelPolicy? {
+    switch source {
+    case .files(let layout): layout.labelRule.policy
+    case .archive(_, let arrays), .arrays(let arrays): arrays.labelPolicy
+    }
+  }
 
   /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
   package var needsMasks: Bool { crop?.center == .mask }

@@ -44,7 +44,8 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       case .table:
         """
         A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \
-        `patient`. With `images`, a table with additional columns, such as a row per patient.
+        `patient`. With `images`, a table with additional columns, such as a row per patient. Or a \
+        list of tables, which are [merged](datasets.md#several-tables).
         """
       case .npz:
         """
@@ -82,7 +83,9 @@ package enum DatasetSource: Codable, Sendable, Equatable {
         try masks.reject("a `masks` pattern requires an `images` pattern with the same placeholders")
       }
       try fields.reject(DatasetLayout.maskFields.names, "it needs patterns in `images` and `masks`")
-      if self != .table { try fields.reject(DatasetLayout.tableFields.names, "it describes a `table`") }
+      let ofArrays = self == .npz || self == .npy ? LabelPolicy.fields.names : []
+      let ofTables = DatasetLayout.tableFields.names.filter { !ofArrays.contains($0) }
+      if self != .table { try fields.reject(ofTables, "it describes a `table`") }
     }
   }
 
@@ -106,11 +109,14 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     case .npz:
       let path = try field.path(directory, expected: "a NumPy archive (.npz)")
       let names = try fields["arrays"].map { try ArrayLocations($0) { try $0.nonEmptyText(expected: "an array name") } }
-      self = .archive(path: path, names: names ?? ArrayLocations())
+      var arrays = names ?? ArrayLocations()
+      arrays.labelPolicy = try LabelPolicy(fields)
+      self = .archive(path: path, names: arrays)
     case .npy:
-      let paths = try ArrayLocations(field) { try $0.path(directory, expected: "a NumPy array (.npy)") }
+      var paths = try ArrayLocations(field) { try $0.path(directory, expected: "a NumPy array (.npy)") }
       guard paths.images != nil else { throw field.error("missing field `images`") }
       guard paths.labels != nil else { throw field.error("missing field `labels`") }
+      paths.labelPolicy = try LabelPolicy(fields)
       self = .arrays(paths)
     }
   }

@@ -10,10 +10,23 @@ extension DatasetSplit {
     let hasYear = Int(name.suffix(4)).map((2000..<2100).contains) == true
     switch name.dropLast(hasYear ? 4 : 0).lowercased() {
     case "training", "train": self = .training
-    case "validation", "valid", "val": self = .validation
+    case "validation", "validate", "valid", "val": self = .validation
     case "testing", "test": self = .test
     default: return nil
     }
+  }
+
+  /// Finds the split after which a file is named, such as `test_list.txt`; `nil` if there is none.
+  package init?(inNameOf path: String) {
+    let words = path.split(separator: "/").last?.split { !$0.isLetter } ?? []
+    guard let split = words.lazy.compactMap({ DatasetSplit(name: String($0)) }).first else { return nil }
+    self = split
+  }
+
+  /// Returns whether some values are the names of splits, and of more than one.
+  package static func areNames(_ values: some Sequence<String>) -> Bool {
+    let splits = Set(Set(values).map(DatasetSplit.init(name:)))
+    return splits.count > 1 && !splits.contains(nil)
   }
 
   /// Maps the values of a column or NumPy array to splits. They are names, or 0 for training, 1 for validation and 2

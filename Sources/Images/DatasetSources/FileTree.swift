@@ -3,7 +3,7 @@ import Foundation
 /// The files below a folder.
 package struct FileTree {
   /// Aborts an accidental scan of a huge tree such as `/`. The largest supported dataset fits, with its masks.
-  private static let maxFiles = 700_000
+  private static let maxFiles = 900_000
 
   /// The lowercase name prefixes of heatsweep's output folders, and of folders in which systems and
   /// network drives keep thumbnails, old versions and deleted files.
@@ -17,7 +17,15 @@ package struct FileTree {
   package private(set) var files: [String] = []
 
   /// The paths of the files, without hidden files, which macOS adds to archives, for example.
-  var visibleFiles: [String] { files.filter { !ImageFileName.isHidden($0) } }
+  package var visibleFiles: [String] { files.filter { !ImageFileName.isHidden($0) } }
+
+  /// The visible files outside the output directories of studies, the outermost first.
+  package var inputFiles: [String] {
+    let outputs = files.filter { $0.hasSuffix("/study.sqlite") }.map(\.parentFolder.withTrailingSlash)
+    let inputs = visibleFiles.filter { !outputs.contains(where: $0.hasPrefix) }
+    return Dictionary(grouping: inputs) { $0.utf8.count { $0 == UInt8(ascii: "/") } }.sorted { $0.key < $1.key }
+      .flatMap(\.value)
+  }
 
   private(set) var emptyFolders: [String] = []
   private let skipsUnreadable: Bool

@@ -78,7 +78,7 @@ package struct GroupedImages {
     let others = groups.filter { $0[0].header?.isLocalizer != true }
     guard !others.isEmpty else { return }
     let scouts = groups.joined().filter { $0.header?.isLocalizer == true }.sorted { $0.index < $1.index }
-    notes.add(.omission, "Left out scout images (DICOM type `LOCALIZER`)", files: scouts.map(\.image.path))
+    notes.add(.omission, "Left out scout images (DICOM type `LOCALIZER`)", files: scouts.map(\.image.path), classes: [])
     groups = others
   }
 

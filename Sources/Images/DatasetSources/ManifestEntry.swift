@@ -20,6 +20,9 @@ package struct ManifestEntry {
   /// The split of the image; `nil` to assign it randomly.
   package var split: DatasetSplit?
 
+  /// The fold that `SplitFiles` give the image, from 0; `nil` to assign it randomly.
+  package var fold: Int?
+
   /// The subgroup for metrics such as worst-group accuracy; `nil` if the dataset defines none.
   package var group: String?
 
@@ -43,10 +46,13 @@ package struct ManifestEntry {
 
   /// The path of the file, or of the first file of a series, relative to the root of the dataset.
   package var path: String
+
+  /// The class or the labels of the image, as far as they are known.
+  package var classes: [String] { label.isEmpty ? labels.present : [label] }
 }
 
 extension [ManifestEntry] {
-  var hasMasks: Bool { contains { $0.mask != nil } }
+  package var hasMasks: Bool { contains { $0.mask != nil } }
 
   /// Sets a property of the entries that meet a condition.
   mutating func set<Value>(

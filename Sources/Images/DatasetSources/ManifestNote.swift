@@ -17,12 +17,21 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// Different spellings of a patient ID are merged into one patient.
     case mergedPatients
 
-    /// The cells of a multi-label table are not taken as they are written.
-    case interpretedLabels
+    /// Masks, annotations or names in a list belong to no image.
+    case unused
+
+    /// The dataset is probably not read as it was meant, so that the results may be wrong.
+    case warning
   }
+
+  /// The fraction of the images of a class that may be left out, or have contradictory labels, without a warning.
+  package static let maxAffectedFraction = 0.02
 
   package let message: SensitiveText
   package let kind: Kind
+
+  /// For each image that is left out or has contradictory labels, its class or its labels; empty if they are unknown.
+  package var affectedImages: [[String]] = []
 
   package var text: String { message.text }
 
@@ -42,8 +51,17 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
 
 extension [ManifestNote] {
   /// Appends a note with the number of files and the first name, unless there are no files.
-  package mutating func add(_ kind: ManifestNote.Kind, _ text: String, files names: [String]) {
+  /// - Parameter classes: the class or the labels of each image of an omission; `nil` if they are unknown.
+  package mutating func add(
+    _ kind: ManifestNote.Kind, _ text: String, files names: [String], classes: [[String]]? = nil
+  ) {
     guard let first = names.first else { return }
-    append(ManifestNote("\(text): \(names.count), such as \(names: quoted(first)).", kind: kind))
+    var note = ManifestNote("\(text): \(names.count), such as \(names: quoted(first)).", kind: kind)
+    if kind == .omission { note.affectedImages = classes ?? names.map { _ in [] } }
+    append(note)
+  }
+
+  package mutating func warn(_ message: SensitiveText) {
+    append(ManifestNote(message, kind: .warning))
   }
 }

@@ -9,6 +9,9 @@ package enum MaskSource: Hashable {
   /// Annotated objects, which are rasterized when the mask is read.
   case shapes([MaskShape])
 
+  /// The files of each label in a multi-label dataset.
+  case byLabel([String: [PixelSource]])
+
   /// A mask that is known to be unusable before it is read, such as a missing file that a table lists. The error's
   /// `defect` property gives the cause. The error is thrown only if the mask is read.
   case unusable(DatasetError)

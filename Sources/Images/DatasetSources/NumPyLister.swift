@@ -28,7 +28,9 @@ enum NumPyLister {
 
     // Each split can have its own arrays, as in MedMNIST (Yang et al., 2023).
     let hasArraysPerSplit = archive.names.contains("train_images") && !archive.names.contains("images")
-    guard hasArraysPerSplit, names == ArrayLocations() else { return try entriesOfArrays(prefix: "") }
+    guard hasArraysPerSplit, [names.images, names.labels].allSatisfy({ $0 == nil }) else {
+      return try entriesOfArrays(prefix: "")
+    }
     let splitsByPrefix = [("train_", DatasetSplit.training), ("val_", .validation), ("test_", .test)]
     return try splitsByPrefix.flatMap { prefix, split -> [ManifestEntry] in
       guard archive.names.contains(prefix + "images") else { return [] }
@@ -58,21 +60,45 @@ enum NumPyLister {
       let shapes = [images, masks].map { ImageArray.description(of: [$0.count, $0.size.rows, $0.size.columns]) }
       throw DatasetError(masks.location, expected: "masks of the images' shape \(shapes[0])", found: shapes[1])
     }
-    let labels = try strings(labelValues, count: images.count)
+    let several = try names.labelPolicy.map { try Self.labels(labelValues, count: images.count, policy: $0) }
+    if several == nil, labelValues.shape.count == 2, labelValues.shape[1] > 1 {
+      throw DatasetError(labelValues.file, "each image has \(labelValues.shape[1]) labels. \(MultiLabel.advice)")
+    }
+    let labels = try several?.map { _ in "" } ?? strings(labelValues, count: images.count)
     let patients = try names.patients.map { try strings(array($0), count: images.count) }
     let splits = try names.split.map { try self.splits(array($0), count: images.count) }
     let groups = try names.groups.map { try strings(array($0), count: images.count) }
     return try (0..<images.count).map { index in
-      guard ClassName.isValid(labels[index]) else {
+      guard several != nil || ClassName.isValid(labels[index]) else {
         throw DatasetError(
           "\(labelValues.file)[\(index)]", expected: ClassName.requirement, found: quoted(labels[index]))
       }
       let name = "\(namePrefix)[\(index)]"
       return ManifestEntry(
         pixels: .arrayEntry(images, index: index), mask: masks.map { .pixels(.arrayEntry($0, index: index)) },
-        label: labels[index], patient: patients.map { .named($0[index]) } ?? .unknown(file: name),
+        label: labels[index], labels: several?[index] ?? ImageLabels(),
+        patient: patients.map { .named($0[index]) } ?? .unknown(file: name),
         split: splits?[index], group: groups?[index], location: "\(images.location)[\(index)]", name: name,
         path: name)
+    }
+  }
+
+  /// Reads an array of the shape (images, labels). Labels are named by the numbers of their columns, from 0.
+  private static func labels(_ array: NumPyArray, count: Int, policy: LabelPolicy) throws -> [ImageLabels] {
+    guard !array.isString, array.shape.count == 2, array.shape[0] == count else {
+      throw DatasetError(array.file, expected: "\(count) rows with a number per label", found: array.shapeDescription)
+    }
+    let names = (0..<array.shape[1]).map { policy.label(named: "\($0)") }
+    let numbers = try withErrorLocation(array.file) { try array.numbers() }
+    let meanings = Dictionary(uniqueKeysWithValues: Set(numbers.map { "\($0)" }).map { ($0, policy.value(of: $0)) })
+    return try (0..<count).map { row in
+      let values = try numbers[row * names.count..<(row + 1) * names.count].map { number in
+        guard case let value?? = meanings["\(number)"] else {
+          throw DatasetError("\(array.file)[\(row)]", "\(number) has no meaning. Give it one in `label_values`")
+        }
+        return value
+      }
+      return ImageLabels(Dictionary(zip(names, values), uniquingKeysWith: max))
     }
   }
 

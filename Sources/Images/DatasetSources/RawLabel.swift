@@ -14,7 +14,8 @@ package struct RawLabel: Codable, Sendable, Equatable {
 
   /// Labels that often mean that the class is not known, in lower case.
   private static let placeholderLabels: Set = [
-    "-", "?", "-9", "-99", "-999", "9", "99", "999", "equivocal", "indeterminate", "missing", "not available",
+    "-", "?", "-1", "-1.0", "-9", "-99", "-999", "9", "99", "999", "equivocal", "indeterminate", "missing",
+    "not available",
     "not reported", "tbd", "todo", "unclear", "uncertain", "undefined", "unk", "unknown", "unlabeled", "unsure",
   ]
 
@@ -43,15 +44,9 @@ package struct RawLabel: Codable, Sendable, Equatable {
     let classes = labels.filter { $0.outcome == .className($0.text) }.map(\.text)
     let missing = labels.filter { $0.outcome == .missing }.map(\.text)
     return [
-      uncertainLabelWarning(classes, missing: missing), emptyLabelWarning(classes, missing: missing),
+      emptyLabelWarning(classes, missing: missing),
       placeholderWarning(classes),
     ].compactMap(\.self)
-  }
-
-  private static func uncertainLabelWarning(_ classes: [String], missing: [String]) -> String? {
-    guard let uncertain = missing.first(where: { decimalNumber($0) == -1 }) else { return nil }
-    let hint = "If it is a class, set \(ClassName.yamlLine([uncertain] + classes))"
-    return "The label -1, together with 0 and 1, commonly means uncertain, and is left out. \(hint)."
   }
 
   private static func emptyLabelWarning(_ classes: [String], missing: [String]) -> String? {

@@ -5,5 +5,5 @@ extension String {
   package var withoutTrailingSlash: String { count > 1 && hasSuffix("/") ? parentFolder.withoutTrailingSlash : self }
 
   /// The part of a path before its last slash; empty if it has none.
-  var parentFolder: String { lastIndex(of: "/").map { String(self[..<$0]) } ?? "" }
+  package var parentFolder: String { lastIndex(of: "/").map { String(self[..<$0]) } ?? "" }
 }

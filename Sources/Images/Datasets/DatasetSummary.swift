@@ -121,7 +121,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
 }
 
 extension DatasetSummary {
-  /// The summary for the command line: aligned tables, then warnings.
+  /// The summary for the page of `heatsweep check`: aligned tables, then warnings.
   package var text: String {
     let blocks = [
       layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText,

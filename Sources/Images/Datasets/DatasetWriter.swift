@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Foundation
 import Images
 import PixelProcessing
@@ -52,14 +53,36 @@ struct DatasetWriter {
     let related = try assignSplits(to: &images, pixels: pixels)
     var described = manifest
     try assignMasksToLabels(in: &images, notes: &described.notes)
+    described.accountForLosses(in: images, originals: related.originals, classes: classes)
+    described.notes += UnusedTables.warnings(settings, manifest, images)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
       pixels: pixels, related: related)
-    guard let policy = settings.labelPolicy else {
+    var labels: [LabelSummary] = []
+    if let policy = settings.labelPolicy {
+      labels = try addLabels(of: builder, by: policy, to: draft, progress: progress)
+    } else {
       try draft.add(builder.metadata(of: draft, seed: seed))
-      return try draft.finish(labels: [])
     }
-    var labels = LabelSummary.all(in: manifest, samples: images.samples, policy: policy)
+    try draft.finish(
+      labels: labels, account: DatasetAccount(builder, labels: labels), splitTable: splitTable(images.samples))
+  }
+
+  private func splitTable(_ samples: [Sample]) -> String {
+    let own = samples.filter {
+      settings.counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name
+    }
+    let rows = own.uniqued(by: \.fileName).map {
+      [$0.fileName, $0.fold.map { "\($0 + 1)" } ?? $0.split?.rawValue ?? ""]
+    }
+    return ([["image", settings.folds == nil ? "split" : "fold"]] + rows).map(CSVWriter.line).joined()
+  }
+
+  /// Adds the binary dataset of each label that has enough images.
+  private func addLabels(
+    of builder: DatasetBuilder, by policy: LabelPolicy, to draft: DatasetDraft, progress: (String) throws -> Void
+  ) throws -> [LabelSummary] {
+    var labels = LabelSummary.all(in: manifest, samples: builder.images.samples)
     for (index, label) in labels.enumerated() where label.omission == nil {
       try progress("Checking labels: \(index) of \(labels.count)")
       let metadata = try builder.selecting(label.name, by: policy).metadata(of: draft, seed: seed)
@@ -70,7 +93,7 @@ struct DatasetWriter {
       throw DatasetError(settings.source.path, "`labels`: no label has enough images")
         .adding(details: labels.prefix(10).compactMap(\.omissionSentence))
     }
-    try draft.finish(labels: labels)
+    return labels
   }
 
   /// Masks of lesions cannot be shared by all labels, since having one reveals a finding.
@@ -79,14 +102,18 @@ struct DatasetWriter {
     guard settings.labelPolicy != nil, !settings.maskValues.marksIrrelevantRegion, images.haveMasks(onlyWith: findings)
     else { return }
     try settings.rejectCropAtMasksOfLabels()
+    let maskCount = images.samples.count { $0.maskPosition != nil }
+    let unused = images.assignMasks(to: findings)
     notes.add(
-      .remark, "Masks mark findings, and are not used for images that have several or none",
-      files: images.assignMasks(to: findings))
+      Double(unused.count) > ManifestNote.maxAffectedFraction * Double(maskCount) ? .warning : .unused,
+      "Unless `{label}` in `masks` names their label, masks are not used for images with several findings or none",
+      files: unused)
   }
 
   /// Assigns the images that have no split yet, so that related ones stay together.
   private func assignSplits(to images: inout StoredImages, pixels: StoredPixels) throws -> RelatedImages {
-    var related = RelatedImages(images.samples, settings: settings, pixels: pixels)
+    var related = RelatedImages(
+      images.samples, columns: identifiers(of: images.samples), settings: settings, pixels: pixels)
     related.group(&images.samples, splitCount: manifest.randomSplits.count, classes: classes)
     let unsplit = images.samples
     do {
@@ -107,6 +134,18 @@ struct DatasetWriter {
     }
     related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)
     return related
+  }
+
+  /// Returns the columns that may identify patients, unless the study file says that each file is its own patient.
+  private func identifiers(of samples: [Sample]) -> [Identifier] {
+    guard settings.patients != .eachFile else { return [] }
+    let columns = manifest.otherColumns.filter { settings.folds != .column($0.name) }
+    let names = Identifier.outermost(
+      among: columns, patients: manifest.patients, classes: manifest.entries.map(\.label)
+    ).map(\.name)
+    return manifest.columnNames.others.enumerated().filter { names.contains($1) }.map { index, name in
+      Identifier(name: "the column \(quoted(name))", cells: samples.map { $0.cells.dropFirst(index).first ?? "" })
+    }
   }
 
   private func assign(_ samples: inout [Sample]) throws {

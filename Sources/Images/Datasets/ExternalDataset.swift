@@ -36,7 +36,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let sources = ["images", "folder", "table"]
     let fields = try field.fields(
       known: sources + ["masks", "patients", "allow_mismatch"]
-        + DatasetLayout.tableFields.names.filter { !$0.hasSuffix("labels") })
+        + DatasetLayout.tableFields.names.filter { !LabelPolicy.fields.names.contains($0) })
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
     }
@@ -65,9 +65,20 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   package func classes() throws -> [String] {
     var table = ColumnDetector.isTable(path) ? ColumnDetector(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
-    let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
+    let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? onlyProposal().settings
     let classes = try settings.classNames(in: settings.manifest())
     return settings.source.layout?.table == nil ? ClassName.sortedByBytes(classes) : classes
+  }
+
+  private func onlyProposal() throws -> DatasetProposal {
+    let survey = try DatasetSurvey(folder: path)
+    guard !survey.needsChoice else { throw ambiguityError(survey.proposals.map(\.name)) }
+    return survey.main
+  }
+
+  private func ambiguityError(_ readings: [String]) -> DatasetError {
+    DatasetError(path, "the labels are not clear. Pass a table with the columns `image` and `label`. They could be in:")
+      .adding(details: readings.uniqued().map { "  \($0)" })
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.
@@ -87,17 +98,24 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
         if let manifest = try? manifest(layout, for: model) { return manifest }
       }
     }
-    let proposed = Result {
-      guard var layout = try LayoutProposal(folder: path).settings.source.layout else {
-        throw missingClassesError(model)
-      }
-      if let table = layout.table?.path, layout.images.isEmpty { layout = model.layout(ofTable: table) }
-      return try manifest(layout, for: model)
+    let proposed = try ReadingFinder(folder: path).candidateLayouts.flatMap { layout in
+      layout.isTableOnly ? (layout.table?.paths ?? []).map(model.layout(ofTable:)) : [layout]
     }
     // Images of a single class have a layout that is never proposed.
     let classFolders = [try? DatasetLayout(proposingClassFoldersIn: path), .folder(path)].compactMap(\.self)
-    return try (try? proposed.get()) ?? classFolders.lazy.compactMap { try? manifest($0, for: model) }.first
-      ?? proposed.get()
+    let results = (proposed + classFolders).map { layout in Result { try manifest(layout, for: model) } }
+    let fitting = results.compactMap { try? $0.get() }
+    guard let first = fitting.first else { return try results[0].get() }
+    func labels(_ entry: ManifestEntry) -> [String] {
+      [entry.label.lowercased()] + entry.labels.present.filter(model.labels.contains)
+    }
+    // Two tables or columns may both have the classes of the model, above all if these are 0 and 1.
+    let truth = Dictionary(first.entries.map { ($0.pixels, labels($0)) }) { first, _ in first }
+    let others = fitting.dropFirst().filter { other in
+      other.foundLayout?.table != nil && other.entries.contains { truth[$0.pixels] != labels($0) }
+    }
+    guard !others.isEmpty else { return first }
+    throw ambiguityError(([first] + others).compactMap { $0.foundLayout?.summaryLines.joined(separator: "; ") })
   }
 
   private func manifest(_ stated: DatasetLayout, for model: Preprocessing) throws -> DatasetManifest {
@@ -105,12 +123,15 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let training = model.settings
     if layout.masks != nil, !layout.hasLabelField { layout.maskClass = training.source.layout?.maskClass }
     layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
-    if let policy = training.labelPolicy { layout.labelRule = .several(policy) }
+    // The truth of a test image is never replaced.
+    var policy = training.labelPolicy
+    policy?.uncertain = .ignore
+    if let policy { layout.labelRule = .several(policy) }
     var settings = DatasetSettings(source: .files(layout))
     if training.labelPolicy == nil {
       settings.classes = model.format.classes
     } else if layout.table == nil, !layout.hasLabelField {
-      settings.annotations = LabelProposal.annotations(in: layout.root).first
+      settings.annotations = try ReadingFinder(folder: layout.root).annotations.first
     }
     settings.phases = training.phases
     settings.maskFolder = maskFolder
@@ -120,10 +141,14 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       knownLabels: training.label.map { [$0] } ?? model.labels)
     var manifest = try settings.addingMaskClasses(to: listed)
     manifest.foundLayout = stated
-    if let policy = training.labelPolicy {
+    if let policy {
       manifest = try manifest.withMasks(of: settings)
+      let wanted = training.label.map { [$0] } ?? model.labels
+      guard wanted.contains(where: manifest.labels.contains) else {
+        throw DatasetError(path, "no image has the label \(wanted.map(quoted).list("or"))")
+      }
+      manifest.noteUnknownLabels(of: wanted.filter(manifest.labels.contains))
       guard let label = training.label else { return manifest }
-      guard manifest.labels.contains(label) else { throw DatasetError(path, "no image has the label \(quoted(label))") }
       return manifest.selecting(label, by: policy)
     }
     let labels = Set(manifest.entries.map(\.label))

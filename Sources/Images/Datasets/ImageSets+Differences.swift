@@ -6,16 +6,19 @@ extension ImageSets {
   private struct Entry {
     let name: String
     let label: String
+    let split: Int
     let pixelDigest: UInt64
     let maskDigest: Int
   }
 
   /// Each image once, in the order of the names.
   private var entries: [Entry] {
-    let all = [training, validation, test, omitted].flatMap { images in
+    let all = [training, validation, test, omitted].enumerated().flatMap { split, images in
       zip(images.names, images.classIndices).enumerated().map { index, image in
         Entry(
-          name: image.0, label: images.format.classes[image.1], pixelDigest: images.fingerprint(of: index),
+          name: image.0, label: images.format.classes[image.1],
+          split: images.foldIndices.dropFirst(index).first ?? split % DatasetSplit.allCases.count,
+          pixelDigest: images.fingerprint(of: index),
           maskDigest: images.mask(of: index).hashValue)
       }
     }
@@ -42,6 +45,7 @@ extension ImageSets {
     let relabeled = pairs.filter { $0.label != $1.label }.map { "\($1.name): \($0.label), now \($1.label)" }
     let kinds: [(text: String, examples: [String])] = [
       ("with a changed label", relabeled), ("added", added), ("removed", absent.values.joined().map(\.name).sorted()),
+      ("in another split", pairs.filter { $0.split != $1.split }.map(\.new.name)),
       ("with changed pixels", pairs.filter { $0.pixelDigest != $1.pixelDigest }.map(\.new.name)),
       ("with a changed mask", pairs.filter { $0.maskDigest != $1.maskDigest }.map(\.new.name)),
     ]

@@ -7,10 +7,10 @@ import PixelProcessing
 package struct LabelSummary: Codable, Sendable, Equatable {
   package let name: String
 
-  /// Whether `labels: all` includes it, unlike `No Finding` or a column `male`.
+  /// Whether the field `labels` includes it; see `DatasetManifest.findings`.
   package let isFinding: Bool
 
-  /// The images in which the label is present, absent, blank and uncertain.
+  /// The images in which the label is positive, negative, uncertain and missing.
   private let counts: [Int]
 
   var maskCount = 0
@@ -19,18 +19,18 @@ package struct LabelSummary: Codable, Sendable, Equatable {
   let omission: String?
 
   /// - Parameter samples: the images, with their splits.
-  static func all(in manifest: DatasetManifest, samples: [Sample], policy: LabelPolicy) -> [LabelSummary] {
+  static func all(in manifest: DatasetManifest, samples: [Sample]) -> [LabelSummary] {
     let findings = Set(manifest.findings)
     return manifest.labels.map { label in
       let values = samples.map { $0.labels[label] }
-      let byClass = [1, 0].map { index in zip(samples, values).filter { policy.classIndex(of: $1) == index }.map(\.0) }
+      let byClass = [1, 0].map { index in zip(samples, values).filter { $1.classIndex == index }.map(\.0) }
       let shortage = zip(byClass, ["with it", "without it"]).compactMap { members, phrase in
         Self.shortage(of: members, among: samples).map { "\($0.count) \(phrase)\($0.place)" }
       }
       let isValid = MultiLabel.classes(of: label).allSatisfy(ClassName.isValid)
       return LabelSummary(
         name: label, isFinding: findings.contains(label),
-        counts: [.present, .absent, .blank, .uncertain].map { value in values.count { $0 == value } },
+        counts: [.positive, .negative, .uncertain, .missing].map { value in values.count { $0 == value } },
         omission: isValid ? shortage.first : "not a valid name of a class")
     }
   }
@@ -60,9 +60,9 @@ package struct LabelSummary: Codable, Sendable, Equatable {
   /// The sentence that says why the label has no experiment; `nil` if it can have one.
   package var omissionSentence: String? { omission.map { "The label \(quoted(name)) is left out: \($0)." } }
 
-  /// Returns the table of `heatsweep check`.
-  package static func table(of labels: [LabelSummary], policy: LabelPolicy) -> TextTable {
-    let titles = ["Label", "present", "absent", "blank (\(policy.blank))", "uncertain (\(policy.uncertain))", "masks"]
+  /// Returns the table for the page of `heatsweep check`.
+  package static func table(of labels: [LabelSummary]) -> TextTable {
+    let titles = ["Label", "positive", "negative", "uncertain", "missing", "masks"]
     let rows = labels.map {
       [$0.name] + $0.counts.map(String.init) + [$0.omission == nil ? "\($0.maskCount)" : "left out"]
     }

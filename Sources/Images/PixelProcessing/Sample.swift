@@ -65,7 +65,8 @@ extension Sample {
       pixelPosition: pixelPosition, maskPosition: maskPosition, maskContent: image.maskContent,
       maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, labels: entry.labels,
       patient: entry.patient,
-      split: entry.split, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells, name: name,
+      split: entry.split, fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
+      name: name,
       digests: digests, hashes: hashes, file: file)
   }
 

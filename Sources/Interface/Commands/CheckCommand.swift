@@ -7,10 +7,10 @@ struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Check a study and its datasets without training.",
     discussion: """
-      Reads the study file and loads the images of each experiment like a run would. Prints the number of images per \
-      class and split, the columns that are associated with the class, and warnings, such as duplicates across \
-      splits. Prints the plan: arms, trials, estimated time, memory and disk space. Writes a page with example \
-      images, and a table of all images.
+      Reads the study file and loads the images of each experiment like a run would. Prints what was read as what, \
+      what is not used, and warnings, such as duplicates across splits. Prints the plan: arms, trials, estimated \
+      time, memory and disk space. Writes a page with example images and all details, and a table of all \
+      images.
 
       Images are \(ImageFileName.formats) files.
 

@@ -16,6 +16,9 @@ package struct DataReport: Sendable {
     /// The results of the dataset's checks; `nil` for synthetic images and built-in datasets.
     package var summary: DatasetSummary?
 
+    /// All labels of the dataset, if this is the first of them; otherwise empty.
+    package var labels: [LabelSummary] = []
+
     package init(name: String, source: ImageSource, sets: ImageSets, summary: DatasetSummary?) {
       self.name = name
       self.source = source
@@ -91,13 +94,15 @@ extension DataReport.Item {
     var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
     blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
     if let summary {
-      blocks.append(.details(summary: "Dataset summary", [.preformatted(summary.text)]))
+      blocks.append(.details(summary: "Details: columns, sizes, properties and masks", [.preformatted(summary.text)]))
     }
     let imageSection = Section(id: id, title: "Experiment \(name)", blocks: blocks)
     let warnings = [summary?.unusableFiles.summary?.text].compactMap(\.self) + (summary?.warnings ?? []).map(\.text)
     let problems = Section(
       id: "\(id)-problems", title: "Warnings for experiment \(name)", style: .warning, blocks: [.list(warnings)])
-    return [problems, imageSection]
+    guard !labels.isEmpty else { return [problems, imageSection] }
+    let table = Block.preformatted(LabelSummary.table(of: labels).description)
+    return [Section(id: "\(id)-labels", title: "Images by label", blocks: [table]), problems, imageSection]
   }
 
   private var counts: Table {

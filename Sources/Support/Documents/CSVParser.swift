@@ -77,7 +77,7 @@ struct CSVParser {
   }
 
   private mutating func row() throws -> CSVTable.Row {
-    var row = CSVTable.Row(line: line, cells: [])
+    var row = CSVTable.Row(file: file, line: line, cells: [])
     if delimiter == .space { skipSpaces() }
     repeat {
       row.cells.append(try cell())

@@ -5,8 +5,12 @@ import Foundation
 package struct CSVTable: Equatable, Sendable {
   /// A row, and the line of the file at which it starts, from 1.
   package struct Row: Equatable, Sendable {
+    package let file: String
     package var line: Int
     package var cells: [String]
+
+    /// The file and the line, which identify the row even among those of several files.
+    package var location: String { "\(file) line \(line)" }
   }
 
   package var file: String
@@ -23,7 +27,7 @@ package struct CSVTable: Equatable, Sendable {
   package init(file: String, columns: [String], rows: [[String]]) {
     self.file = file
     self.columns = columns
-    self.rows = rows.enumerated().map { Row(line: $0 + 2, cells: $1) }
+    self.rows = rows.enumerated().map { Row(file: file, line: $0 + 2, cells: $1) }
     encoding = .utf8
   }
 
@@ -36,7 +40,7 @@ package struct CSVTable: Equatable, Sendable {
   package init(parsing data: Data, file: String, isHeader: ([String]) -> Bool = { _ in true }) throws {
     let (bytes, encoding) = try TextEncoding.decode(data, file: file)
     var parser = CSVParser(bytes: bytes, file: file, delimiter: CSVDelimiter(detectedIn: bytes))
-    var rows = try parser.rows().map { Row(line: $0.line, cells: $0.cells.map(SpreadsheetText.unescaped)) }
+    var rows = try parser.rows().map { Row(file: file, line: $0.line, cells: $0.cells.map(SpreadsheetText.unescaped)) }
     // Some headers end with delimiters that no row has, such as that of NIH's boxes.
     if let width = rows.dropFirst().map(\.cells.count).max(), rows[0].cells.dropFirst(width).allSatisfy(\.isEmpty) {
       rows[0].cells = Array(rows[0].cells.prefix(width))

@@ -110,7 +110,7 @@ struct YAMLParser: ~Copyable {
       let fields = try UnsafeBufferPointer(start: pairs.start, count: pairs.top - pairs.start).map { pair in
         let name = try self.node(pair.key, of: &document, within: path)
         // A list item without a space after its hyphen, such as `-name: a`, is a field in YAML.
-        if case .text(let text, isPlain: true) = name.content, text.hasPrefix("-") {
+        if case .text(let text, isPlain: true) = name.content, text.hasPrefix("-"), Double(text) == nil {
           throw failure(
             "write a space after the hyphen: `- \(DocumentField.truncated(String(text.dropFirst())))`", at: name.line)
         }

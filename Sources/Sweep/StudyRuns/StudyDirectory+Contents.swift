@@ -27,6 +27,7 @@ extension StudyDirectory {
     FieldDefinition(.logs, "The messages of the study, each worker and each trial. `heatsweep logs` prints them."),
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
+    FieldDefinition(.splits, "The split or fold of each of your own images, for `split: {table: FILE}`."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
       .store,

@@ -123,6 +123,12 @@ package struct StudyRun: Sendable {
     }
     guard !records.isEmpty else { return [] }
     try DurableFile.write(try JSONEncoder.stable.encode(records), to: path)
+    for experiment in study.experiments.uniqued(by: \.baseName) {
+      guard let dataset = experiment.source.customDataset, dataset.settings.folds?.areGiven != true else { continue }
+      try OutputEntry.splits.url(in: directory).makeDirectory()
+      let file = OutputEntry.splitTable(of: experiment.baseName, in: directory)
+      try DurableFile.write(dataset.load(from: datasets).splitTable, to: file.path)
+    }
     return records
   }
 

@@ -142,7 +142,7 @@ struct RandomDataset {
     if labels == .numbers { data["label_threshold"] = "0.5" }
     guard labels == .findings else { return }
     data["labels"] = draw.one(of: ["all", "[kind1, kind0]", "kind1"])
-    draw.some(of: ["blank_labels": ["ignore"], "uncertain_labels": ["negative", "positive"]], 0.5, into: &data)
+    draw.some(of: ["label_values": ["{'': missing}"], "uncertain_labels": ["negative", "positive"]], 0.5, into: &data)
   }
 
   private mutating func drawArrays(_ draw: inout Draw) {

@@ -25,6 +25,21 @@ package struct AnnotationFiles {
   /// The unreadable files, with paths relative to the folder.
   private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
 
+  /// The files of each format, and the names of the images that they annotate.
+  private var contentsByFormat: [String: (files: [String], images: Set<String>)] = [:]
+
+  private let path: String
+
+  /// The path of the annotations or, if several formats describe the same image, the file or folder of each format.
+  package var sources: [String] {
+    let all = contentsByFormat.sorted { $0.key < $1.key }.map(\.value)
+    let names = all.flatMap(\.images)
+    guard Set(names).count < names.count else { return [path] }
+    return all.map { files, _ in
+      files.count == 1 ? files[0] : files.reduce(files[0]) { $0.commonPrefix(with: $1) }.parentFolder
+    }
+  }
+
   /// The maximum size of a file. The annotations of COCO's 118,000 training images take 470 MB.
   private static let maxBytes = 2_000_000_000
 
@@ -34,7 +49,8 @@ package struct AnnotationFiles {
     return "\(names.list("or")) (\(fileExtension))"
   }
 
-  init(path: String) throws {
+  package init(path: String) throws {
+    self.path = path
     let url = URL(filePath: path)
     switch PathKind(of: path) {
     case .directory: try addFiles(below: url)
@@ -89,7 +105,10 @@ package struct AnnotationFiles {
     let format = type(of: annotations)
     formatNotes.insert(
       "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
-    images += try annotations.images(in: file).filter { !$0.objects.isEmpty }
+    let annotated = try annotations.images(in: file).filter { !$0.objects.isEmpty }
+    images += annotated
+    contentsByFormat[format.name, default: ([], [])].files.append(file.location)
+    contentsByFormat[format.name]?.images.formUnion(annotated.compactMap(\.matchKeys.first?.name))
     annotationsWithoutImage += annotations.annotationsWithoutImage.map { (file.path, $0) }
     // Only COCO files list their categories, including those without objects.
     categories += (annotations as? COCOFile)?.categories?.map(\.name) ?? []

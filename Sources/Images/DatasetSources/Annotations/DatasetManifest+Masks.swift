@@ -29,7 +29,7 @@ extension DatasetManifest {
     // If masks are next to the images, the manifest also lists the masks as images.
     let sources = Set(masksByImage.values.joined())
     entries.removeAll { sources.contains($0.pixels) }
-    notes.add(.remark, "Masks in \(folder) without an image in the dataset", files: unmatched)
+    notes.add(.unused, "Masks in \(folder) without an image in the dataset", files: unmatched)
   }
 
   /// Returns the image files below a folder, of which there is at least one.

@@ -23,7 +23,10 @@ extension DatasetSettings {
   }
 
   private func assignObjectsToLabels(in manifest: inout DatasetManifest) throws {
-    guard source.layout?.labelRule.readsLists == true else { return }
+    guard let labelPolicy else { return }
+    if source.layout?.hasMasksOfLabels == true, manifest.entries.hasMasks {
+      try assignFilesToLabels(in: &manifest, by: labelPolicy)
+    }
     let regions = maskValues.regionByValue
     for (index, entry) in manifest.entries.enumerated() {
       guard case .shapes(var shapes) = entry.mask else { continue }
@@ -33,6 +36,22 @@ extension DatasetSettings {
       }
       if shapes.contains(where: { $0.labels != nil }) { try rejectCropAtMasksOfLabels() }
       manifest.entries[index].mask = .shapes(shapes)
+    }
+  }
+
+  /// Replaces the values of `{label}` in the paths of masks by the labels for which they stand.
+  private func assignFilesToLabels(in manifest: inout DatasetManifest, by policy: LabelPolicy) throws {
+    try rejectCropAtMasksOfLabels()
+    let names = manifest.entries.flatMap { $0.mask?.labels ?? [] }.uniqued()
+    let labels = manifest.labels(ofCategories: names, by: policy)
+    guard !labels.isEmpty else {
+      let advice = "Name their labels in `label_aliases`"
+      throw DatasetError(source.path, "`masks`: no value of `{label}` is a label: \(names.quotedList()). \(advice)")
+    }
+    for (index, entry) in manifest.entries.enumerated() {
+      guard case .byLabel(let files) = entry.mask else { continue }
+      let pairs = names.compactMap { name in files[name].flatMap { own in labels[name].map { ($0, own) } } }
+      manifest.entries[index].mask = pairs.isEmpty ? nil : .byLabel(Dictionary(pairs, uniquingKeysWith: +))
     }
   }
 
@@ -54,8 +73,8 @@ extension DatasetSettings {
   private mutating func addObjects(of path: String, to manifest: inout DatasetManifest) throws {
     let files = try AnnotationFiles(path: path)
     try maskValues.validateCategoryNames(against: files.categories, location: path)
-    let labels = manifest.labels(ofCategories: files.categories)
     let listed = maskValues.labels.map(\.name)
+    let labels = labelPolicy.map { manifest.labels(ofCategories: files.categories, by: $0, besides: listed) } ?? [:]
     let values = maskValues.assignValues(to: files.categories)
     let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
     let shapesByImage = matched.shapesByImage(values: values) { category in

@@ -55,18 +55,23 @@ struct MatchedAnnotations {
     }
     let lines = [manifest.layoutDescription].compactMap(\.self) + files.formatNotes.sorted()
     manifest.layoutDescription = lines.joined(separator: "\n")
+    if files.sources.count > 1 {
+      let paths = files.sources.map { "`\($0)`" }.list("or")
+      manifest.notes.warn(
+        "Images are annotated in several formats, whose objects add up. Set `annotations` to \(paths).")
+    }
     let count = Set(pairs.compactMap(\.image)).count
     if count < matcher.images.count {
       let total = matcher.images.count.counted("image")
       manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCountSummary).")
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
-    manifest.notes.add(.remark, "Annotated images that are not in the dataset", files: unmatched)
+    manifest.notes.add(.unused, "Annotated images that are not in the dataset", files: unmatched)
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
       manifest.notes.append(
         "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(names: quoted(file)).")
     }
-    manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.unrecognizedFiles)
+    manifest.notes.add(.unused, "Files in \(location) without annotations", files: files.unrecognizedFiles)
   }
 }

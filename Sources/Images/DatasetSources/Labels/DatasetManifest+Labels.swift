@@ -6,9 +6,10 @@ extension DatasetManifest {
     labelColumns.isEmpty ? ClassName.sorted(Set(entries.flatMap(\.labels.present))) : labelColumns
   }
 
-  /// The labels for which `labels: all` stands.
+  /// The labels that the study file names. `all` stands for all except `No Finding`, a column `male` and the like.
   package var findings: [String] {
-    labels.filter(labelColumns.isEmpty ? MultiLabel.isFinding(label:) : MultiLabel.isFinding(column:))
+    guard namedLabels.isEmpty else { return labels.filter(namedLabels.contains) }
+    return labels.filter(labelColumns.isEmpty ? MultiLabel.isFinding(label:) : MultiLabel.isFinding(column:))
   }
 
   /// Returns the binary dataset of one label, in which only its objects are masks.
@@ -27,28 +28,21 @@ extension DatasetManifest {
     notes.add(.omission, "Left out the images of a split without annotations", files: names)
   }
 
-  /// Returns the label to which the objects of each category belong, and notes those that are spelled differently.
-  mutating func labels(ofCategories categories: [String]) -> [String: String] {
+  /// Returns the label to which each category of objects or masks belongs. Warns if only some of them have one.
+  /// - Parameter listed: the categories to which the study file gives another meaning.
+  mutating func labels(ofCategories categories: [String], by policy: LabelPolicy, besides listed: [String] = [])
+    -> [String: String]
+  {
     let labels = labels
-    var found: [String: String] = [:]
-    for category in categories {
-      // NIH's boxes say `Infiltrate`, and its labels `Infiltration`.
-      let stem = TableColumns.normalized(category)
-      let similar = labels.filter { label in
-        let name = TableColumns.normalized(label)
-        let hasStem = stem.count > 7 && stem.allSatisfy(\.isLetter) && name.hasPrefix(stem.dropLast())
-        return !categories.contains(label) && (name == stem || (hasStem && name.count <= stem.count + 3))
-      }
-      if labels.contains(category) {
-        found[category] = category
-      } else if similar.count == 1 {
-        found[category] = similar[0]
-        notes.append("The objects of \(quoted(category)) are taken for those of the label \(quoted(similar[0])).")
-      }
-    }
-    let unmatched = categories.filter { found[$0] == nil }
-    if !labels.isEmpty, !unmatched.isEmpty {
-      notes.append("These categories of objects are no labels: \(unmatched.quotedList()).")
+    let all = categories.map { ($0, policy.label(named: $0, among: labels)) }
+    let found = Dictionary(uniqueKeysWithValues: all.filter { labels.contains($1) })
+    let unmatched = categories.filter { found[$0] == nil && !listed.contains($0) }
+    if let first = unmatched.first, !found.isEmpty {
+      let text: SensitiveText = """
+        The masks of \(unmatched.quotedList()) are not used, since no label has that name. To give them to a label, \
+        set `label_aliases: {\(YAMLText.scalar(first)): LABEL}`.
+        """
+      notes.append(ManifestNote(text, kind: findings.allSatisfy(found.values.contains) ? .unused : .warning))
     }
     return found
   }
@@ -71,12 +65,14 @@ extension [ManifestEntry] {
 extension MaskSource {
   /// The labels that have objects of their own.
   package var labels: [String] {
+    if case .byLabel(let files) = self { return files.keys.sorted() }
     guard case .shapes(let shapes) = self else { return [] }
     return shapes.flatMap { $0.labels ?? [] }.uniqued()
   }
 
   /// Returns the objects that all labels share and, unless it is `nil`, those of a label; `nil` if none remain.
   package func selecting(_ label: String?) -> MaskSource? {
+    if case .byLabel(let files) = self { return label.flatMap { files[$0] }.map(MaskSource.files) }
     guard case .shapes(let shapes) = self, shapes.contains(where: { $0.labels != nil }) else { return self }
     let selected = shapes.filter { shape in shape.labels?.contains { $0 == label } ?? true }
     return selected.isEmpty ? nil : .shapes(selected)

@@ -1,45 +1,31 @@
-import Documents
-
 /// What a multi-label dataset says about each of its labels in one image.
 package struct ImageLabels: Sendable, Equatable {
-  /// The values in the order in which they override each other, if an image has several rows.
-  package enum Value: Sendable, Comparable {
-    case blank, absent, uncertain, present
+  /// The meaning of a value in a label's column. If an image has several rows, a later case overrides an earlier one.
+  package enum Value: String, Codable, Sendable, CaseIterable, Comparable {
+    case missing, negative, uncertain, positive
 
-    /// Reads a cell of a label's own column; `nil` if it cannot be one.
-    init?(cell: String) {
-      // Spreadsheets write numbers in many ways, such as `1,0` and `1.00`.
-      let number = decimalNumber(trimmed(cell)).flatMap(Int.init(exactly:))
-      switch number.map(String.init) ?? TextNormalization.normalizedValue(cell) {
-      case "1", "yes", "true", "x": self = .present
-      case "0", "no", "false": self = .absent
-      case "-1", "uncertain": self = .uncertain
-      case nil: self = trimmed(cell).isEmpty ? .blank : .uncertain
-      default: return nil
-      }
+    /// The class for validation and testing: 1 if positive, 0 if negative, and `nil` if the truth is not known.
+    package var classIndex: Int? { self == .positive ? 1 : self == .negative ? 0 : nil }
+
+    package static func < (first: Value, second: Value) -> Bool {
+      allCases.prefix { $0 != second }.contains(first)
     }
   }
 
-  private var values: [String: Value]
+  private let values: [String: Value]
 
   /// The value of all labels that are not in `values`.
-  private var others = Value.absent
+  private let others: Value
 
-  package init(_ values: [String: Value] = [:]) {
-    self.values = values.filter { $0.value != .absent }
-  }
-
-  /// Creates the labels of a list, such as that of an image's objects. An empty one is blank.
-  init(listed names: some Collection<String>) {
-    let known = names.filter { !$0.isEmpty && !ClassName.missingValues.contains($0.lowercased()) }
-    values = Dictionary(known.map { ($0, .present) }) { first, _ in first }
-    if known.isEmpty { others = names.allSatisfy(\.isEmpty) ? .blank : .uncertain }
+  package init(_ values: [String: Value] = [:], others: Value = .negative) {
+    self.values = values.filter { $0.value != others }
+    self.others = others
   }
 
   package subscript(label: String) -> Value { values[label] ?? others }
 
   /// The labels that the image has, in alphabetical order.
-  package var present: [String] { values.filter { $0.value == .present }.keys.sorted() }
+  package var present: [String] { values.filter { $0.value == .positive }.keys.sorted() }
 
   /// A text that differs for different labels.
   package var key: String { "\(others) \(values.map { "\($0) \($1)" }.sorted())" }

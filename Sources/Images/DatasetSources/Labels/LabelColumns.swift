@@ -1,50 +1,55 @@
 import Documents
 
-/// The columns of a table that have one label each, such as CheXpert's: 1, 0, -1 for uncertain, or nothing.
+/// The columns of a table that have one label each, such as CheXpert's.
 struct LabelColumns {
-  /// A column with more cells of another kind is no label.
-  private static let maxDamagedFraction = 0.02
+  /// The warnings about columns that are probably not read as they were meant.
+  private(set) var notes: [ManifestNote] = []
 
-  /// A sentence about each column with damaged cells.
-  private(set) var notes: [SensitiveText] = []
+  /// The distinct values in the columns of the findings.
+  private(set) var values: Set<String> = []
 
   private var columns: [(name: String, index: Int)] = []
   private var valuesByCell: [String: ImageLabels.Value] = [:]
 
-  /// Fails if the table has no such columns except those with another meaning, such as sex.
-  /// - Parameter known: the labels of the models that are tested; empty for training images.
-  init?(of table: MetadataTable, known: [String]) {
-    // The second of two columns is taken for the field `label`, whatever its name.
-    for index in table.unusedColumns + [table.columns[FieldName.label]].compactMap(\.self) {
-      let title = trimmed(table.csv.columns[index])
-      let name = MultiLabel.label(spelled: title, among: known) ?? title
-      let cells = Set(table.csv.rows.map { $0.cells[index] })
-      let others = cells.filter { ImageLabels.Value(cell: $0) == nil }
-      let damaged = others.isEmpty ? [] : table.csv.rows.filter { others.contains($0.cells[index]) }
-      let filledCount = table.csv.rows.count { !$0.cells[index].isEmpty }
-      guard !names.contains(name), 2 * damaged.count <= filledCount else { continue }
-      if let row = damaged.first {
-        let example: SensitiveText = "\(damaged.count), such as \(names: quoted(row.cells[index])) in line \(row.line)"
-        guard Double(damaged.count) <= Self.maxDamagedFraction * Double(filledCount) else {
-          if MultiLabel.isFinding(column: name) {
-            notes.append("\(quoted(name)) is no label, since too many cells are not 1, 0 or -1: \(example).")
-          }
-          continue
+  /// Takes the columns in which every value has a meaning. Fails if none of them is a finding.
+  /// - Throws: `DatasetError` if a value has no meaning in a column that the policy names.
+  init?(_ indices: [Int], of table: CSVTable, policy: LabelPolicy) throws {
+    var withBlanks: [String] = []
+    var hasFinding = false
+    for index in indices {
+      let name = policy.label(named: table.columns[index])
+      let isFinding = policy.names.isEmpty ? MultiLabel.isFinding(column: name) : policy.names.contains(name)
+      let cells = Set(table.rows.map { $0.cells[index] })
+      let unknown = cells.filter { policy.value(of: $0) == nil }
+      let unknownRows = table.rows.filter { unknown.contains($0.cells[index]) }
+      if let row = unknownRows.first {
+        let cell = trimmed(row.cells[index])
+        let fix: SensitiveText = "Correct it, or set `label_values: {\(names: YAMLText.scalar(cell)): MEANING}`"
+        guard !policy.names.contains(name) else {
+          throw DatasetError(
+            "\(row.location): column \(quoted(table.columns[index]))",
+            "\(quoted(cell)) is not known to mean `positive`, `negative`, `uncertain` or `missing`. \(fix)")
         }
-        notes.append("Cells of \(quoted(name)) that are not 1, 0 or -1 count as uncertain: \(example).")
+        if isFinding, 2 * unknownRows.count <= table.rows.count(where: { !$0.cells[index].isEmpty }) {
+          notes.warn("\(quoted(name)) is not a label, since its value in line \(row.line) has no meaning. \(fix).")
+        }
+        continue
       }
+      guard !names.contains(name) else { throw DatasetError(table.file, "two columns have the label \(quoted(name))") }
       columns.append((name, index))
-      for cell in cells {
-        valuesByCell[cell] = ImageLabels.Value(cell: cell)
-      }
+      hasFinding = hasFinding || isFinding || MultiLabel.isFinding(column: name)
+      for cell in cells { valuesByCell[cell] = policy.value(of: cell) }
+      if isFinding { values.formUnion(cells.map(LabelPolicy.key)) }
+      let negatives = Set(cells.filter { valuesByCell[$0] == .negative }.map(LabelPolicy.key))
+      if isFinding, policy.values[""] == nil, negatives.isStrictSuperset(of: [""]) { withBlanks.append(name) }
     }
-    guard valuesByCell.values.contains(.present), names.contains(where: MultiLabel.isFinding(column:)) else {
-      return nil
-    }
-    // A table with only 1 and -1, such as CelebA's, has no other way to say no.
-    if Set(valuesByCell.keys.map { decimalNumber(trimmed($0)) }) == [1, -1] {
-      valuesByCell = valuesByCell.mapValues { $0 == .present ? .present : .absent }
-    }
+    guard hasFinding, valuesByCell.values.contains(.positive) else { return nil }
+    guard !withBlanks.isEmpty else { return }
+    notes.warn(
+      """
+      Blank cells of \(withBlanks.map(quoted).shortList(maxCount: 3)) count as negative, although other cells say so \
+      explicitly. Set `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`.
+      """)
   }
 
   var names: [String] { columns.map(\.name) }
@@ -55,9 +60,8 @@ struct LabelColumns {
   }
 
   func labels(in rows: [CSVTable.Row]) -> ImageLabels {
-    // Of an image that the table does not list, nothing is known.
     let values = columns.map { name, index in
-      (name, rows.compactMap { valuesByCell[$0.cells[index]] }.max() ?? .uncertain)
+      (name, rows.compactMap { valuesByCell[$0.cells[index]] }.max() ?? .missing)
     }
     return ImageLabels(Dictionary(uniqueKeysWithValues: values))
   }

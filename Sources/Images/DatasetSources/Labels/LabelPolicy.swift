@@ -1,48 +1,120 @@
 import Documents
 
-/// The meaning of blank and uncertain values in a multi-label dataset: `blank_labels` and `uncertain_labels`.
+/// What a study file says about the labels of a multi-label dataset: which ones count, and what their values mean.
 package struct LabelPolicy: Codable, Sendable, Equatable {
-  package enum Meaning: String, Codable, Sendable, CaseIterable {
-    case negative, positive
-
-    /// The image is left out of the label's experiment.
-    case ignore
+  /// What training makes of an uncertain label: U-Ignore, U-Zeros or U-Ones (Irvin et al., "CheXpert", 2019).
+  package enum Replacement: String, Codable, Sendable, CaseIterable {
+    case ignore, negative, positive
   }
 
-  package var blank = Meaning.negative
-  package var uncertain = Meaning.ignore
+  /// The labels that the field `labels` lists; empty for `all`.
+  package var names: [String] = []
 
-  static let fields = [
+  /// The characters between the labels in a cell.
+  package var separators = "|"
+
+  /// The meanings that the study file states, by `key(of:)`. They override the defaults.
+  package var values: [String: ImageLabels.Value] = [:]
+
+  /// The label for which another name stands.
+  package var aliases: [String: String] = [:]
+
+  package var uncertain = Replacement.ignore
+
+  package static let fields = [
     FieldDefinition(
-      "blank_labels",
+      "labels",
       """
-      With `labels`, the meaning of an empty cell, or of an image without annotations: `negative` (default), \
-      `positive`, or `ignore` to leave the image out of that label's experiment.
+      For images with [several labels](several-labels.md): `all`, or some of them, such as `[Edema, Mass]`. Each \
+      gets a binary experiment on the same split, with its own objects as masks.
       """),
-    FieldDefinition("uncertain_labels", "The same for -1 and for values such as `n/a`; `ignore` by default."),
+    FieldDefinition(
+      "label_separator",
+      #"The character between the labels in a cell: `"|"` by default. With several, such as `";,"`, each one counts."#),
+    FieldDefinition(
+      "label_values",
+      """
+      The [meaning of values](several-labels.md#what-values-mean) in the columns of labels: `positive`, `negative`, \
+      `uncertain` or `missing`, such as `{-1: negative, "": missing}`. Other values keep their default meaning.
+      """),
+    FieldDefinition(
+      "label_aliases",
+      "Other names of labels in tables, annotations, arrays and paths of masks, such as `{Infiltrate: Infiltration}`."),
+    FieldDefinition(
+      "uncertain_labels",
+      """
+      What training makes of uncertain labels: `ignore` (default), `negative` or `positive`. They are always left out \
+      of validation and testing.
+      """),
   ]
 
   package init() {}
 
-  init(_ fields: DocumentFields) throws {
-    blank = try fields["blank_labels"]?.choice(Meaning.self) ?? blank
-    uncertain = try fields["uncertain_labels"]?.choice(Meaning.self) ?? uncertain
-  }
-
-  /// The fields of a study file that state the policy.
-  package var yamlEntries: [YAMLEntry] {
-    [.field("blank_labels", .text(blank.rawValue)), .field("uncertain_labels", .text(uncertain.rawValue))]
-  }
-
-  /// Returns 1 for a positive image, 0 for a negative one, and `nil` if it is left out.
-  package func classIndex(of value: ImageLabels.Value) -> Int? {
-    let meaning: Meaning =
-      switch value {
-      case .absent: .negative
-      case .present: .positive
-      case .blank: blank
-      case .uncertain: uncertain
+  /// Reads the fields of `data`; `nil` unless they include `labels`.
+  init?(_ fields: DocumentFields) throws {
+    guard let labels = fields["labels"] else {
+      try fields.reject(Self.fields.names, "it needs `labels`")
+      return nil
+    }
+    try fields.reject(
+      ["label_threshold", "label_from_mask", "classes", "positive", "stamp", "counterexamples"],
+      "`labels` gives each label two classes of its own")
+    if labels.node.text != "all" {
+      names = try labels.itemOrItems(expected: "`all` or names of labels").map(Self.name)
+      if let name = names.firstDuplicate(by: \.self) { throw labels.error("duplicate label \(quoted(name))") }
+    }
+    if let field = fields["label_separator"] {
+      separators = try field.text(expected: #"a punctuation mark or a space in quotation marks, such as ";""#) {
+        !$0.isEmpty && !$0.contains { $0.isLetter || $0.isNumber }
       }
-    return meaning == .ignore ? nil : meaning == .positive ? 1 : 0
+    }
+    for (cell, meaning) in try fields["label_values"]?.entries(expected: "meanings, such as `{2: positive}`") ?? [] {
+      values[Self.key(of: cell.node.text ?? "")] = try meaning.choice(ImageLabels.Value.self)
+    }
+    for (alias, label) in try fields["label_aliases"]?.entries(expected: "the label for each other name") ?? [] {
+      aliases[try Self.name(alias)] = try Self.name(label)
+    }
+    uncertain = try fields["uncertain_labels"]?.choice(Replacement.self) ?? uncertain
+  }
+
+  private static func name(_ field: DocumentField) throws -> String {
+    try field.nonEmptyText(expected: "the name of a label")
+  }
+
+  /// Returns the same text for all spellings of a value, such as `1`, `1.0` and `1,00`, or `Yes` and `yes`.
+  static func key(of cell: String) -> String {
+    let text = trimmed(cell).lowercased()
+    return decimalNumber(text).flatMap(Int.init(exactly:)).map(String.init) ?? text
+  }
+
+  /// Returns the meaning of a cell; `nil` if neither the study file nor the defaults give it one.
+  package func value(of cell: String) -> ImageLabels.Value? {
+    let key = Self.key(of: cell)
+    if let stated = values[key] { return stated }
+    return switch key {
+    case "1", "yes", "y", "true", "x": .positive
+    case "0", "no", "n", "false", "": .negative
+    case "-1", "uncertain": .uncertain
+    default: TextNormalization.normalizedValue(key) == nil ? .missing : nil
+    }
+  }
+
+  /// Returns the label for which a name stands. Case does not matter, and `_` is a space.
+  /// - Parameter others: the labels that the name may stand for besides `names`.
+  func label(named name: String, among others: [String] = []) -> String {
+    aliases[name] ?? MultiLabel.label(spelled: name, among: names + others) ?? name
+  }
+
+  /// Returns the labels of an image from a list, such as that of its objects. An empty list means the same as a blank.
+  func labels(listing names: [String]) -> ImageLabels {
+    let known = names.filter { !ClassName.missingValues.contains($0.lowercased()) }
+    guard !known.isEmpty else { return ImageLabels(others: value(of: names.first ?? "") ?? .missing) }
+    return ImageLabels(Dictionary(known.map { (label(named: $0), .positive) }) { first, _ in first })
+  }
+
+  /// Returns the class for training: 1 for a positive image, 0 for a negative one, and `nil` if it is left out.
+  package func classIndex(of value: ImageLabels.Value) -> Int? {
+    guard value == .uncertain, uncertain != .ignore else { return value.classIndex }
+    return uncertain == .positive ? 1 : 0
   }
 }

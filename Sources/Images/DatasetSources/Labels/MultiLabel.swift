@@ -2,9 +2,6 @@ import Documents
 
 /// The conventions of datasets that give an image several labels. Each label is a binary task of its own.
 package enum MultiLabel {
-  /// The characters between the labels in a cell, as in `Effusion|Infiltration`.
-  static let separators: [Character] = ["|", ";", ","]
-
   /// The number of patients with a label, and of those without it, that its experiment needs.
   package static let minPatientCount = 10
 

@@ -15,6 +15,40 @@ extension CSVTable {
     return table
   }
 
+  /// Returns this table with the rows of another that has the same columns. If the columns differ, the other table is
+  /// joined on those that both have, and its cells are `n/a` in the rows that it lacks.
+  /// - Throws: `DatasetError` if no row can be joined, or if a row would be joined to several.
+  func merging(_ other: CSVTable) throws -> CSVTable {
+    var merged = self
+    guard columns != other.columns else {
+      merged.rows += other.rows
+      return merged
+    }
+    let shared = other.columns.filter { !$0.isEmpty && columns.contains($0) }
+    let added = other.namedColumns.filter { !shared.contains(other.columns[$0]) }
+    func keys(of table: CSVTable) -> [[String]] {
+      let indices = shared.compactMap(table.columns.firstIndex)
+      return table.rows.map { row in indices.map { LabelPolicy.key(of: row.cells[$0]) } }
+    }
+    let rowsByKey = Dictionary(grouping: zip(keys(of: other), other.rows), by: \.0)
+    let partners = keys(of: self).map { rowsByKey[$0, default: []] }
+    guard !shared.isEmpty, !added.isEmpty, partners.contains(where: { !$0.isEmpty }) else {
+      throw DatasetError(
+        other.file,
+        expected: "the same columns as \(file) in the same order, or columns on which its rows can be joined",
+        found: other.columns.quotedList())
+    }
+    if let repeated = partners.first(where: { $0.count > 1 }) {
+      let problem = "line \(repeated[0].1.line) has the same \(shared.quotedList())"
+      throw DatasetError(repeated[1].1.location, "\(problem). List the table with the most rows first in `table`")
+    }
+    merged.columns += added.map { other.columns[$0] }
+    for (index, partner) in partners.enumerated() {
+      merged.rows[index].cells += added.map { partner.first?.1.cells[$0] ?? "n/a" }
+    }
+    return merged
+  }
+
   /// Whether a row has the name of an image file, and therefore is not a header.
   static func containsImageName(_ cells: [String]) -> Bool {
     cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }

@@ -26,6 +26,12 @@ package enum ColumnMeaning {
 
   private static let partWords: Set = ["slice", "frame", "instance", "tile", "patch", "crop", "view"]
 
+  private static let quantityWords: Set = [
+    "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "rows",
+    "score", "size", "time", "volume", "weight", "width", "x", "y", "year", "years",
+  ]
+  private static let deviceWords = Set(PathKeywords.sites).union(["scanner", "device", "machine", "station"])
+
   package init(name: String) {
     let words = Self.words(in: name)
     if words.contains(where: Self.demographicWords.contains) {
@@ -38,7 +44,8 @@ package enum ColumnMeaning {
   }
 
   /// Returns whether a column has the name of an identifier, and not of that of a class, a device or a slice.
-  static func namesIdentifier(_ name: String) -> Bool {
+  package static func namesIdentifier(_ name: String) -> Bool {
+    guard !namesFolds(name) else { return false }
     let words = words(in: name)
     let isOfKinds = words.dropLast().contains {
       codeWords.contains($0) || partWords.contains($0) || TableColumns.isAlias($0, for: FieldName.label)
@@ -46,6 +53,19 @@ package enum ColumnMeaning {
     // The UIDs of DICOM are all those of an `Instance`.
     if words.last == "uid" { return true }
     return !isOfKinds && words.last?.wholeMatch(of: /[ps]?id|uuid|no|nr|number|accession|case|person/) != nil
+  }
+
+  /// Returns whether a column has a name such as `patient`, `PatID`, `subject_id` or `MRN`.
+  package static func namesPatient(_ name: String) -> Bool {
+    words(in: name).joined().wholeMatch(of: /(patient|subject|participant|person)(id|no|nr|number)?|pa?tid|mrn/) != nil
+  }
+
+  /// Returns `false` if the name of a column says that it is a measurement, a device, a slice, a class or a fold.
+  static func mayIdentify(_ name: String) -> Bool {
+    let others = quantityWords.union(deviceWords).union(partWords).union(demographicWords)
+    return namesIdentifier(name)
+      || (others.isDisjoint(with: words(in: name)) && !namesSplits(name)
+        && !TableColumns.isAlias(name, for: FieldName.label))
   }
 
   /// Returns whether a column has the name of folds, such as `fold`, `kfold` or `cv_fold`.

@@ -35,8 +35,8 @@ extension DatasetLayout {
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   init(_ keys: DocumentFields, directory: URL?) throws {
     let explicitRoot = try keys["root"]?.path(directory, expected: "a directory", kind: .directory)
-    let tablePath = try keys["table"]?.path(directory, expected: "a CSV file")
-    if let tablePath, keys["images"] == nil {
+    let tablePaths = try Self.paths(ofTables: keys["table"], directory: directory)
+    if let tablePath = tablePaths.first, keys["images"] == nil {
       self = .table(tablePath, root: explicitRoot)
     } else {
       let maskPattern = try keys["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
@@ -44,7 +44,7 @@ extension DatasetLayout {
       self.init(root: explicitRoot ?? "", images: try keys.required("images").patterns(), masks: maskPattern)
       if let directory { resolveRoot(explicitRoot: explicitRoot, in: directory) }
     }
-    table = try tableSource(at: tablePath, columns: keys["columns"], key: "table")
+    table = try tableSource(at: tablePaths, columns: keys["columns"], key: "table")
     labelRule = try LabelRule(keys)
     try readMaskKeys(keys, directory: directory)
   }
@@ -52,8 +52,8 @@ extension DatasetLayout {
   private mutating func readMaskKeys(_ keys: DocumentFields, directory: URL?) throws {
     recognizesMasks = keys["masks"]?.node.text == MaskSearch.automatic.rawValue
     if masks == nil { try keys.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
-    let tablePath = try keys["mask_table"]?.path(directory, expected: "a CSV file")
-    maskTable = try tableSource(at: tablePath, columns: keys["mask_columns"], key: "mask_table")
+    let tablePaths = try Self.paths(ofTables: keys["mask_table"], directory: directory)
+    maskTable = try tableSource(at: tablePaths, columns: keys["mask_columns"], key: "mask_table")
     guard let labelFromMask = keys["label_from_mask"] else { return }
     maskClass = try labelFromMask.choice(MaskLabelRule.self)
     if hasLabelField { try labelFromMask.reject("the placeholder or column `label` already defines the classes") }
@@ -61,13 +61,17 @@ extension DatasetLayout {
     try keys["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")
   }
 
+  private static func paths(ofTables field: DocumentField?, directory: URL?) throws -> [String] {
+    try field?.itemOrItems(expected: "CSV files").map { try $0.path(directory, expected: "a CSV file") } ?? []
+  }
+
   /// Parses the mapping from placeholders and attributes to column names. `key` is the YAML key of the table.
-  private func tableSource(at path: String?, columns node: DocumentField?, key: String) throws -> TableSource? {
-    if path == nil { try node?.reject("it requires `\(key)`") }
+  private func tableSource(at paths: [String], columns node: DocumentField?, key: String) throws -> TableSource? {
+    if paths.isEmpty { try node?.reject("it requires `\(key)`") }
     let names = (pathFields + FieldName.files + FieldName.attributes).uniqued()
     let mapping = try node?.fields(known: names)
     let columns = try names.compactMap { name in try mapping?[name].map { (name, try DatasetSettings.columnName($0)) } }
-    return path.map { TableSource(.csv($0), columns: Dictionary(uniqueKeysWithValues: columns)) }
+    return paths.isEmpty ? nil : TableSource(.init(paths), columns: Dictionary(uniqueKeysWithValues: columns))
   }
 
   /// Sets `root` to the common ancestor of all patterns and `explicitRoot`, and makes the patterns relative to it.
@@ -88,8 +92,8 @@ extension DatasetLayout {
     masks = masks.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
   }
 
-  /// Returns the YAML entries that describe the layout in a study file, except for `labelRule`, `masks: auto`, and
-  /// the `root` of a table that lists the files.
+  /// Returns the YAML entries that describe the layout in a study file, except for `masks: auto`, and the `root`
+  /// of a table that lists the files.
   /// - Parameter formatPath: formats the path of a file or a folder.
   package func yamlEntries(formatPath: (String) -> String) -> [YAMLEntry] {
     guard !isFolder else { return [.field("folder", .text(formatPath(root)))] }
@@ -97,8 +101,9 @@ extension DatasetLayout {
     if !isTableOnly { entries += [.field("root", .text(formatPath(root))), .field("images", images.yamlValue)] }
     if let masks { entries.append(.field("masks", .text(masks.text))) }
     for (table, prefix) in [(table, ""), (maskTable, "mask_")] {
-      guard let table, let file = table.path else { continue }
-      entries.append(.field(prefix + "table", .text(formatPath(file))))
+      guard let table, table.path != nil else { continue }
+      let files = table.paths.map { YAMLValue.text(formatPath($0)) }
+      entries.append(.field(prefix + "table", files.count == 1 ? files[0] : .list(files)))
       // The label comes last, where it is easy to find.
       let names = table.columns.keys.filter { $0 != FieldName.label }.sorted() + [FieldName.label]
       let columns = names.compactMap { name in table.columns[name].map { (name: name, value: YAMLValue.text($0)) } }
@@ -106,7 +111,8 @@ extension DatasetLayout {
     }
 
     if let maskClass { entries.append(.field("label_from_mask", .text(maskClass.rawValue))) }
-    return entries
+    let areListed = table?.columns[FieldName.label] != nil
+    return entries + labelRule.yamlEntries(areListed: areListed)
   }
 
   /// The YAML lines of the layout for messages, shortened by omitting `root` and the folders of tables.

@@ -56,25 +56,42 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   }
 
   /// Whether the table lists the files, instead of patterns.
-  var isTableOnly: Bool { images.isEmpty }
+  package var isTableOnly: Bool { images.isEmpty }
 
   var patterns: [WildcardPattern] { images + [masks].compactMap(\.self) }
 
   /// The folders with which the patterns of the images begin.
   package var imageFolders: [String] { images.map { "\(root)/\($0.leadingFolders)" }.uniqued() }
 
-  var imageFields: [String] { images.flatMap(\.fields).uniqued() }
+  package var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
-  var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
+  package var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
 
   /// The placeholders that the patterns of images and masks have in common.
   var sharedMaskFields: [String] { imageFields.filter((masks?.fields ?? []).contains) }
 
   /// The path fields that describe an image. With a `maskTable`, the fields of masks are only its join keys.
-  var perImageFields: [String] { maskTable == nil ? pathFields : imageFields }
+  var perImageFields: [String] { maskTable == nil && !hasMasksOfLabels ? pathFields : imageFields }
+
+  /// Whether each of several labels has mask files of its own, whose paths name it.
+  package var hasMasksOfLabels: Bool {
+    labelRule.readsLists && pathFields.contains(FieldName.label) && !imageFields.contains(FieldName.label)
+  }
 
   /// The path fields that have no meaning to heatsweep. They are checked for shortcuts, like unused table columns.
   var customFields: [String] { perImageFields.filter { !Self.isReservedField($0) } }
+
+  /// Returns the layout in which a placeholder, and the column that is joined on it, has another name.
+  package func renaming(_ field: String, to name: String) -> DatasetLayout {
+    var layout = self
+    layout.images = images.map { $0.renaming(field, to: name) }
+    layout.masks = masks?.renaming(field, to: name)
+    for source in [\DatasetLayout.table, \.maskTable] {
+      layout[keyPath: source]?.columns[name] = self[keyPath: source]?.columns[field]
+      layout[keyPath: source]?.columns[field] = nil
+    }
+    return layout
+  }
 
   /// The layout without the pattern and the table of masks. `recognizesMasks` is unchanged.
   package var withoutExplicitMasks: DatasetLayout {

@@ -1,12 +1,15 @@
 import Documents
+import Foundation
 import Images
 
 /// Lists the images of a dataset, from files or from arrays, without reading pixels.
 extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
-    var manifest = try labeledImages(patientPatterns: patients.patterns)
+    var manifest = try labeledImages(patientPatterns: patients.patterns, countsUnlisted: true)
+    manifest.namedLabels = labelPolicy?.names ?? []
     try validatePatients(in: &manifest)
+    try splitFiles?.apply(to: &manifest, hasFolds: folds != nil)
     // The folds of sites or of a column replace the splits of the dataset.
     if folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
@@ -20,14 +23,20 @@ extension DatasetSettings {
   ///   - patientPatterns: capture a missing `{patient}` at the end of a path. Arrays have no paths, and ignore them.
   ///   - patientRule: the user's rule for new image files, which overrides `patientPatterns`.
   ///   - knownLabels: the labels of the models that are tested on the images.
+  ///   - countsUnlisted: whether to note the images that lie beside those of a table, but have no row.
   package func labeledImages(
-    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated, knownLabels: [String] = []
+    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated, knownLabels: [String] = [],
+    countsUnlisted: Bool = false
   ) throws -> DatasetManifest {
     switch source {
     case .files(let layout):
       let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
-      return try labeledFiles(listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule), of: listing)
-    case .archive(let path, let names): return labeledArrays(try NumPyLister.entries(archive: path, names: names))
+      var all = try listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule)
+      if countsUnlisted, layout.isTableOnly {
+        all.notes.add(.omission, "Left out images that have no row in the table", files: all.unlistedNeighbors)
+      }
+      return try labeledFiles(all, of: listing)
+    case .archive(let path, let names): return try labeledArrays(NumPyLister.entries(archive: path, names: names))
     case .arrays(let names): return labeledArrays(try NumPyLister.entries(files: names))
     }
   }
@@ -35,7 +44,7 @@ extension DatasetSettings {
   private func labeledArrays(_ entries: [ManifestEntry]) -> DatasetManifest {
     var manifest = DatasetManifest(entries: entries)
     manifest.notes += manifest.entries.mergePatients()
-    resolveMissingLabels(in: &manifest)
+    if labelPolicy == nil { resolveMissingLabels(in: &manifest) }
     return manifest
   }
 
@@ -57,19 +66,17 @@ extension DatasetSettings {
 
   /// Takes the labels from the annotations if the layout has none, and rejects annotations that would be unused.
   private func ensureLabelSource(of listing: ImageListing, in manifest: inout DatasetManifest) throws {
-    if listing.lacksLabels, labelPolicy != nil {
+    if listing.lacksLabels, let labelPolicy {
       guard let annotations else {
         try listing.table?.requireColumns(for: [FieldName.label])
         throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
       }
       for (index, categories) in try categories(of: manifest.entries, annotatedIn: annotations).enumerated() {
-        manifest.entries[index].labels = ImageLabels(listed: categories)
+        manifest.entries[index].labels = labelPolicy.labels(listing: categories.sorted())
       }
       manifest.removeUnannotatedSplits()
     } else if listing.lacksLabels {
-      // The categories of annotations become the classes only if no path placeholder or column could be the label.
-      let candidates = LabelCandidates(listing)
-      guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
+      guard let labeled = try labeledByAnnotations(manifest) else { throw LabelCandidates(listing).error() }
       manifest = labeled
     } else if annotations != nil, maskFolder != nil {
       let problem = "`label` defines the classes, and `masks` the masks. Remove `annotations`, which has no effect"
@@ -77,11 +84,11 @@ extension DatasetSettings {
     }
   }
 
-  /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it adds a note.
+  /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it warns.
   private func validatePatients(in manifest: inout DatasetManifest) throws {
     let unnamed = manifest.entries.filter { !$0.patient.isNamed }
     if unnamed.count < manifest.entries.count {
-      manifest.notes.add(.remark, "Images without a patient count as separate patients", files: unnamed.map(\.name))
+      manifest.notes.add(.warning, "Images without a patient count as separate patients", files: unnamed.map(\.name))
     } else if let first = unnamed.first, let pattern = patients.patterns.first {
       throw DatasetError(
         source.path,
@@ -121,18 +128,33 @@ extension DatasetSettings {
   /// Leaves out images whose label means "missing" and is no listed class, and records the spellings of all labels.
   private func resolveMissingLabels(in manifest: inout DatasetManifest) {
     let labels = Set(manifest.entries.map(\.label))
-    let numbers = Set(labels.compactMap(decimalNumber))
-    let missing = labels.subtracting(classes ?? []).filter { label in
-      // Together with 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
-      let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
-      return ClassName.missingValues.contains(label.lowercased()) || isUncertain
-    }
+    let missing = labels.subtracting(classes ?? []).filter { ClassName.missingValues.contains($0.lowercased()) }
     manifest.rawLabels = RawLabel.all(in: manifest.entries, missing: missing, classes: classes)
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
     let text: SensitiveText =
       "Left out \(images.count.counted("image")) without a label, such as \(names: quoted(first.name))."
-    manifest.notes.append(ManifestNote(text, kind: .omission))
+    var note = ManifestNote(text, kind: .omission)
+    note.affectedImages = images.map { _ in [] }
+    manifest.notes.append(note)
+  }
+}
+
+extension DatasetManifest {
+  /// The names of the files in the folders of the listed images that are images too, but neither listed nor masks.
+  fileprivate var unlistedNeighbors: [String] {
+    let masks = entries.flatMap { if case .pixels(let mask) = $0.mask { mask.files } else { [URL]() } }
+    let images = entries.flatMap(\.pixels.files).map(\.path)
+    let listed = Set(images + masks.map(\.path))
+    return images.map(\.parentFolder).uniqued().flatMap { folder -> [String] in
+      let all = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter(
+        ImageFileName.isVisibleImage
+      ).sorted()
+      let unlisted = all.filter { !listed.contains("\(folder)/\($0)") }
+      guard !unlisted.isEmpty else { return [] }
+      let masks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: folder))).paths
+      return unlisted.filter { !masks.contains($0) }
+    }
   }
 }

@@ -34,15 +34,20 @@ extension ImageListing {
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.labelColumns = labelColumns?.names ?? []
-    manifest.notes += (labelList.notes + (labelColumns?.notes ?? [])).map { ManifestNote($0, kind: .interpretedLabels) }
+    manifest.labelValues = labelColumns?.values.sorted() ?? []
+    manifest.columnNames.placeholders = layout.customFields.filter { table?.columns[$0] == nil }
+    manifest.notes += labelColumns?.notes ?? labelList.notes
     // A row per box has only the label of that box.
     if let labelColumns, table?.columns[FieldName.box] == nil {
+      let disputed = records.filter { labelColumns.disagree($0.rows) }
       manifest.notes.add(
-        .remark, "Images whose rows disagree have each label that any row gives them",
-        files: records.filter { labelColumns.disagree($0.rows) }.map(\.file.name))
+        .omission, "Images whose rows contradict each other have each label that any row gives them",
+        files: disputed.map(\.file.name), classes: disputed.map { labelColumns.labels(in: $0.rows).present })
     }
-    if let table { manifest.notes += notes(onOtherImagesIn: table) }
-    manifest.suspectedPatientColumn = suspectedPatientColumn
+    if let table {
+      manifest.notes += notes(onRowsWithoutImageIn: table) + notes(onOtherImagesIn: table)
+      manifest.rowCounts = (table.csv.rows.count, table.csv.rows.count - found.rowsWithoutImage.count)
+    }
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : nil
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
@@ -99,9 +104,7 @@ extension ImageListing {
   /// Returns the labels in some rows of an image; none unless it may have several.
   private func labels(of record: ImageRecord, in rows: [CSVTable.Row]) -> ImageLabels {
     guard layout.labelRule.readsLists else { return ImageLabels() }
-    if let labelColumns { return labelColumns.labels(in: rows) }
-    let cells = rows.compactMap { table?.values(of: $0)[FieldName.label] }
-    return ImageLabels(listed: (cells.isEmpty ? [record[FieldName.label] ?? ""] : cells).flatMap(labelList.labels))
+    return labelColumns?.labels(in: rows) ?? labelList.labels(in: labelCells(of: rows, or: record.classes))
   }
 
   private func split(of record: ImageRecord, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {
@@ -122,17 +125,21 @@ extension ImageListing {
     table?.columns[field] != nil && !layout.isACDC
   }
 
-  /// The name of an unused column that seems to contain patient IDs, if some of its values repeat.
-  private var suspectedPatientColumn: String? {
-    guard let table, table.columns[FieldName.patient] == nil else { return nil }
-    let classCount = layout.labelRule.readsLists ? 2 : Set(records.map { $0[FieldName.label] }).count
-    let identifiers = table.unusedColumns.filter { ColumnMeaning.namesIdentifier(table.csv.columns[$0]) }
-    return ([table.patientCandidate].compactMap(\.self) + identifiers).first { index in
-      let cells = records.compactMap { $0.rows.first?.cells[index] }.filter { !$0.isEmpty }
-      // Fewer values are rather those of readers, visits or classes.
-      let minCount = index == table.patientCandidate ? 1 : max(20, 2 * classCount)
-      return Set(cells).count >= minCount && Set(cells).count < cells.count
-    }.map { table.csv.columns[$0] }
+  private func notes(onRowsWithoutImageIn table: MetadataTable) -> [ManifestNote] {
+    let rows = found.rowsWithoutImage
+    guard let first = rows.first else { return [] }
+    let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
+    let example: SensitiveText = "\(names: quoted(table.name(of: first))) in line \(first.line)"
+    var note = ManifestNote(
+      "Left out \(count) of the table, whose images are absent, such as \(example).", kind: .missingImages)
+    note.affectedImages = rows.map { row in
+      let cells = labelCells(of: [row], or: [])
+      guard layout.labelRule.readsLists else {
+        return cells.compactMap { try? layout.labelRule.className(of: $0, location: "") }
+      }
+      return (labelColumns?.labels(in: [row]) ?? labelList.labels(in: cells)).present
+    }
+    return [note]
   }
 
   /// Returns a note for each unused column that lists further images, such as those of the other eye.
@@ -146,12 +153,13 @@ extension ImageListing {
         !records.contains(where: { $0.file.pixels == file.pixels })
       else { return nil }
       return ManifestNote(
-        "Left out the images of the column \(quoted(name)). To use them, give each image a row.", kind: .omission)
+        "Left out the images of the column \(quoted(name)). To use them, give each image a row.", kind: .warning)
     }
   }
 
   /// Returns the boxes or the mask in the table, or else those of the patterns. A bad mask file is `unusable`.
   private func mask(of record: ImageRecord, finder: inout TableFileFinder) throws -> MaskSource? {
+    guard record.masksByLabel.isEmpty else { return .byLabel(record.masksByLabel) }
     let image = record.file.pixels
     let patternMask = MaskSource(record.masks, of: image, location: location(of: record))
     // A pattern for masks overrides the table, and only a row that lists a file can have its mask.

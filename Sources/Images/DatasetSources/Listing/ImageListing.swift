@@ -17,7 +17,6 @@ package struct ImageListing {
   let finder: TableFileFinder
 
   var records: [ImageRecord] { found.records }
-  package var hasLabelColumns: Bool { labelColumns != nil }
 
   /// Finds the files that match the patterns, if there are any, and then joins the table, if there is one.
   /// - Parameters:
@@ -49,26 +48,34 @@ package struct ImageListing {
     self.layout = layout
     self.found = found
     self.finder = finder
-    if layout.labelRule.policy != nil { findLabels(known: knownLabels) }
+    if let policy = layout.labelRule.policy { try findLabels(by: policy, known: knownLabels) }
   }
 
-  /// Takes the labels from the field `label`, unless a column per label has at least as many of the known ones.
-  private mutating func findLabels(known: [String]) {
-    guard let table, let column = table.columns[FieldName.label] else {
-      labelColumns = table.flatMap { LabelColumns(of: $0, known: known) }
-      labelList = LabelList(cells: Set(records.compactMap { $0[FieldName.label] }), known: known)
-      return
+  /// Takes the labels from the field `label` or, without one, from a column each.
+  ///
+  /// No study file describes an external test set. It is read in the way that finds the `known` labels of the models.
+  private mutating func findLabels(by stated: LabelPolicy, known: [String]) throws {
+    let column = table?.columns[FieldName.label]
+    let cells = Set(labelCells(of: table?.csv.rows ?? [], or: records.flatMap(\.classes)))
+    var policy = stated
+    if !known.isEmpty {
+      policy.names = known
+      policy.separators = stated.separators + LabelList.possibleSeparators(in: cells, known: known)
     }
-    let cells = Set(table.csv.rows.map { trimmed($0.cells[column]) })
-    let list = LabelList(cells: cells, known: known)
-    let listedCount = Set(cells.flatMap(list.labels)).intersection(known).count
-    if !known.isEmpty, let columns = LabelColumns(of: table, known: known),
-      columns.names.count(where: known.contains) >= max(listedCount, 1)
-    {
+    labelList = LabelList(cells: cells, policy: policy)
+    guard let table, column == nil || !known.isEmpty else { return }
+    // The second of two columns is taken for the field `label`, whatever its name.
+    let columns = try LabelColumns(table.unusedColumns + [column].compactMap(\.self), of: table.csv, policy: policy)
+    let listedCount = labelList.labels(in: Array(cells)).present.count(where: known.contains)
+    if column == nil || columns?.names.count(where: known.contains) ?? 0 >= max(listedCount, 1) {
       labelColumns = columns
-    } else {
-      labelList = list
     }
+  }
+
+  /// Returns the cells of some rows in the column `label` or, without any, the labels in the paths.
+  func labelCells(of rows: [CSVTable.Row], or inPaths: [String]) -> [String] {
+    guard let column = table?.columns[FieldName.label], !rows.isEmpty else { return inPaths }
+    return rows.map { trimmed($0.cells[column]) }
   }
 
   /// Lists the given files. Those of an unknown type are left to the decoder, which reports the problem.

@@ -1,76 +1,154 @@
 import Documents
+import Images
 
-/// The fields (path placeholders and table columns) that could be the label of a dataset whose layout has none.
+/// The placeholders and columns that could be the labels of images whose layout has none.
 package struct LabelCandidates {
-  private struct Candidate {
-    /// The name for messages, such as `{id}`.
-    let name: String
+  package struct Candidate {
+    /// The name for messages, such as `{field1}` or ``column `grade` ``.
+    package let name: String
 
-    /// The origin of the labels for messages, such as "the names of the files".
-    let source: String
+    /// The layout in which the candidate has the labels.
+    package let layout: DatasetLayout
 
-    let values: FieldValues
-
-    /// The layout in which the candidate is the label.
-    let labeledLayout: DatasetLayout
-
-    /// Whether the candidate is never chosen automatically, even if it is the only one.
-    var requiresConfirmation = false
+    package let kind: Kind
   }
+
+  /// What the name of a candidate says about it.
+  package enum Kind {
+    /// It is called a label, as a column `diagnosis` is.
+    case named
+
+    case unnamed
+
+    /// It is often something else, such as a view, and so is never taken without asking.
+    case doubtful
+
+    /// It is called something else, such as sex or a scanner. It is only offered if there is no other candidate.
+    case unlikely
+  }
+
+  /// The fraction of cells without a meaning, such as `#REF!`, up to which a column is still proposed as a label.
+  private static let maxDamagedFraction = 0.02
 
   private let listing: ImageListing
-  private var candidates: [Candidate] = []
+  private let layout: DatasetLayout
 
-  /// Advice on spreadsheets and invalid CSV files in the folder, which may have the labels. It searches the folder.
-  private var unreadableTableHints: [String] { layout.table == nil ? UnreadableTables.hints(in: layout.root) : [] }
-
-  private var layout: DatasetLayout { listing.layout }
-
-  var isEmpty: Bool { candidates.isEmpty }
-
-  package init(_ listing: ImageListing) {
+  init(_ listing: ImageListing) {
     self.listing = listing
-    let patients = listing.values(of: FieldName.patient).values
+    layout = listing.layout
+  }
+
+  /// Lists the images of a layout without reading any labels.
+  package init(_ layout: DatasetLayout) throws {
+    var unlabeled = layout
+    unlabeled.table?.ignoredFields = [FieldName.label]
+    listing = try ImageListing(unlabeled)
+    self.layout = layout
+  }
+
+  /// The placeholders whose values can be classes.
+  package var inPaths: [Candidate] {
     // What looks like two views of a patient can be two classes, such as before and after a treatment.
-    let fields = layout.pathFields.filter { !FieldName.attributes.contains($0) || $0 == FieldName.view }
-    candidates = fields.compactMap { candidate(placeholder: $0, patients: patients) }
-    guard let table = listing.table else { return }
-    let names = table.csv.columns
-    candidates += table.unusedColumns.compactMap { candidate(column: names[$0], at: $0, patients: patients) }
-  }
-
-  private func candidate(placeholder field: String, patients: [String?]) -> Candidate? {
-    let values = listing.values(of: field)
-    let isFolder = layout.patterns.contains { $0.hasFolder(endingWith: field) }
-    guard values.canBeClassLabels(patients: patients, allowsManyNumericClasses: isFolder, allowsRareValues: true) else {
-      return nil
+    layout.pathFields.filter { !FieldName.attributes.contains($0) || $0 == FieldName.view }.compactMap { field in
+      let isFolder = layout.patterns.contains { $0.hasFolder(endingWith: field) }
+      let values = listing.values(of: field)
+      guard values.canBeClassLabels(patients: patients, allowsManyNumericClasses: isFolder, allowsRareValues: true)
+      else { return nil }
+      var labeled = layout.renaming(field, to: FieldName.label)
+      // If possible, masks keep the old name. They are then not joined on the label, and still match a relabeled image.
+      if layout.imageFields.contains(field), canPairMasks(without: field) { labeled.masks = layout.masks }
+      // Folders that were not recognized as classes may be separate datasets that were merged.
+      let isDoubtful = field == FieldName.view || isFolder
+      return Candidate(name: "{\(field)}: \(values)", layout: labeled, kind: isDoubtful ? .doubtful : .unnamed)
     }
-    // Folders that were not recognized as classes may be separate datasets that were merged.
-    return Candidate(
-      name: "{\(field)}", source: "the names of the files", values: values, labeledLayout: renamingToLabel(field),
-      requiresConfirmation: field == FieldName.view || isFolder)
   }
 
-  private func candidate(column: String, at index: Int, patients: [String?]) -> Candidate? {
-    let values = FieldValues(values: listing.records.map { $0.rows.first.map { trimmed($0.cells[index]) } })
-    let isAlias = TableColumns.isAlias(column, for: FieldName.label)
-    guard values.canBeClassLabels(patients: patients, allowsManyNumericClasses: isAlias) else { return nil }
+  /// The readings of the table: a column of classes, a column of lists, or a column per label.
+  package var inTable: [Candidate] {
+    guard let table = listing.table else { return [] }
+    // A study file cannot say that a column `label` is something else.
+    if let index = TableColumns.index(of: FieldName.label, among: table.csv.columns) {
+      return candidates(index, of: table)
+    }
+    var decoded = table.csv
+    decoded.mergeOneHotColumns(mapping: layout.table?.columns ?? [:])
+    guard decoded.columns == table.csv.columns else {
+      return [Candidate(name: "a column per class", layout: layout, kind: .named)]
+    }
+    let policy = policyOfColumns(in: table)
+    let single = table.unusedColumns.filter { policy?.names.contains(table.csv.columns[$0]) != true }
+      .flatMap { candidates($0, of: table) }
+    let named = single.filter { $0.kind == .named }
+    // Beside a column that is called a label, the others are metadata. But a `diagnosis` may sum up several labels.
+    guard let policy, named.isEmpty || policy.names.count > 1 else { return named.isEmpty ? single : named }
     var labeled = layout
-    labeled.table?.columns[FieldName.label] = column
-    let name = "column \(quoted(column))"
-    return Candidate(name: name, source: "the \(name)", values: values, labeledLayout: labeled)
+    labeled.labelRule = .several(policy)
+    let name = "the column\(policy.names.count > 1 ? "s" : "") \(policy.names.map(quoted).shortList(maxCount: 5))"
+    let several = Candidate(name: name, layout: labeled, kind: named.isEmpty ? .unnamed : .named)
+    return [several] + (named.isEmpty ? single : named)
   }
 
-  /// Returns the layout in which a placeholder is renamed to `{label}`.
-  private func renamingToLabel(_ field: String) -> DatasetLayout {
+  private var patients: [String?] { listing.values(of: FieldName.patient).values }
+
+  /// Returns the cells of each image in a column.
+  private func cells(_ index: Int) -> [[String]] {
+    listing.records.map { $0.rows.map { trimmed($0.cells[index]) }.uniqued() }
+  }
+
+  /// Returns the readings of a column as classes, and as lists of labels.
+  private func candidates(_ index: Int, of table: MetadataTable) -> [Candidate] {
+    let name = table.csv.columns[index]
+    let cells = cells(index)
+    let values = FieldValues(values: cells.map(\.first))
+    let isOther = ColumnMeaning(name: name) != .unknown || ColumnMeaning.namesPatient(name)
+    let kind: Kind = TableColumns.isAlias(name, for: FieldName.label) ? .named : isOther ? .unlikely : .unnamed
+    let areSplits = ColumnMeaning.namesSplits(name) || cells.joined().allSatisfy { DatasetSplit(name: $0) != nil }
+    guard !areSplits else { return [] }
     var labeled = layout
-    labeled.images = layout.images.map { $0.renaming(field, to: FieldName.label) }
-    labeled.table?.columns[FieldName.label] = layout.table?.columns[field]
-    labeled.table?.columns[field] = nil
-    // If possible, masks keep the old name. They are then not joined on the label, and still match a relabeled image.
-    if layout.imageFields.contains(field), canPairMasks(without: field) { return labeled }
-    labeled.masks = layout.masks?.renaming(field, to: FieldName.label)
-    return labeled
+    labeled.table?.columns[FieldName.label] = name
+    var all: [Candidate] = []
+    if kind == .named
+      || values.canBeClassLabels(patients: patients, allowsManyNumericClasses: table.unusedColumns == [index])
+    {
+      all.append(Candidate(name: "column \(quoted(name)): \(values)", layout: labeled, kind: kind))
+    }
+    var policy = LabelPolicy()
+    let separators = LabelList.possibleSeparators(in: Set(cells.joined()))
+    if !separators.isEmpty { policy.separators = separators }
+    let lists = Set(cells).filter { $0.flatMap { LabelList.items(of: $0, separators: separators) }.count > 1 }
+    // A few images with two labels are more likely mistakes, which reading the column as classes reports.
+    guard 20 * cells.count(where: lists.contains) >= cells.count else { return all }
+    labeled.labelRule = .several(policy)
+    return all + [Candidate(name: "lists of labels in the column \(quoted(name))", layout: labeled, kind: kind)]
+  }
+
+  /// Returns the policy that names the columns which say yes or no, and states what each of their values means; `nil`
+  /// if none has enough images.
+  private func policyOfColumns(in table: MetadataTable) -> LabelPolicy? {
+    var policy = LabelPolicy()
+    var largest = 0
+    for index in table.unusedColumns {
+      let name = table.csv.columns[index]
+      guard MultiLabel.isFinding(column: name), !TableColumns.isAlias(name, for: FieldName.label) else { continue }
+      let counts = Dictionary(table.csv.rows.map { ($0.cells[index], 1) }, uniquingKeysWith: +)
+      let damaged = counts.filter { LabelPolicy().value(of: $0.key) == nil }.values.reduce(0, +)
+      let positives = Set(counts.keys.filter { policy.value(of: $0) == .positive }.map(trimmed))
+      guard !positives.isEmpty, Double(damaged) <= Self.maxDamagedFraction * Double(table.csv.rows.count) else {
+        continue
+      }
+      policy.names.append(name)
+      for cell in counts.keys { policy.values[LabelPolicy.key(of: cell)] = policy.value(of: cell) ?? .missing }
+      let count = cells(index).count { !positives.isDisjoint(with: $0) }
+      largest = max(largest, min(count, listing.records.count - count))
+    }
+    // CelebA has only 1 and -1. Without another value for no, that is the only reading with two classes.
+    if !policy.values.values.contains(.negative), policy.values["-1"] != nil { policy.values["-1"] = .negative }
+    // A single column that has just these two values is a column of classes.
+    let areClasses =
+      policy.names.count == 1 && policy.values.count == 2 && policy.values[""] == nil && table.unusedColumns.count == 1
+    // Beside an explicit no, a blank may also mean unknown. Reading warns of that until the user has decided.
+    if policy.values.contains(where: { $0 != "" && $1 == .negative }) { policy.values[""] = nil }
+    return largest >= MultiLabel.minPatientCount && !areClasses ? policy : nil
   }
 
   /// Whether the other placeholders that images and masks share have a unique combination of values for each image.
@@ -80,18 +158,12 @@ package struct LabelCandidates {
     return Set(keys).count == keys.count
   }
 
-  /// Returns the only candidate, unless it requires confirmation or an unreadable table might have the labels instead.
-  package func unambiguousChoice() -> (description: String, layout: DatasetLayout)? {
-    guard candidates.count == 1, let only = candidates.first, !only.requiresConfirmation else { return nil }
-    guard unreadableTableHints.isEmpty else { return nil }
-    return ("\(only.source): \(only.values.description)", only.labeledLayout)
-  }
-
   /// Returns an error that lists the candidates, each with the lines of a study file that select it.
   func error() -> DatasetError {
+    let candidates = inPaths + inTable
     let key = layout.pathFields.first { $0 != FieldName.split } ?? FieldName.id
     let advice =
-      isEmpty
+      candidates.isEmpty
       ? """
       No field looks like a label. Name a part of the path `{label}`, or add a CSV file that has the classes, \
       with `table: FILE` and `columns: {\(key): COLUMN, label: COLUMN}`.
@@ -99,9 +171,8 @@ package struct LabelCandidates {
       : "Each of these could be the class. To choose one, add the lines below it to `data` in the study file:"
     var details = listing.summaryLines + [advice]
     for candidate in candidates {
-      details.append("  \(candidate.name): \(candidate.values.description)")
-      let changedLines = candidate.labeledLayout.summaryLines.filter { !layout.summaryLines.contains($0) }
-      details += changedLines.map { "      \($0)" }
+      details.append("  \(candidate.name)")
+      details += candidate.layout.summaryLines.filter { !layout.summaryLines.contains($0) }.map { "      \($0)" }
     }
     if layout.masks != nil {
       details.append(
@@ -111,6 +182,6 @@ package struct LabelCandidates {
         """)
     }
     return DatasetError(layout.root, "the class is not clear: no field is `label`", hasNoLabels: true)
-      .adding(details: details + unreadableTableHints)
+      .adding(details: details + (layout.table == nil ? UnreadableTables.hints(in: layout.root) : []))
   }
 }

@@ -19,27 +19,31 @@ package enum LabelRule: Codable, Sendable, Equatable {
         """
         Divides labels that are numbers, such as probabilities, into two classes: `0.5` gives `below 0.5` and `from \
         0.5`.
-        """),
-      FieldDefinition(
-        "labels",
-        """
-        For images with [several labels](several-labels.md): `all`, or some of them, such as `[Edema, Mass]`. Each \
-        gets a binary experiment on the same split, with its own objects as masks.
-        """),
+        """)
     ] + LabelPolicy.fields
 
   init(_ fields: DocumentFields) throws {
-    if fields["labels"] == nil { try fields.reject(LabelPolicy.fields.names, "it needs `labels`") }
-    if fields["labels"] != nil {
-      try fields.reject(
-        ["label_threshold", "label_from_mask", "classes", "positive", "stamp", "counterexamples"],
-        "`labels` gives each label two classes of its own")
-      self = .several(try LabelPolicy(fields))
+    if let policy = try LabelPolicy(fields) {
+      self = .several(policy)
     } else if let threshold = try fields["label_threshold"]?.number(in: -1e30...1e30) {
       self = .threshold(threshold)
     } else {
       self = .name
     }
+  }
+
+  /// The fields of a study file that state a proposed rule, whose labels are in a list or else in columns.
+  package func yamlEntries(areListed: Bool) -> [YAMLEntry] {
+    guard let policy else { return [] }
+    let values = policy.values.sorted { ($0.value, $0.key) > ($1.value, $1.key) }
+    var entries = [YAMLEntry.field("labels", policy.names.isEmpty ? "all" : .list(policy.names.map(YAMLValue.text)))]
+    if areListed { entries.append(.field("label_separator", .text(policy.separators))) }
+    if !values.isEmpty {
+      entries.append(
+        .field("label_values", .mapping(values.map { (Int($0) == nil ? YAMLText.scalar($0) : $0, .text($1.rawValue)) }))
+      )
+    }
+    return entries
   }
 
   /// The policy of `several`; `nil` for other rules.

@@ -35,13 +35,20 @@ struct MaskJoin {
       guard let matching = masksByKey[key(image)] else { continue }
       try rejectManyToMany(images: imagesByKey[key(image), default: []], masks: matching)
       found.records[index].masks += matching.map(\.file.pixels).uniqued()
+      guard !layout.hasMasksOfLabels else {
+        let byLabel = Dictionary(grouping: matching) { $0[FieldName.label] ?? "" }
+        found.records[index].masksByLabel = byLabel.mapValues { $0.map(\.file.pixels) }
+        continue
+      }
       let agree = Self.copy(copiedFields, from: matching, to: &found.records[index])
       if !agree { conflicting.append(image.file.name) }
     }
     if found.records.allSatisfy(\.masks.isEmpty) { throw noMatchError(image: found.records[0]) }
 
-    found.notes.add(.remark, "Ignored masks that have no row in their table", files: maskNamesWithoutRow)
-    if let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) { found.notes.append("\(text)") }
+    found.notes.add(.unused, "Ignored masks that have no row in their table", files: maskNamesWithoutRow)
+    if !layout.hasMasksOfLabels, let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) {
+      found.notes.append("\(text)")
+    }
     found.notes.add(.omission, "Left out images whose masks have conflicting labels or metadata", files: conflicting)
     let omitted = Set(conflicting)
     found.records.removeAll { omitted.contains($0.file.name) }
@@ -99,7 +106,8 @@ struct MaskJoin {
     let patients = Set(masks.compactMap { $0.values[FieldName.patient] }).subtracting(patientsWithImages)
     let details = patients.isEmpty ? "" : " There are masks but no images for \(patients.count.counted("patient"))."
     return [
-      ManifestNote("Ignored masks that match no image: \(names.count), such as \(names: quoted(first)).\(details)")
+      ManifestNote(
+        "Ignored masks that match no image: \(names.count), such as \(names: quoted(first)).\(details)", kind: .unused)
     ]
   }
 }

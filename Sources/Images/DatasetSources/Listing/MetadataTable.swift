@@ -96,9 +96,8 @@ struct MetadataTable {
 
   /// Returns the line of a row and, if a field is given and has a column, that column.
   func location(of row: CSVTable.Row, field: String? = nil) -> String {
-    let line = "\(csv.file) line \(row.line)"
-    guard let field, let index = columns[field] else { return line }
-    return "\(line): column \(quoted(csv.columns[index]))"
+    guard let field, let index = columns[field] else { return row.location }
+    return "\(row.location): column \(quoted(csv.columns[index]))"
   }
 
   /// The indices of the columns that are not bound to a field, except those that were merged into `box` or `label`.
@@ -108,11 +107,12 @@ struct MetadataTable {
     let names = columns.mapValues { csv.columns[$0] }
     return ColumnNames(
       group: names[FieldName.group] ?? "group", site: names[FieldName.site] ?? "site",
-      view: names[FieldName.view] ?? "view", others: unusedColumns.map { csv.columns[$0] })
+      view: names[FieldName.view] ?? "view", label: names[FieldName.label], patient: names[FieldName.patient],
+      split: names[FieldName.split], others: unusedColumns.map { csv.columns[$0] })
   }
 
   /// The index of an unused column that probably contains patient IDs; `nil` if there is none.
-  var patientCandidate: Int? {
+  private var patientCandidate: Int? {
     let index = TableColumns.suggestion(for: FieldName.patient, among: csv.columns)
     return columns[FieldName.patient] == nil ? unusedColumns.first { $0 == index } : nil
   }

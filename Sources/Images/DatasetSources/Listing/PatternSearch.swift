@@ -143,7 +143,7 @@ struct PatternSearch {
     let files = found.records.map(\.file)
     guard files.contains(where: { PathWords($0.name).mentionsMask }) else { return [] }
     let paths = MaskFinder.masks(among: files, classes: classes).paths
-    found.notes.add(.remark, "Ignored files that seem to be masks, which `masks` does not match", files: paths.sorted())
+    found.notes.add(.unused, "Ignored files that seem to be masks, which `masks` does not match", files: paths.sorted())
     return paths
   }
 

@@ -6,8 +6,8 @@ struct TableJoin {
     /// Each image with its rows, of which it may have none.
     var images: [(record: ImageRecord, rows: [CSVTable.Row])] = []
 
-    /// The listed files that exist but cannot be read, each with the line of its row.
-    var unusable: [(file: UnusableFile, line: Int)] = []
+    /// The listed files that exist but cannot be read, each with the location of its row.
+    var unusable: [(file: UnusableFile, row: String)] = []
 
     var notes: [ManifestNote] = []
   }
@@ -19,15 +19,20 @@ struct TableJoin {
   /// Adds the fields of the rows to the images, and records the images without a row and the rows without an image.
   func apply(to found: inout FoundImages, finder: inout TableFileFinder) throws {
     let matches = table.listsFiles ? try matchByFile(found.records, finder: &finder) : matchByJoinKeys(found.records)
-    let matchedLines = Set(matches.images.flatMap { $0.rows.map(\.line) } + matches.unusable.map(\.line))
+    let matchedLines = Set(matches.images.flatMap { $0.rows.map(\.location) } + matches.unusable.map(\.row))
     guard !matchedLines.isEmpty else { throw noMatchError(image: found.records.first) }
     found.records = try matches.images.flatMap { try joining($0.rows, to: $0.record) }
     found.unusableFiles = matches.unusable.map(\.file)
     found.notes += matches.notes + notes(onSharedRowsOf: found.records)
 
     let unlisted = matches.images.filter { $0.rows.isEmpty && needsRow($0.record) }
-    found.notes.add(.omission, "Left out images that have no row in the table", files: unlisted.map(\.record.file.name))
-    try addMissingFiles(of: table.csv.rows.filter { !matchedLines.contains($0.line) }, to: &found)
+    found.notes.add(
+      .omission, "Left out images that have no row in the table", files: unlisted.map(\.record.file.name),
+      classes: unlisted.map(\.record.classes))
+    found.rowsWithoutImage = table.csv.rows.filter { !matchedLines.contains($0.location) }
+    found.missingFiles = try found.rowsWithoutImage.map {
+      try UnusableFile(table.name(of: $0), missingFileError(of: $0))
+    }
     let encoding = table.csv.encoding
     if encoding == .windows1252 {
       found.notes.append(ManifestNote("The table is not in UTF-8. It was read as \(encoding.rawValue)."))
@@ -52,7 +57,7 @@ struct TableJoin {
         if rowsByFile[file.pixels] == nil { tableRecords.append(ImageRecord(file: file)) }
         rowsByFile[file.pixels, default: []].append(row)
       } catch {
-        matches.unusable.append((try UnusableFile(cell, error), row.line))
+        matches.unusable.append((try UnusableFile(cell, error), row.location))
       }
     }
     // If patterns have found the DICOM series, their notes have already been added.
@@ -62,9 +67,11 @@ struct TableJoin {
     return matches
   }
 
-  /// Whether an image needs a row: if rows are joined on placeholders, or have a field that its path does not give.
+  /// Whether an image needs a row: if rows are joined on placeholders, or have labels or another field that
+  /// its path does not give.
   private func needsRow(_ record: ImageRecord) -> Bool {
-    !table.listsFiles || table.columns.keys.contains { $0 != FieldName.image && record.values[$0] == nil }
+    !table.listsFiles || layout.labelRule.readsLists
+      || table.columns.keys.contains { $0 != FieldName.image && record.values[$0] == nil }
   }
 
   /// Returns the record with the fields of its rows. A volume can have a row, and so a record, per slice.
@@ -110,15 +117,6 @@ struct TableJoin {
     }
   }
 
-  private func addMissingFiles(of rows: [CSVTable.Row], to found: inout FoundImages) throws {
-    guard let first = rows.first else { return }
-    found.missingFiles = try rows.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0)) }
-    let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
-    let example: SensitiveText = "\(names: quoted(table.name(of: first))) in line \(first.line)"
-    let text: SensitiveText = "Left out \(count) of the table, whose images are absent, such as \(example)."
-    found.notes.append(ManifestNote(text, kind: .missingImages))
-  }
-
   private func missingFileError(of row: CSVTable.Row) -> DatasetError {
     folder.missingFileError(table.name(of: row), location: table.location(of: row, field: FieldName.image))
   }
@@ -136,7 +134,7 @@ struct TableJoin {
   private func notes(onSharedRowsOf records: [ImageRecord]) -> [ManifestNote] {
     // If the patients are known, it is normal that a row describes all images of a patient.
     guard records.contains(where: { $0.values[FieldName.patient] == nil }) else { return [] }
-    let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].line }
+    let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].location }
     let shared = byLine.filter { $0.value.count > 1 }
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
     let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")

@@ -6,8 +6,15 @@ package struct TableSource: Codable, Sendable, Equatable {
   package enum File: Codable, Sendable, Equatable {
     case csv(String)
 
+    /// Several files, which `CSVTable.merging(_:)` makes one table.
+    case merged([String])
+
     /// The files `Info.cfg` below the dataset's root directory, in the ACDC cardiac MRI dataset.
     case acdcInfo
+
+    package init(_ paths: [String]) {
+      self = paths.count == 1 ? .csv(paths[0]) : .merged(paths)
+    }
   }
 
   package var file: File
@@ -23,10 +30,29 @@ package struct TableSource: Codable, Sendable, Equatable {
     self.columns = columns
   }
 
-  package var path: String? { if case .csv(let path) = file { path } else { nil } }
+  package var paths: [String] {
+    switch file {
+    case .csv(let path): [path]
+    case .merged(let paths): paths
+    case .acdcInfo: []
+    }
+  }
+
+  /// The path of the first file.
+  package var path: String? { paths.first }
+
+  package func mappingPaths(_ transform: (String) -> String) -> TableSource {
+    var source = self
+    if !paths.isEmpty { source.file = File(paths.map(transform)) }
+    return source
+  }
 
   func read(in folder: DatasetFolder) throws -> CSVTable {
-    guard case .csv(let path) = file else { return try ACDC.table(in: folder) }
+    guard let path else { return try ACDC.table(in: folder) }
+    return try paths.dropFirst().reduce(read(path)) { try $0.merging(read($1)) }
+  }
+
+  private func read(_ path: String) throws -> CSVTable {
     // A header has no image file name. If all columns are selected by number, it must also have a name such as `label`.
     let areNumbered = !columns.isEmpty && columns.values.allSatisfy { Int($0) != nil }
     return try CSVTable.read(path) { cells in

@@ -8,6 +8,9 @@ package struct ColumnDetector {
   /// is omitted if its column has the field's own name.
   package typealias Mapping = [String: String]
 
+  /// The maximum number of tables in a folder that are tried. A folder may have one per image.
+  package static let maxTableCount = 20
+
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
@@ -34,10 +37,11 @@ package struct ColumnDetector {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
-  /// Returns the layout of a table if the names in its header suffice, and its first image exists.
-  package static func layout(withWellKnownNamesIn path: String) -> DatasetLayout? {
+  /// Returns the layout of a table that lists images, without its labels and patients; `nil` for other files.
+  package static func layout(listingImagesIn path: String) -> DatasetLayout? {
     var detector = ColumnDetector(path: path)
-    return detector?.columnsFromHeader().map { .table(path, columns: $0) }
+    guard let columns = detector?.columns() else { return nil }
+    return .table(path, columns: columns.filter { FieldName.files.contains($0.key) })
   }
 
   /// Returns the inferred columns, which may lack the label; `nil` if no column lists images.
@@ -68,10 +72,12 @@ package struct ColumnDetector {
     return hasLabel ? TableColumns.suggestions(for: names, image: image) : nil
   }
 
-  /// Returns the columns if the image column is taken to be the one with the most references to images.
+  /// Returns the columns if the image column is taken to be one with many references to images.
   private mutating func columnsFromCells() -> Mapping? {
     let counts = firstRow.indices.map { sample(ofColumn: $0).count { cell in refersToFile(cell, kind: .image) } }
-    guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
+    guard let maxCount = counts.max(), maxCount > 0, let fullest = counts.firstIndex(of: maxCount) else { return nil }
+    let titles = zip(firstRow, counts).map { 3 * $1 >= maxCount ? $0 : "" }
+    let image = TableColumns.suggestion(for: FieldName.image, among: titles) ?? fullest
     let hasHeader = !CSVTable.containsImageName(firstRow) && !refersToFile(firstRow[image], kind: .image)
     if hasHeader { return addingMaskColumn(to: TableColumns.suggestions(for: firstRow, image: image)) }
     // Without a header, the label column is known only if it is the only other one.

@@ -4,9 +4,6 @@ import Foundation
 /// A table column whose cells occur at the same position in the paths of images, so that it can be the join key: for
 /// example, a column with `7` and `8` for `img_07.png` and `img_08.png`. Both sides are compared as normalized IDs.
 struct JoinColumn {
-  /// The maximum number of tables that are tried. A folder with more, such as one per image, is not searched.
-  static let maxTables = 20
-
   /// The average number of images per ID above which it is taken to be a patient's. A few repeats may be accidental.
   private static let maxImagesPerID = 1.5
 
@@ -23,20 +20,13 @@ struct JoinColumn {
 
   var matchedValues: [String] { matches.compactMap(\.self) }
 
-  /// Finds the column with the most matches in the paths, among tables that could have a label column.
-  static func find(for paths: [String], inTables files: [String]) -> JoinColumn? {
-    guard (1...maxTables).contains(files.count) else { return nil }
-    let parts = PathPart.all(in: paths)
-    let all = files.compactMap { try? CSVTable.read($0) }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
-    guard let best = strongest(of: all) else { return nil }
+  /// Finds the column of a table that has the most matches in the paths.
+  /// - Parameter parts: `PathPart.all(in: paths)`.
+  static func find(for paths: [String], parts: [PathPart], inTable file: String) -> JoinColumn? {
     // If the first row matches an image as well, the table has no header.
-    guard let table = try? CSVTable.read(best.table.file, isHeader: { _ in false }) else { return best }
-    return strongest(of: [best] + candidates(in: table, parts: parts, paths: paths))
-  }
-
-  /// Returns the candidate with the most matches whose table could have a label column. In a tie, the first wins.
-  private static func strongest(of candidates: [JoinColumn]) -> JoinColumn? {
-    candidates.sorted { $0.distinctMatchCount > $1.distinctMatchCount }.first { !$0.labelCandidates.isEmpty }
+    let tables = [true, false].compactMap { isHeader in try? CSVTable.read(file) { _ in isHeader } }
+    return tables.filter { $0.columns.count > 1 }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
+      .max { $0.distinctMatchCount < $1.distinctMatchCount }
   }
 
   /// Returns a candidate for each column and each of the `parts` of the paths that matches its cells.
@@ -64,20 +54,6 @@ struct JoinColumn {
     return isMentioned.contains(true) ? isMentioned : paths.map { _ in true }
   }
 
-  /// The names of the columns that could be the label of the joined images.
-  private var labelCandidates: [String] {
-    let matchedIDs = Set(matchedValues.map(TextNormalization.normalizedID))
-    let rows = table.rows.filter { matchedIDs.contains(Self.id(inCell: $0.cells[column])) }
-    // Rows that repeat a cell of the join column count once toward the size of a class.
-    let patients = rows.map { $0.cells[column] }
-    return table.namedColumns.filter { $0 != column }.compactMap { index in
-      let labels = FieldValues(values: rows.map { trimmed($0.cells[index]) })
-      let hasLabelName = TableColumns.isAlias(table.columns[index], for: FieldName.label)
-      return labels.canBeClassLabels(patients: patients, allowsManyNumericClasses: hasLabelName)
-        ? table.columns[index] : nil
-    }
-  }
-
   /// Whether the column identifies patients rather than single images.
   /// - Parameters:
   ///   - isInFolder: whether the matches are in the names of folders.
@@ -89,18 +65,11 @@ struct JoinColumn {
     return TableColumns.isAlias(name, for: FieldName.patient) || hasVolumes || imagesPerID > Self.maxImagesPerID
   }
 
-  /// Returns the table, joined on a field. It supplies the patient and the site unless they are in `pathFields`, and
-  /// the label if one column clearly is the class: the only other column, or the only one with a name such as `label`.
+  /// Returns the table, joined on a field. It supplies the site unless that is in `pathFields`.
   func tableSource(joinedOn field: String, pathFields: Set<String>) -> TableSource {
     var columns = [field: name]
-    let patient = TableColumns.suggestion(for: FieldName.patient, among: table.columns)
-    if let patient, patient != column, !pathFields.contains(FieldName.patient) {
-      columns[FieldName.patient] = table.columns[patient]
-    }
     let site = table.columns.firstIndex { PathKeywords.sites.contains($0.lowercased()) }
     if let site, site != column, !pathFields.contains(FieldName.site) { columns[FieldName.site] = table.columns[site] }
-    let labels = labelCandidates.filter { table.columns.count == 2 || TableColumns.isAlias($0, for: FieldName.label) }
-    if labels.count == 1 { columns[FieldName.label] = labels[0] }
     return TableSource(.csv(table.file), columns: columns)
   }
 }

@@ -1,27 +1,24 @@
 import Foundation
 
-/// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
-package struct PatternProposal {
-  package fileprivate(set) var layout: DatasetLayout
-
-  /// Whether a path field or a table column was clearly identified as the class label.
-  package let hasClearLabel: Bool
-
-  /// Whether the paths have a level of folders that could be mistaken for the classes, such as patients.
-  package let hasAmbiguousFolders: Bool
-}
-
-/// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
+/// Derives patterns from a sample of images, and from the table column that matches their paths, if there is one.
 /// For example, `cat/7.png` and `masks/7.png` give the patterns `{label}/{id}.png` and `masks/{id}.png`.
 ///
 /// A template is a pattern with unnamed placeholders (fields). The template of the masks begins with the fields of the
 /// images, so that an index means the same field in both templates.
 package struct PatternProposer {
-  /// Where the class of an image comes from.
-  private enum LabelSource {
-    case tableColumn
-    case classFolder(field: Int)
-    case undecided(candidates: [Int])
+  /// The fields of the paths that may be the label, and so get a name.
+  package enum Naming {
+    /// None: a table or annotations have the labels.
+    case nothing
+
+    /// The folders that look like classes become `{label}`.
+    case classFolder
+
+    /// The first field that only the masks have becomes `{label}`.
+    case labelOfMasks
+
+    /// All fields that can be the class become `{field1}`, `{field2}` and so on.
+    case candidates
   }
 
   /// The index of the field that has the values of `joinColumn`. It is always the first field of the template.
@@ -34,16 +31,22 @@ package struct PatternProposer {
   private let template: PathTemplate
   private let joinColumn: JoinColumn?
 
-  /// Fails if the folder has too few images.
-  package init?(folder: String) {
-    let url = URL(fileURLWithPath: folder)
-    guard let files = try? FileTree(below: url, skipsUnreadable: true).visibleFiles,
-      let sample = FolderSample(files, in: url)
-    else { return nil }
+  /// Returns a proposer for the images alone, and then one for each table that can be joined to them; none if the
+  /// folder has too few images.
+  /// - Parameter files: the paths below the folder.
+  package static func all(in folder: String, files: [String], tables: [String]) -> [PatternProposer] {
+    guard let sample = FolderSample(files, in: URL(fileURLWithPath: folder)) else { return [] }
+    let paths = sample.images.map(\.file.globPath)
+    let parts = tables.isEmpty ? [] : PathPart.all(in: paths)
+    let joined = tables.compactMap { JoinColumn.find(for: paths, parts: parts, inTable: $0) }
+      .map { PatternProposer(sample, in: folder, tables: tables, column: $0) }
+    return [PatternProposer(sample, in: folder, tables: tables, column: nil)] + joined.filter { $0.joinColumn != nil }
+  }
+
+  private init(_ sample: FolderSample, in folder: String, tables: [String], column: JoinColumn?) {
     root = folder
-    tables = files.filter(ColumnDetector.isTable).map { "\(folder)/\($0)" }
+    self.tables = tables
     unpairedMasks = sample.unpairedMasks
-    let column = JoinColumn.find(for: sample.images.map(\.file.globPath), inTables: tables)
     // Images that the table does not list, such as unlabeled test images, would only make the pattern less specific.
     images = column.map { zip(sample.images, $0.matches).filter { $1 != nil }.map(\.0) } ?? sample.images
     let knownFields = column.map { [PathTemplate.Field(values: $0.matchedValues)] } ?? []
@@ -52,39 +55,48 @@ package struct PatternProposer {
     joinColumn = template.parts.contains(.field(Self.joinField)) ? column : nil
   }
 
-  /// The proposed layout. Pairing masks by a table takes precedence over pairing by names, which may match by chance.
-  package var proposal: PatternProposal { maskTableProposal() ?? maskPatternProposal() }
+  /// Returns the patterns. Pairing masks by a table takes precedence over pairing by names, which may match by chance.
+  package func layout(naming: Naming) -> DatasetLayout {
+    layoutWithMaskTable(naming) ?? layoutWithMaskPattern(naming)
+  }
 
-  /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
-  private func maskTableProposal() -> PatternProposal? {
+  /// Whether the paths have a level of folders that could be mistaken for the classes, such as patients or masks.
+  package var hasAmbiguousFolders: Bool {
+    let roles = fieldRoles(hasMasks: images.contains { !$0.maskPaths.isEmpty })
+    let masks = MaskTemplate(images.map(\.maskPaths), images: template, patients: roles.patient?.values)
+    return roles.hasAmbiguousFolders || masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
+  }
+
+  /// Returns a layout in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
+  private func layoutWithMaskTable(_ naming: Naming) -> DatasetLayout? {
     // Pairing by file name is considered to have failed if more than a third of the masks are left over.
     let maskCount = unpairedMasks.count + images.flatMap(\.maskPaths).count
     guard let joinColumn, unpairedMasks.count > maskCount / 3 else { return nil }
     let folders = Set(unpairedMasks.map(\.parentFolder))
     guard folders.count == 1, let folder = folders.first, !folder.isEmpty else { return nil }
-    var result = makeProposal(masksOfImages: [])
-    let columnsByField = result.layout.table?.columns ?? [:]
-    guard let field = result.layout.imageFields.first(where: { columnsByField[$0] == joinColumn.name }),
+    var result = makeLayout(naming, masksOfImages: [])
+    let columnsByField = result.table?.columns ?? [:]
+    guard let field = result.imageFields.first(where: { columnsByField[$0] == joinColumn.name }),
       let table = TableSource.find(among: tables, field: field, values: joinColumn.matchedValues, masks: unpairedMasks)
     else { return nil }
     let fileName: [WildcardPattern.Part] = [.field(FieldName.mask), .literal("."), .anything]
-    result.layout.masks = WildcardPattern(parts: [.literal(folder + "/")] + fileName)
-    result.layout.maskTable = table
+    result.masks = WildcardPattern(parts: [.literal(folder + "/")] + fileName)
+    result.maskTable = table
     return result
   }
 
-  /// Returns a proposal in which masks, if there are any, are paired with the images by their paths.
-  private func maskPatternProposal() -> PatternProposal {
-    var result = makeProposal(masksOfImages: images.map(\.maskPaths))
+  /// Returns a layout in which masks, if there are any, are paired with the images by their paths.
+  private func layoutWithMaskPattern(_ naming: Naming) -> DatasetLayout {
+    var result = makeLayout(naming, masksOfImages: images.map(\.maskPaths))
     // DICOM segmentations that the image patterns match name their images by UID, and need no pattern.
     let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.file.segmentations.count }
-    let matchImagePatterns = result.layout.images.firstMatches(in: images.flatMap(\.maskPaths)).allSatisfy { $0 != nil }
-    if areSegmentations, matchImagePatterns { result.layout.masks = nil }
+    let matchImagePatterns = result.images.firstMatches(in: images.flatMap(\.maskPaths)).allSatisfy { $0 != nil }
+    if areSegmentations, matchImagePatterns { result.masks = nil }
     return result
   }
 
   /// Names the fields of the templates, which turns them into patterns. Fields that get no name become `*`.
-  private func makeProposal(masksOfImages: [[String]]) -> PatternProposal {
+  private func makeLayout(_ naming: Naming, masksOfImages: [[String]]) -> DatasetLayout {
     let roles = fieldRoles(hasMasks: !masksOfImages.joined().isEmpty)
     let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
     var names = roles.roleByFieldIndex
@@ -92,17 +104,14 @@ package struct PatternProposer {
     if let joinColumn, let joinName = names[Self.joinField] {
       table = joinColumn.tableSource(joinedOn: joinName, pathFields: Set(names.values))
     }
-    var hasClearLabel = true
-    switch labelSource(table: table, roles: roles, masks: masks) {
-    case .tableColumn: break
-    case .classFolder(let field):
-      names[field] = FieldName.label
-      // If folders are the classes, the table is probably unrelated to them.
-      table = nil
-    case .undecided(let candidates):
-      // The user can choose among `field1`, `field2`, ...
-      hasClearLabel = false
-      for (field, number) in zip(candidates, 1...) {
+    switch naming {
+    case .nothing: break
+    case .classFolder:
+      // If the masks have class folders of their own, as in `masks/benign/7.png`, either could be the label.
+      if let field = roles.classFolder, masks?.hasClassFolders != true { names[field] = FieldName.label }
+    case .labelOfMasks: names[template.fields.count] = FieldName.label
+    case .candidates:
+      for (field, number) in zip(roles.classCandidates + (masks?.classCandidates ?? []), 1...) {
         names[field] = "field\(number)"
       }
     }
@@ -111,10 +120,7 @@ package struct PatternProposer {
     var layout = DatasetLayout(
       root: root, images: [template.pattern(names: names)], masks: masks?.paths.pattern(names: names))
     layout.table = table
-    // If there are masks, and any field could be the class, the folders of images and masks must not be taken for it.
-    let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
-    return PatternProposal(
-      layout: layout, hasClearLabel: hasClearLabel, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
+    return layout
   }
 
   /// Returns the fields that are the patient, the split and so on. The join column decides the role of its own field.
@@ -127,13 +133,6 @@ package struct PatternProposer {
       assignedRoles[isPatient ? FieldName.patient : FieldName.id] = Self.joinField
     }
     return FieldRoles(template.fields, known: assignedRoles, hasVolumes: hasVolumes, hasMasks: hasMasks)
-  }
-
-  private func labelSource(table: TableSource?, roles: FieldRoles, masks: MaskTemplate?) -> LabelSource {
-    if table?.columns[FieldName.label] != nil { return .tableColumn }
-    // If the masks have class folders of their own, as in `masks/benign/7.png`, either could be the label.
-    if let field = roles.classFolder, masks?.hasClassFolders != true { return .classFolder(field: field) }
-    return .undecided(candidates: roles.classCandidates + (masks?.classCandidates ?? []))
   }
 
   /// Gives the unnamed fields that occur in the paths of both images and masks the names `id`, `id2`, ...

@@ -33,14 +33,15 @@ final class DatasetChecks {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
-      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites,
+      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkFoldCount, checkSites,
       checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
       checkUnusedSplits, checkSpreadsheetDamage,
     ]
     for check in checks {
       check()
     }
-    return warnings + related.warnings + manifest.notes.map { DatasetWarning($0.message) }
+    return warnings + related.warnings
+      + manifest.notes.map { DatasetWarning($0.message, canOverturnConclusion: $0.kind == .warning) }
   }
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.

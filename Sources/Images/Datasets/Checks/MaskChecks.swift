@@ -52,7 +52,7 @@ extension DatasetChecks {
     let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
     warn(
       isSerious: true,
-      "Masks cover \(String(format: "%.1f", 100 * mean)) % of the images.",
+      "Masks cover \(String(format: "%.1f", 100 * mean)) % of an image on average.",
       details: """
         If they mark what models should ignore, such \
         as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only there.

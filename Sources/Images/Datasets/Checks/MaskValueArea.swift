@@ -44,9 +44,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
 extension DatasetChecks {
   /// Says which mask values and labels commonly mean something else than what became of them.
   func checkInferenceSettings() {
-    for remark in RawLabel.warnings(among: manifest.rawLabels) {
-      warn("\(remark)")
-    }
+    for remark in RawLabel.warnings(among: manifest.rawLabels) { warn(isSerious: settings.classes == nil, "\(remark)") }
     let values = images.masks.presentValues
     let counts = images.masks.counts
     guard settings.maskValues.configuredValues.isEmpty, settings.maskValues.labels.isEmpty,

@@ -56,21 +56,6 @@ extension DatasetChecks {
       "a duplicate in another split, such as \(examples[0]) and \(examples[1]): the splits are not independent.")
   }
 
-  /// Looks for images that occur in two classes.
-  func checkLabels() {
-    let pairs = zip(samples, related.originals).compactMap { sample, original in
-      original.map { (sample, samples[$0]) }
-    }.filter { $0.classIndex != $1.classIndex && !$0.isNeighbor(of: $1) }
-    guard let (second, first) = pairs.first else { return }
-
-    func description(_ sample: Sample) -> SensitiveText {
-      "\(names: sample.name) (\(summary.classes[sample.classIndex]))"
-    }
-
-    let examples: SensitiveText = "\(description(second)) and \(description(first))"
-    warn(pairs.count, "image is", "images are", "also in another class, such as \(examples).")
-  }
-
   func checkPatients() {
     let isNamed = samples.contains(where: \.patient.isNamed)
     // In a cross-validation, all images are tested.
@@ -81,16 +66,6 @@ extension DatasetChecks {
       let noun = isNamed ? "patients" : "images"
       let count = isNamed ? fewest.counted("patient") : "\(fewest)"
       warn("Few \(noun) in \(split.rawValue): \(count) of \(className(fewest, in: counts)).")
-    }
-    // This column is not used without being asked for, since it can also name something else.
-    if let column = manifest.suspectedPatientColumn {
-      warn(
-        isSerious: true, samples.count { !$0.patient.isNamed }, "image has", "images have",
-        "no patient: each file counts as a separate patient, so images of one person may be in several splits.",
-        details: """
-          Is the column \(quoted(column)) the patient? \
-          Then set `columns: {patient: \(YAMLText.scalar(column))}`.
-          """)
     }
     // Images of a patient resemble each other, so that many images of few patients say little about others.
     let test = isDivided ? samples.filter { $0.split == .test } : samples
@@ -107,15 +82,14 @@ extension DatasetChecks {
 
   /// Warns if a field of the paths seems to be the patient, the study file does not say so, and splits divide it.
   func checkPatientFields() {
-    let entries = manifest.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    guard settings.patients == .unstated, settings.source.layout != nil, !entries.contains(where: \.patient.isNamed),
-      let finder = PatientFinder(entries)
+    let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
+    guard settings.patients == .unstated, settings.source.layout != nil, !entries.contains(where: \.patient.isNamed)
     else { return }
-    let byFile = Dictionary(samples.map { ($0.fileName, $0) }) { first, _ in first }
-    // Files that were left out are in no split.
-    let parts = entries.map { entry in byFile[entry.name].map { $0.fold ?? $0.split?.index ?? 0 } }
-    let count = finder.dividedCount(parts)
-    guard count > 0 else { return }
+    let parts = parts(of: entries)
+    guard let finder = PatientFinder.all(in: entries).first(where: { $0.identifier.dividedCount(parts) > 0 }) else {
+      return
+    }
+    let count = finder.identifier.dividedCount(parts)
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
     let gap: SensitiveText =
       "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
@@ -128,6 +102,12 @@ extension DatasetChecks {
       \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, set `patients: none`.
       """, details: finder.unmatchedCount > 0 ? gap : nil,
       testSetBias: "test images seem to show patients that models were trained on")
+  }
+
+  /// Returns the number of the fold or split of each entry.
+  private func parts(of entries: [ManifestEntry]) -> [Int?] {
+    let byFile = Dictionary(samples.map { ($0.fileName, $0.part) }) { first, _ in first }
+    return entries.map { byFile[$0.name] }
   }
 
   /// Returns the number of patients of each class.

@@ -6,11 +6,11 @@ import Images
 extension DatasetChecks {
   /// Warns of all that divides the images, if these are divided at random instead.
   func checkUnusedSplits() {
-    guard manifest.randomSplits.contains(.training), settings.folds?.areGiven != true else { return }
+    guard manifest.randomSplits.contains(.training), settings.folds?.areGiven != true, settings.splitFiles == nil else {
+      return
+    }
     guard manifest.randomSplits.contains(.test) else { return checkValidationFolds() }
-    checkTestLists()
     checkOwnColumns()
-    checkOtherTables()
   }
 
   private func checkValidationFolds() {
@@ -21,25 +21,11 @@ extension DatasetChecks {
     }
   }
 
-  /// Pascal VOC and NIH list their test images in a text file.
-  private func checkTestLists() {
-    let root = settings.source.layout?.root
-    let folders = [
-      root, manifest.entries.first?.pixels.files.first?.deletingLastPathComponent().deletingLastPathComponent().path,
-    ].compactMap(\.self)
-    for list in ["ImageSets/Main/test.txt", "test_list.txt", "test.txt"]
-    where folders.contains(where: { $0.hasPrefix(root ?? "") && PathKind(of: "\($0)/\(list)") != nil }) {
-      warn(
-        isSerious: true, "The test set of `\(list)` is not used, and images are split at random.",
-        details: "To compare with published results, list the images in a table with a column `split`.")
-    }
-  }
-
   private func checkOwnColumns() {
     for (index, name) in manifest.columnNames.others.enumerated() {
       let cells = Set(samples.compactMap { $0.cells.dropFirst(index).first })
       let values = Set(cells.compactMap(TextNormalization.normalizedValue))
-      let areSplits = values.allSatisfy { $0.contains(where: \.isLetter) && DatasetSplit(name: $0) != nil }
+      let areSplits = DatasetSplit.areNames(values)
       guard values.count > 1, areSplits || ColumnMeaning.namesSplits(name) else { continue }
       let fix =
         if areSplits {
@@ -52,25 +38,6 @@ extension DatasetChecks {
       warn(
         isSerious: true, "The column \(quoted(name)) is not used, and images are split at random. To use it, \(fix).",
         details: "If it keeps the images of a patient together, the results are too good without it.")
-    }
-  }
-
-  /// Warns of the splits and patients in the tables beside that of the dataset.
-  private func checkOtherTables() {
-    guard let path = settings.source.layout?.table?.path else { return }
-    let hasPatients = manifest.entries.contains(where: \.patient.isNamed)
-    for table in SiblingTable.all(beside: path, of: manifest.entries) {
-      let name = quoted(table.name)
-      if table.isOtherSplit {
-        warn(
-          isSerious: true, "The internal test set is drawn at random, and is not that of \(name).",
-          details: "To compare with published results, give that table to `heatsweep test`.")
-      }
-      for column in [table.splitColumn, hasPatients ? nil : table.patientColumn].compactMap(\.self) {
-        warn(
-          isSerious: true, "The column \(quoted(column)) of \(name) is not used, and images are split at random.",
-          details: "If it keeps the images of a patient together, the results are too good. Join the two tables.")
-      }
     }
   }
 

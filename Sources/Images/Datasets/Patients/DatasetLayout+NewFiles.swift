@@ -10,17 +10,16 @@ extension DatasetLayout {
 
   /// Returns the same layout in another folder, with tables of the same names there.
   func moved(to folder: String) -> DatasetLayout {
-    func moved(_ table: TableSource) -> TableSource {
-      guard case .csv(let path) = table.file else { return table }
+    func moved(_ path: String) -> String {
       let isInside = path.hasPrefix(root + "/")
       let name = isInside ? String(path.dropFirst(root.count + 1)) : NSString(string: path).lastPathComponent
-      return TableSource(.csv(folder.isEmpty ? name : "\(folder)/\(name)"), columns: table.columns)
+      return folder.isEmpty ? name : "\(folder)/\(name)"
     }
 
     var layout = self
     layout.root = folder
-    layout.table = table.map(moved)
-    layout.maskTable = maskTable.map(moved)
+    layout.table = table?.mappingPaths(moved)
+    layout.maskTable = maskTable?.mappingPaths(moved)
     return layout
   }
 

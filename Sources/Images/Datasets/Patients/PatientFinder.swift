@@ -15,6 +15,9 @@ package struct PatientFinder: Sendable {
     /// Its images look alike, but its values are words of any length, which may also be breeds or places.
     case similarKinds
 
+    /// Each value has so few images that keeping them together costs nothing, whatever it means.
+    case smallGroups
+
     case counter
     case similarity
     case word
@@ -30,7 +33,7 @@ package struct PatientFinder: Sendable {
   private(set) var patients: [String?]
 
   /// The fraction of images that must share their patient with another image of their class.
-  private static let minSharedFraction = 0.2
+  private static let minSharedFraction = 0.05
 
   /// Fewer values, such as `part1` and `part2`, usually mean something else.
   private static let minPatients = 5
@@ -41,19 +44,24 @@ package struct PatientFinder: Sendable {
   /// The number of standard deviations by which images of a patient must be more alike than random ones.
   private static let minScore = 5.0
 
-  /// Fails if no field seems to be the patient.
-  package init?(_ entries: [ManifestEntry]) {
+  /// Returns a finder for each field that seems to be the patient, the outermost first.
+  static func all(in entries: [ManifestEntry]) -> [PatientFinder] {
+    candidates(in: entries).map { PatientFinder(entries, startingWith: $0) }.uniqued(by: \.patients.firstIndices)
+  }
+
+  /// Adds patterns for the paths that the first field does not match.
+  private init(_ entries: [ManifestEntry], startingWith first: (PathField, Evidence)) {
     patients = entries.map { _ in nil }
     while patterns.count < 3 {
       let indices = entries.indices.filter { patients[$0] == nil }
-      guard let (field, evidence) = Self.bestField(in: indices.map { entries[$0] }) else { break }
+      let next = patterns.isEmpty ? first : Self.candidates(in: indices.map { entries[$0] }).first
+      guard let (field, evidence) = next else { break }
       patterns.append(field.pattern)
       self.evidence = min(self.evidence, evidence)
       for (index, value) in zip(indices, field.values) {
         patients[index] = value
       }
     }
-    if patterns.isEmpty { return nil }
   }
 
   /// A description of the finding, such as ``38 values such as `ALWI`, whose images look alike``.
@@ -62,6 +70,7 @@ package struct PatientFinder: Sendable {
     let reason =
       switch evidence {
       case .similarKinds, .similarity: "whose images look alike"
+      case .smallGroups: "of which some have several images"
       case .counter: "whose images are numbered from the start"
       case .word: "which the paths call patients or series"
       }
@@ -71,32 +80,29 @@ package struct PatientFinder: Sendable {
   /// The number of images that no pattern matches.
   var unmatchedCount: Int { patients.count { $0 == nil } }
 
-  /// Returns the number of patients whose images are in several splits.
-  /// - Parameter splits: a number for the split or fold of each image; `nil` to ignore the image.
-  func dividedCount(_ splits: [Int?]) -> Int {
-    let byPatient = Dictionary(grouping: zip(patients, splits), by: \.0).filter { $0.key != nil }
-    return byPatient.values.count { Set($0.compactMap(\.1)).count > 1 }
-  }
+  var identifier: Identifier { Identifier(name: "", cells: patients.map { $0 ?? "" }) }
 
-  /// Returns the first field that a word announces, or else the first one that passes the tests.
-  private static func bestField(in entries: [ManifestEntry]) -> (PathField, Evidence)? {
+  /// Returns the outermost field that a word such as `patient` names, or else all that pass the tests.
+  private static func candidates(in entries: [ManifestEntry]) -> [(PathField, Evidence)] {
     let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
     for (index, field) in fields.enumerated() where field.isAnnounced {
       // A number such as that of `video1` may start again for each value of an earlier field.
       if fields[..<index].allSatisfy({ $0.distinctValues.count <= field.distinctValues.count }) {
-        return (field, .word)
+        return [(field, .word)]
       }
     }
-    for field in fields where field.distinctValues.count >= minPatients && !field.hasOtherMeaning {
+    return fields.filter { $0.distinctValues.count >= minPatients && !$0.hasOtherMeaning }.compactMap { field in
       let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
         .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
       let matchedCount = field.values.count { $0 != nil }
       // A value that a third of the images have is a prefix such as `IMG`.
-      guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { continue }
+      guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
       if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
-      if field.hasIdentifiers, areCounted(groups) { return (field, .counter) }
+      guard field.hasIdentifiers else { return nil }
+      if areCounted(groups) { return (field, .counter) }
+      let areSmall = 2 * groups.count >= matchedCount && groups.count { $0.count > 1 } >= minPatients
+      return areSmall ? (field, .smallGroups) : nil
     }
-    return nil
   }
 
   /// Whether values recur within the classes, and say more than the class, split, site, view or group does.

@@ -51,6 +51,7 @@ package struct Preprocessing: Codable, Sendable, Equatable {
     preprocessing.settings.source = settings.source.withoutPaths
     preprocessing.settings.maskFolder = nil
     preprocessing.settings.annotations = nil
+    preprocessing.settings.splitFiles = nil
     preprocessing.settings.counterexampleFolder = nil
     return preprocessing
   }
@@ -87,7 +88,10 @@ extension DatasetSource {
   /// The source with only what new images need: patterns, and the names of tables, columns and arrays.
   fileprivate var withoutPaths: DatasetSource {
     switch self {
-    case .arrays: return .files(.folder(""))
+    case .arrays(let files):
+      var layout = DatasetLayout.folder("")
+      layout.labelRule = files.labelPolicy.map(LabelRule.several) ?? .name
+      return .files(layout)
     case .archive(_, let names): return .archive(path: "", names: names)
     case .files(let layout):
       var portable = layout.withoutExplicitMasks.moved(to: "")

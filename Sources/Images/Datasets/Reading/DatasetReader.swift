@@ -130,6 +130,9 @@ extension DatasetReader {
     var images = try images(of: entries, in: stack, hash: hash, format)
     guard isOfAllLabels, target == nil, let sample = images.samples.first else { return images }
     for label in mask?.labels ?? [] {
+      guard !stack.isVolume else {
+        throw DatasetError(first.location, "a volume cannot have a mask per label; use one for all")
+      }
       first.mask = mask?.selecting(label)
       var masked = stack
       try masked.readMask(of: first, settings)

@@ -174,9 +174,9 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     unusableFiles += manifest.unusableFiles
     switch purpose {
-    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .interpretedLabels)
+    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .warning)
     case .prediction:
-      omissions += manifest.notes(ofKinds: .omission)
+      omissions += manifest.notes(ofKinds: .omission, .warning)
       omissions += manifest.notes(ofKinds: .recognizedMasks)
       unusableFiles += manifest.missingFiles
     }

@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Images
 
 /// The folds of a cross-validation that a column of the dataset defines.
 struct ColumnFolds {
@@ -19,6 +20,10 @@ struct ColumnFolds {
     let cells = images.compactMap { $0.cells.dropFirst(column).first.flatMap(TextNormalization.normalizedValue) }
     guard cells.count == images.count else {
       throw error("\(quoted(name)) is empty for \((images.count - cells.count).counted("image"))")
+    }
+    guard !DatasetSplit.areNames(cells) else {
+      let fix = "Replace `split` by `split: \(YAMLText.scalar(name))` in `columns`"
+      throw DatasetError(location, "`split.folds`: the values of \(quoted(name)) are splits, and not folds. \(fix)")
     }
     let values = ClassName.sorted(Set(cells))
     guard (SplitFractions.minFolds...Folds.maxCount).contains(values.count) else {

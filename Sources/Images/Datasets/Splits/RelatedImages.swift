@@ -3,14 +3,16 @@ import Documents
 import Images
 import PixelProcessing
 
-/// Images of a dataset that are not independent: copies, neighboring frames, and DICOM files of one patient.
+/// Images of a dataset that are not independent: copies, neighboring frames, and files of one patient.
 struct RelatedImages {
   /// The index of the first sample that each sample duplicates; `nil` if there is none.
   private(set) var originals: [Int?]
 
-  /// The identifier of the patient in each sample's DICOM file; empty if the files do not group the samples.
-  /// Identifiers must not be displayed.
-  private let identifiers: [String?]
+  /// The columns and DICOM attributes that may identify patients. Their values must not be displayed.
+  private let identifiers: [Identifier]
+
+  /// The names of those that group the samples. None does if the study file names the patients.
+  private(set) var patientSources: [String] = []
 
   /// The index of the first sample to which each sample is related, directly or through others.
   private(set) var groups: [Int]
@@ -21,7 +23,8 @@ struct RelatedImages {
   /// A warning if groups are in several splits.
   private(set) var warnings: [DatasetWarning] = []
 
-  init(_ samples: [Sample], settings: DatasetSettings, pixels: StoredPixels) {
+  /// - Parameter columns: the columns that may identify patients, with a value per sample.
+  init(_ samples: [Sample], columns: [Identifier], settings: DatasetSettings, pixels: StoredPixels) {
     let finder = SimilarImageFinder(pixels: pixels, samples: samples)
     let rotatedPairs = finder.rotatedPairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
@@ -36,23 +39,32 @@ struct RelatedImages {
       originals[second] = first
     }
     self.originals = originals
-    let usesHeaders = settings.patients == .unstated
-    identifiers = usesHeaders && !samples.contains(where: \.patient.isNamed) ? Self.identifiers(of: samples) : []
-    let firstsByIdentifier: [Int?] = zip(identifiers, identifiers.firstIndices).map { $0 == nil ? nil : $1 }
-    let relatives: [[Int?]] = [samples.patientNumbers, firstsByIdentifier, originals]
-    let pairs = relatives.flatMap { $0.enumerated().map { index, relative in (index, relative ?? index) } }
-    groups = connectedComponents(count: samples.count, pairs: pairs + similarPairs)
+    let areUnnamed = settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
+    identifiers =
+      (areUnnamed ? Self.identifiers(of: samples) : []) + columns.filter(\.repeats)
+    func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
+    var ofPatients = pairs(samples.patientNumbers)
+    for identifier in identifiers where areUnnamed {
+      let joined =
+        ofPatients + pairs(zip(identifier.values, identifier.values.firstIndices).map { $0 == nil ? nil : $1 })
+      // Two unrelated columns would chain nearly all images together.
+      let components = connectedComponents(count: samples.count, pairs: joined).map(String.init)
+      guard patientSources.isEmpty || Identifier(name: "", cells: components).repeatsLikePatients,
+        settings.folds != .sites || identifier.dividedCount(samples.map(\.site)) == 0
+      else { continue }
+      ofPatients = joined
+      patientSources.append(identifier.name)
+    }
+    groups = connectedComponents(count: samples.count, pairs: ofPatients + pairs(originals) + similarPairs)
   }
 
   /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all
   /// have the same patient, or none.
-  private static func identifiers(of samples: [Sample]) -> [String?] {
-    for identifier in [\FileOrigin.patient, \.study] {
-      let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }
-      let count = Set(keys.compactMap(\.self)).count
-      if count > 1, count < keys.count(where: { $0 != nil }) { return keys }
+  private static func identifiers(of samples: [Sample]) -> [Identifier] {
+    let all = [\FileOrigin.patient, \.study].map { attribute in
+      Identifier(name: "the DICOM files", cells: samples.map { $0.file.stack.origin[keyPath: attribute] })
     }
-    return []
+    return Array(all.filter { $0.count > 1 && $0.repeats }.prefix(1))
   }
 
   /// The pairs of similar images, unless they connect most images of a class: then similarity tells nothing.
@@ -74,19 +86,14 @@ struct RelatedImages {
     guard !samples.contains(where: \.patient.isNamed) else { return }
     let sizes = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let patients = zip(samples, groups).map { sample, group -> Patient in
-      sizes[group] == 1 && identifiers.isEmpty ? sample.patient : .related(samples[group].name)
+      sizes[group] == 1 && patientSources.isEmpty ? sample.patient : .related(samples[group].name)
     }
-    for (classIndex, name) in classes.enumerated() {
+    for classIndex in classes.indices {
       let unassigned = samples.indices.filter { samples[$0].split == nil && samples[$0].classIndex == classIndex }
       let count = Set(unassigned.map { patients[$0] }).count
       guard !unassigned.isEmpty, count < splitCount else { continue }
-      // Without names, copies in several splits are reported as such.
-      guard !identifiers.isEmpty else { return }
-      warn(
-        """
-        By the DICOM files, the images of \(name) show only \(count.counted("patient")), too few to keep each in one \
-        split. Models are tested on patients that they were trained on: accuracy on new ones is unknown.
-        """)
+      // Patients and copies that end up in several splits get a warning.
+      patientSources = []
       return
     }
     for (index, patient) in patients.enumerated() {
@@ -128,34 +135,37 @@ struct RelatedImages {
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
-    guard !identifiers.isEmpty, samples.contains(where: \.patient.isNamed) else {
-      let copyCount = zip(samples, originals).count { sample, original in
-        original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
+    for identifier in identifiers {
+      let dividedCount = identifier.dividedCount(samples.map(\.part))
+      let unknownCount = identifier.values.count { $0 == nil }
+      if dividedCount > 0 {
+        warn(
+          """
+          \(dividedCount) of \(identifier.count) patients are in several splits, by \(identifier.name): models are \
+          tested on patients that they were trained on, and accuracy on new ones may be far lower.
+          """)
+      } else if unknownCount > 0, isRandom {
+        let text = "Images without a patient in \(identifier.name) count as separate patients: \(unknownCount)."
+        warnings.append(DatasetWarning("\(text)", canOverturnConclusion: true))
       }
-      guard isRandom, Double(copyCount) > Self.minCopies * Double(samples.count) else { return }
-      // Another check reports copies in several splits.
-      guard dividedPairs(among: samples).isEmpty else { return }
-      grouping =
-        copyCount == 1
-        ? "1 image is a duplicate or near-duplicate. It is in the same split as its original."
-        : "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
+    }
+    guard isRandom else { return }
+    if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.part)) == 0 }) {
+      let patients = "\(Set(samples.map(\.patient)).count) patients, by \(patientSources.list("and"))"
+      grouping = "All images of a patient are in the same split: \(patients). \(Self.remedy)"
       return
     }
-    var splits: [String: Set<DatasetSplit>] = [:]
-    for (sample, key) in zip(samples, identifiers) {
-      if let key, let split = sample.split { splits[key, default: []].insert(split) }
+    let copyCount = zip(samples, originals).count { sample, original in
+      original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
     }
-    let dividedCount = splits.values.count { $0.count > 1 }
-    if dividedCount > 0 {
-      warn(
-        """
-        \(dividedCount) of \(splits.count) patients are in several splits, by the DICOM files: models are tested on \
-        patients that they were trained on, and accuracy on new ones may be far lower.
-        """)
-    } else if isRandom {
-      grouping =
-        "All images of a patient are in the same split: \(splits.count) patients, by the DICOM files. \(Self.remedy)"
+    // Another check reports copies in several splits.
+    guard Double(copyCount) > Self.minCopies * Double(samples.count), dividedPairs(among: samples).isEmpty else {
+      return
     }
+    grouping =
+      copyCount == 1
+      ? "1 image is a duplicate or near-duplicate. It is in the same split as its original."
+      : "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
   }
 
   private mutating func warn(_ text: String) {
@@ -168,7 +178,7 @@ struct RelatedImages {
   private static let minCopies = 0.01
 
   private static let remedy =
-    "To change this, set `patients` in `data` to `none`, or to a pattern with `{patient}`."
+    "To change this, name the `patient` in `columns` or in a pattern, or set `patients: none`."
 }
 
 extension Sample {

@@ -92,13 +92,18 @@ struct SplitAssigner {
         + ". Keep each in one split, or describe the images without their splits")
   }
 
-  /// Assigns all samples to folds, fewer than `maxCount` if a class has fewer patients.
+  /// Assigns all samples to folds, fewer than `maxCount` if a class has fewer patients. A patient who
+  /// already has a fold keeps it.
   private func assignFolds(_ samples: inout [Sample], maxCount: Int, seed: UInt64) throws {
     let patientCounts = Dictionary(grouping: samples, by: stratum(of:)).values.map { Set($0.map(\.patient)).count }
-    let count = max(min(maxCount, patientCounts.min() ?? 0), SplitFractions.minFolds)
+    let given = Dictionary(
+      samples.compactMap { sample in sample.fold.map { (sample.patient, $0) } }, uniquingKeysWith: min)
+    let count =
+      given.values.max().map { $0 + 1 } ?? max(min(maxCount, patientCounts.min() ?? 0), SplitFractions.minFolds)
     let fractions = [Double](repeating: 1 / Double(count), count: count)
     let names = (1...count).map { "fold \($0)" }
-    for (index, fold) in try randomAssignment(samples, fractions, names: names, seed: seed) {
+    for (index, random) in try randomAssignment(samples, fractions, names: names, seed: seed) {
+      let fold = given[samples[index].patient] ?? random
       samples[index].fold = fold
       samples[index].split = DatasetSplit(fold: fold)
     }
@@ -116,7 +121,7 @@ struct SplitAssigner {
   /// Returns a negative number for each label that an image is known to have or to lack.
   private func labelStrata(of sample: Sample) -> [Int] {
     labels.enumerated().compactMap { index, label in
-      settings.labelPolicy?.classIndex(of: sample.labels[label]).map { -1 - 2 * index - $0 }
+      sample.labels[label].classIndex.map { -1 - 2 * index - $0 }
     }
   }
 

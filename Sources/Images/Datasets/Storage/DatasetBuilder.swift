@@ -44,6 +44,11 @@ struct DatasetBuilder {
     return builder
   }
 
+  /// An uncertain label may be replaced for training, but a model is only judged by labels that are known.
+  private func uses(of sample: Sample) -> ImageUses {
+    settings.label.map { sample.labels[$0] } == .uncertain ? .training : .all
+  }
+
   /// See `ImageFormat.backgroundClass`.
   private var backgroundClass: Int? {
     guard let label = settings.label,
@@ -77,13 +82,15 @@ struct DatasetBuilder {
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
     let stamper = try stamper(for: draft, seed: seed)
-    let hasOtherUses = !images.unselectedSlices.isEmpty || stamper != nil
+    let hasOtherUses =
+      !images.unselectedSlices.isEmpty || stamper != nil || images.samples.contains { uses(of: $0) != .all }
     let selections = splits.map { ImageOrder.interleaved($0.balanced) }
     let omitted = Set(images.samples.indices).subtracting(selections.joined()).sorted()
     var versionsBySplit = try (selections + [omitted]).map { indices in
       let selected = indices.map { images.samples[$0] }
       var versions: [(sample: Sample, uses: ImageUses)] =
-        selected.map { ($0, .all) } + unselectedSlices(besides: selected).map { ($0, [.validation, .test]) }
+        selected.map { ($0, uses(of: $0)) }
+        + unselectedSlices(besides: selected).map { ($0, uses(of: $0).subtracting(.training)) }
       if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }
       return versions
     }
@@ -215,7 +222,9 @@ struct DatasetBuilder {
     }
   }
 
-  private func splitSummary(_ split: DatasetSplit, _ indices: Split) -> DatasetSummary.Split {
+  private func splitSummary(_ split: DatasetSplit, _ stored: Split) -> DatasetSummary.Split {
+    func used(_ indices: [Int]) -> [Int] { indices.filter { uses(of: images.samples[$0]).contains(ImageUses(split)) } }
+    let indices = (all: stored.all.map(used), balanced: stored.balanced.map(used))
     let samples = indices.all.joined().map { images.samples[$0] }
     return DatasetSummary.Split(
       split: split, imageCounts: indices.balanced.map(\.count), imageCountsBeforeBalancing: indices.all.map(\.count),

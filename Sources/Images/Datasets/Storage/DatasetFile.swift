@@ -30,6 +30,12 @@ package struct PreparedDataset: Sendable {
   /// All labels of a multi-label dataset; empty for others.
   package var labelSummaries: [LabelSummary] { index.labels }
 
+  /// What was read as what.
+  package var account: DatasetAccount { index.account }
+
+  /// A CSV table with the split or fold of each image, in the form that `split: {table: FILE}` reads.
+  package var splitTable: Data { file[index.splitTable.clamped(to: file.indices)] }
+
   /// The dataset file, mapped from disk or only in memory. Other machines can use a copy of it.
   package let file: Data
 
@@ -112,6 +118,10 @@ struct DatasetIndex: Codable {
 
   let parts: [Part]
   let labels: [LabelSummary]
+  let account: DatasetAccount
+
+  /// The position of `PreparedDataset.splitTable` in the file.
+  let splitTable: Range<Int>
 
   var digest: String { parts.count == 1 ? parts[0].digest : sha256(parts.map { Array($0.digest.utf8) }) }
 }
@@ -120,7 +130,7 @@ struct DatasetIndex: Codable {
 /// `DatasetIndex` as JSON. A header of 128 bytes has lines with the name of the format and the position of the index.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 10"
+  private static let formatName = "heatsweep dataset 11"
 
   static func header(indexPosition: Int) -> Data {
     let text = "\(formatName)\n\(indexPosition)\n"
@@ -233,13 +243,18 @@ final class DatasetDraft: Sendable {
     let format = [UInt8](try JSONEncoder.stable.encode(metadata.format))
     return metadata.splits.map { split in
       let contents = (split.intensityPositions + split.maskPositions).compactMap { known[$0] }.joined()
-      return sha256([format, Array("\(contents) \(split.classIndices) \(split.foldIndices)".utf8)])
+      let uses = split.uses.map { " \($0.map(\.rawValue))" } ?? ""
+      return sha256([format, Array("\(contents) \(split.classIndices) \(split.foldIndices)\(uses)".utf8)])
     }
   }
 
   /// Adds the index. The file is then complete.
-  func finish(labels: [LabelSummary]) throws {
-    let json = try JSONEncoder().encode(DatasetIndex(parts: state.withLock(\.parts), labels: labels))
+  func finish(labels: [LabelSummary], account: DatasetAccount, splitTable: String) throws {
+    let start = try Data(splitTable.utf8).withUnsafeBytes(add)
+    let index = DatasetIndex(
+      parts: state.withLock(\.parts), labels: labels, account: account,
+      splitTable: start..<start + splitTable.utf8.count)
+    let json = try JSONEncoder().encode(index)
     let end = state.withLock { $0.end }
     let header = DatasetFile.header(indexPosition: end)
     if let file {

@@ -55,7 +55,7 @@ private struct DatasetKeyHash {
     add(entry.pixels)
     if let site = entry.site { add("site \(site)") }
     add(entry.cells.joined(separator: "\0"))
-    add(entry.labels.key)
+    add(entry.labels.key, "\(entry.fold ?? -1)")
     switch entry.mask {
     case nil: add("no mask")
     case .unusable(let error): add("unusable mask \(error)")
@@ -63,6 +63,11 @@ private struct DatasetKeyHash {
     case .files(let files):
       for file in files {
         add(file)
+      }
+    case .byLabel(let masks):
+      for (label, files) in masks.sorted(by: { $0.key < $1.key }) {
+        add(label)
+        for file in files { add(file) }
       }
     case .shapes(let shapes):
       for shape in shapes {

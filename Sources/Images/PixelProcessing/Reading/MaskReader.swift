@@ -43,6 +43,7 @@ extension PixelStack {
         combined = combined.isEmpty ? masks : zip(combined, masks).map { zip($0, $1).map { max($0, $1) } }
       }
       masks = combined
+    case .byLabel(let files): try readMasks(.files(files.values.flatMap(\.self)), colors, location: location)
     case .shapes(let shapes): masks = [try drawMask(shapes, location)]
     case .unusable(let error): throw error
     }

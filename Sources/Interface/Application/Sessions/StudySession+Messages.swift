@@ -17,19 +17,15 @@ extension StudySession {
   /// Logs notes on the design of the study and on its datasets. The warnings among them start with `warning:`.
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
+    Logger.console.log(level: .info, lines: studyRun.accountLines(datasets))
     logSettings()
-    var lines = [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes
-    lines += study.lines(for: datasets.warnings, in: studyRun.file)
-    Logger.console.log(level: .info, lines: lines)
+    Logger.console.log(level: .info, lines: [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes)
   }
 
-  /// Logs how the datasets are read, the settings in which the arms differ, and the warnings about settings.
-  func logSettings() {
+  /// Logs the settings in which the arms differ, and the warnings about settings.
+  private func logSettings() {
     let study = studyRun.study
-    var lines = study.experimentsByBaseName.compactMap {
-      DataChoices(of: $0[0])?.text(about: "the dataset of `\($0[0].baseName)`")
-    }
-    lines += study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
+    var lines = study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
     lines += study.settingWarnings.map { "warning: \($0)" }
     Logger.console.log(level: .info, lines: lines)
   }

@@ -117,9 +117,11 @@ package struct StudySession {
       let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
       guard let changes else { return }
       Logger.console.info("\(changes)")
-      logSettings()
+      logWarnings(about: (try? studyRun.study.datasetRecords(from: studyRun.datasets)) ?? [])
     } catch let conflict as EditConflict {
-      guard archivesOldResults else { throw HeatsweepError("\(directory.path): \(conflict.message)") }
+      guard archivesOldResults else {
+        throw HeatsweepError("\(directory.path): \(conflict.message)\(conflict.splitAdvice(results: directory))")
+      }
       try archiveResults(because: conflict)
     }
   }
@@ -136,7 +138,7 @@ package struct StudySession {
     Logger.console.info(
       """
       since the last run, the images or settings have changed (\(conflict.changeList)); training new models. The \
-      earlier results are now in \(archive.relativePath)
+      earlier results are now in \(archive.relativePath)\(conflict.splitAdvice(results: archive))
       """)
   }
 }

@@ -1,4 +1,6 @@
+import DatasetSources
 import Datasets
+import Documents
 import Files
 import Foundation
 import Logging
@@ -80,13 +82,28 @@ struct FolderStudy {
         check = try ConfounderCheck.run(for: draft, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
-        try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
-        throw error
+        let text = draft.fileText(after: .failed)
+        try DurableFile.write(Data(text.utf8), to: path)
+        throw error.namingGuesses(in: text, file: path)
       }
     }
-    try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
+    let text = draft.fileText(after: check)
+    try DurableFile.write(Data(text.utf8), to: path)
+    if let error = draft.choiceError(inFile: path, text: text) { throw error }
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
     if let note = draft.baselineNote(after: check) { Logger.console.notice("\(note)") }
+  }
+}
+
+extension Error {
+  /// Returns an error about a dataset together with the guessed lines of its study file, which may be the cause.
+  func namingGuesses(in text: String, file: String) -> any Error {
+    let guesses = StudyFile.guesses(in: text).filter { !$0.hasPrefix("positive:") }
+    let ofLabels = (self as? DocumentError).flatMap {
+      "\($0)".contains("data.labels") ? DatasetError(file, reading: $0) : nil
+    }
+    guard let error = self as? DatasetError ?? ofLabels, !error.hasNoLabels, !guesses.isEmpty else { return self }
+    return error.adding(details: ["The cause may be one of these guesses in \(file):"] + guesses.map { "  \($0)" })
   }
 }

@@ -90,39 +90,11 @@ package struct StudySource {
   /// - Parameter output: the output directory; `nil` for the default one.
   package func load(_ file: StudyFile, shard: Shard?, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
-    let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
+    let study = try Result { try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles) }
+      .mapError { $0.namingGuesses(in: file.text, file: file.name) }.get()
     try validateExternalTestSets(of: study, datasets: datasets)
-    warnAboutUnusedFiles(of: study, file: file)
     let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     return try StudyRun(study, file: file, directory: directory, shard: shard, datasets: datasets)
-  }
-
-  /// Warns of masks beside the images of a dataset that has none, and of unused files that may hold labels.
-  private func warnAboutUnusedFiles(of study: Study, file: StudyFile) {
-    let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
-    var notes: [String?] = []
-    for dataset in study.experimentsByBaseName.compactMap(\.[0].source.customDataset) {
-      let lacksMasks = dataset.format.segments.isEmpty && dataset.format.backgroundClass == nil
-      let maskNote = lacksMasks ? LayoutProposal.note(onMasksUnusedBy: dataset.settings) : nil
-      notes.append(maskNote.map { $0 + alternative })
-      // Annotations are not named twice, nor after the study file has declined them.
-      let includesAnnotations =
-        maskNote == nil && dataset.settings.label == nil && dataset.settings.maskSearch != .disabled
-      notes += folders(of: dataset).map {
-        UnusedLabelFiles(in: $0, study: study, includesAnnotations: includesAnnotations).note
-      }
-    }
-    for note in notes.compactMap(\.self).uniqued() {
-      Logger.console.warning("\(file.name): \(note)")
-    }
-  }
-
-  /// Returns the folders whose files belong to a dataset.
-  private func folders(of dataset: CustomDataset) -> [URL] {
-    guard !isFolderOfImages else { return [url] }
-    guard let layout = dataset.settings.source.layout else { return [] }
-    // The folder of a study file may contain a whole project.
-    return (url.isWithin(layout.root) ? layout.imageFolders : [layout.root]).map { URL(filePath: $0) }
   }
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.

@@ -20,44 +20,33 @@ struct UnusedLabelFiles {
   private let folder: URL
 
   /// The paths below the folder: tables first, and then the outermost files.
-  private let files: [String]
+  let files: [String]
 
-  /// - Parameter includesAnnotations: whether JSON, XML and text files count.
-  init(in folder: URL, study: Study, includesAnnotations: Bool) {
-    let settings = study.experiments.compactMap(\.source.customDataset?.settings)
-    let layouts = settings.compactMap(\.source.layout) + study.external.compactMap(\.layout)
-    let testSets = study.external.map(\.path).filter { !folder.isWithin($0) }
-    let annotations = settings.flatMap { [$0.annotations, $0.maskFolder] }.compactMap(\.self)
-    self.init(
-      in: folder, layouts: layouts, testSets: testSets, annotations: annotations,
-      includesAnnotations: includesAnnotations)
+  init(in folder: URL, study: Study) {
+    let own = study.experiments.compactMap(\.source.customDataset?.settings).flatMap(\.metadataPaths)
+    let external = study.external.flatMap {
+      ($0.layout?.table?.paths ?? []) + (folder.isWithin($0.path) ? [] : [$0.path])
+    }
+    self.init(in: folder) { file in
+      // A table is not read just because it is in a folder of annotations.
+      external.contains(where: file.isWithin)
+        || (ColumnDetector.isTable(file.path) ? own.contains(file.path) : own.contains(where: file.isWithin))
+    }
   }
 
   /// Finds the tables in the folder of an external test set, which reads no annotations.
   init(of dataset: ExternalDataset, images: ExternalImages) {
-    let layouts = [images.layout].compactMap(\.self)
-    self.init(
-      in: URL(filePath: dataset.path), layouts: layouts, testSets: [], annotations: [], includesAnnotations: false)
+    let tables = [images.layout?.table, images.layout?.maskTable].flatMap { $0?.paths ?? [] }
+    self.init(in: URL(filePath: dataset.path)) {
+      AnnotationFiles.hasAnnotationExtension($0.path) || tables.contains(where: $0.isWithin)
+    }
   }
 
-  private init(
-    in folder: URL, layouts: [DatasetLayout], testSets: [String], annotations: [String], includesAnnotations: Bool
-  ) {
-    let tables = layouts.flatMap { [$0.table?.path, $0.maskTable?.path] }.compactMap(\.self)
-    let all = (try? FileTree(below: folder, skipsUnreadable: true).files) ?? []
-    // Output directories have tables too.
-    let outputs = all.filter { $0.hasSuffix(".sqlite") }.map { folder.appending(path: $0).deletingLastPathComponent() }
-      .filter { StudyDirectory.containsStudy($0) }.map(\.path)
-    let known = tables + testSets + outputs
-    let unused = all.filter(Self.mayHoldLabels).filter { file in
-      let isAnnotation = AnnotationFiles.hasAnnotationExtension(file)
-      guard includesAnnotations || !isAnnotation else { return false }
-      return !(known + annotations.filter { isAnnotation || ColumnDetector.isTable($0) }).contains(
-        where: folder.appending(path: file).isWithin)
-    }
+  private init(in folder: URL, isKnown: (URL) -> Bool) {
+    let all = (try? FileTree(below: folder, skipsUnreadable: true).inputFiles) ?? []
+    let unused = all.filter { Self.mayHoldLabels($0) && !isKnown(folder.appending(path: $0)) }
     self.folder = folder
-    files = unused.map { (rank: [ColumnDetector.isTable($0) ? 0 : 1, $0.count { $0 == "/" }], file: $0) }
-      .sorted { $0.rank.lexicographicallyPrecedes($1.rank) }.map(\.file)
+    files = unused.filter(ColumnDetector.isTable) + unused.filter { !ColumnDetector.isTable($0) }
   }
 
   private static func mayHoldLabels(_ path: String) -> Bool {

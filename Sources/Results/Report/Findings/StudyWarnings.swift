@@ -42,16 +42,16 @@ extension [DatasetRecord] {
 }
 
 extension Study {
-  /// Warnings to print before a run: serious ones in full; minor ones are only counted if there are several.
+  /// Warnings to print before a run: serious ones in full; minor ones are only counted if there are many.
   /// - Parameter file: the study file; `nil` if it is unknown.
   package func lines(for warnings: [DataWarning], in file: String?) -> [String] {
     let serious = warnings.filter(\.warning.canOverturnConclusion).map { "warning: \(text($0))" }
     let minor = warnings.filter { !$0.warning.canOverturnConclusion && !$0.isNotice }
     let notes: [String]
-    if minor.count > 1 {
+    if minor.count > 3 {
       let skipsFiles = experiments.contains { $0.source.customDataset?.settings.skipsDamagedFiles == true }
       let command = "heatsweep check \(file?.shellWord ?? "STUDY")" + (skipsFiles ? " --skip-damaged" : "")
-      notes = ["\(minor.count) notes on the dataset; to list them, run: \(command)"]
+      notes = ["\(minor.count) notes on the dataset are on the page that this writes: \(command)"]
     } else {
       notes = minor.map(text)
     }

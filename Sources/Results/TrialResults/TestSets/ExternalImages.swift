@@ -80,12 +80,12 @@ package struct ExternalImages {
 
   /// Returns the images with the classes of an experiment; `nil` if they say nothing about its label.
   package func labeled(for experiment: Experiment) -> ExternalImages? {
-    guard let label = experiment.source.label, let policy = experiment.source.customDataset?.settings.labelPolicy else {
+    guard let label = experiment.source.label else {
       return self
     }
     let values = zip(fingerprints, labels.values.map { $0[label] })
     let valuesOfCopies = Dictionary(values.filter { $0.0 != 0 }, uniquingKeysWith: max)
-    let classes = values.map { policy.classIndex(of: valuesOfCopies[$0] ?? $1) }
+    let classes = values.map { (valuesOfCopies[$0] ?? $1).classIndex }
     guard labels.names.contains(label), classes.contains(where: { $0 != nil }) else { return nil }
     var labeled = self
     labeled.images = images.relabeled(classes.map { $0 ?? 0 }, as: experiment.source.format.classes)

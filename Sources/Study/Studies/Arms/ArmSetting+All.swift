@@ -96,7 +96,8 @@ extension ArmSetting {
       The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
       of training images), weights by name such as `{abnormal: 3}`, with 1 for the other classes, or a list in the \
       order of the classes. The default is `balanced` for the head of a pretrained network, and otherwise `none`. As \
-      in PyTorch, the loss is the weighted mean over each batch. Validation and test losses are not weighted.
+      in PyTorch, the loss is the weighted mean over each batch. Validation and test losses are not weighted. With \
+      `labels`, each label takes its own weight from a mapping such as `{Edema: 2, Mass: 6}`, like `pos_weight`.
       """,
       columns: [.list("class_weights") { $0.classWeights.fieldValues }], checkedBy: { _ = try ClassWeights($0) }),
     .hyperparameter(
@@ -155,7 +156,8 @@ extension ArmSetting {
       "lr_multipliers", \.learningRateMultipliers, title: "learning rate by layer", requiresGradientDescent: true,
       """
       Factors of the learning rate, such as `{all: 0.1, layer4: 0.3, head: 1}`. Each applies from its layer to the \
-      next one that is listed. The default is `{head: 100}` for fine-tuning a transformer; `{all: 1}` removes it.
+      next one that is listed. The default is `{head: 100}` for fine-tuning a transformer; `{all: 1}` removes it, \
+      and `head: default` keeps it beside other entries.
       """,
       columns: [
         .list("lr_multipliers", ifEmpty: "none") { arm in

@@ -36,14 +36,16 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   }
 
   /// Reads the field `class_weights` of a study file. Classes that a mapping omits get the weight 1.
-  /// - Parameter classes: the classes that a mapping can name; empty if the images have not been read.
-  init(_ field: DocumentField, classes: [String] = []) throws {
+  /// - Parameters:
+  ///   - classes: the classes that a mapping can name; empty if the images have not been read.
+  ///   - others: the classes of the dataset's other labels, whose weights are for their own experiments.
+  init(_ field: DocumentField, classes: [String] = [], ofOtherLabels others: [String] = []) throws {
     switch field.node.text {
     case "none": self = .equal
     case "balanced": self = .balanced
     case _ where field.node.fields != nil:
       let names = classes.isEmpty ? try field.entries(expected: "classes").compactMap(\.name.node.text) : classes
-      let fields = try field.fields(known: names)
+      let fields = try field.fields(known: (names + others).uniqued())
       self = .values(try names.map { try fields[$0]?.number(in: Self.allowedRange) ?? 1 })
     default:
       guard field.node.list != nil else {

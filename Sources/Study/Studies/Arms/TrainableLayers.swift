@@ -75,9 +75,13 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 
   package static let allowedFactors = 1e-6...1e6
 
-  package static func list(_ field: DocumentField) throws -> [LearningRateMultiplier] {
-    try field.entries(expected: "multipliers by layer, such as `{all: 0.1, head: 1}`").map { name, factor in
-      LearningRateMultiplier(layers: try TrainableLayers(name), factor: try factor.number(in: allowedFactors))
+  package static func list(_ field: DocumentField, defaults: [LearningRateMultiplier] = []) throws
+    -> [LearningRateMultiplier]
+  {
+    try field.entries(expected: "multipliers by layer, such as `{all: 0.1, head: 1}`").compactMap { name, factor in
+      let layers = try TrainableLayers(name)
+      guard factor.node.text != "default" else { return defaults.first { $0.layers == layers } }
+      return LearningRateMultiplier(layers: layers, factor: try factor.number(in: allowedFactors))
     }
   }
 }

@@ -1,4 +1,5 @@
 import DatasetSources
+import Datasets
 import Foundation
 
 extension StudyDraft {
@@ -21,12 +22,16 @@ extension StudyDraft {
   private static let lossyDownsamplingFactor = 6
 
   /// The settings in the field `data` of the study file, except `group`, the confounder column, which is found later.
-  package var dataset: DatasetSettings {
-    var settings = pseudoMasks?.replacingMasks(of: scan.settings) ?? scan.settings
-    if scan.classes.count == 2 { settings.positive = scan.classes[ClassName.positiveClass(among: scan.classes)] }
+  package var dataset: DatasetSettings { settings(of: scan.main) }
+
+  func settings(of proposal: DatasetProposal) -> DatasetSettings {
+    var settings = pseudoMasks?.replacingMasks(of: proposal.settings) ?? proposal.settings
+    if proposal.classes.count == 2 {
+      settings.positive = proposal.classes[ClassName.positiveClass(among: proposal.classes)]
+    }
     settings.size = size
     settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
-    settings.folds = scan.folds.map { .column($0.column) } ?? foldCount.map(Folds.random)
+    if settings.folds == nil, !proposal.definesSplits { settings.folds = foldCount.map(Folds.random) }
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
     }
@@ -35,7 +40,7 @@ extension StudyDraft {
 
   /// The number of folds; `nil` for a holdout split. Linear probes are fast enough for a cross-validation.
   package var foldCount: Int? {
-    if let folds = scan.folds { return folds.count }
+    if let count = scan.foldCount { return count }
     guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
     // With masks, attention-based pseudo-masks or several labels, each fold takes longer.
     return hasMasks || usesAttentionMasks || !scan.labels.isEmpty ? 5 : 10

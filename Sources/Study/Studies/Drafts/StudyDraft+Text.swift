@@ -11,9 +11,11 @@ extension StudyDraft {
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package func fileText(after check: ConfounderCheckResult) -> String {
     let classes =
-      !scan.labels.isEmpty
-      ? "with \(scan.labels.count.counted("label"))"
-      : scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
+      scan.needsChoice
+      ? "that can be read in several ways"
+      : !scan.labels.isEmpty
+        ? "with \(scan.labels.count.counted("label"))"
+        : scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
       .field("arms", .block(armEntries(after: check))),
@@ -30,19 +32,13 @@ extension StudyDraft {
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
     entries += comparisonEntries
-    return StudyFileChecksum.appended(to: entries.yaml, command: command, isProvisional: check == .failed)
+    return StudyFileChecksum.appended(
+      to: entries.yaml, command: command, isProvisional: check == .failed || scan.needsChoice)
   }
 
   private func dataEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let dataset = dataset  // Computed once.
-    var fields = sourceEntries(of: dataset)
-    if !scan.labels.isEmpty {
-      fields.append(.field("labels", "all", comment: "or a list; each gets a binary experiment on the same split"))
-      fields += dataset.labelPolicy?.yamlEntries ?? []
-    }
-    if let positive = dataset.positive {
-      fields.append(.field("positive", .text(positive), comment: "a guess: the class that sensitivity refers to"))
-    }
+    var fields = readingEntries
     if let folder = dataset.counterexampleFolder {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -58,11 +54,6 @@ extension StudyDraft {
       let field = YAMLEntry.field("max_resolution", .number(resolution), comment: reason)
       fields.append(dataset.maxResolution == nil ? .disabled(field) : field)
     }
-    if let foldCount {
-      let reason = "cross-validation: each model is tested on a different fold"
-      fields.append(
-        .field("split", ["folds": scan.folds.map { .text($0.column) } ?? .number(foldCount)], comment: reason))
-    }
     if scan.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
@@ -71,7 +62,7 @@ extension StudyDraft {
     } else if check == .failed, needsColumnCheck {
       fields.append(.comment("The images could not be read, so that no column was chosen as the `group`."))
     }
-    return fields + maskEntries(of: dataset)
+    return fields + (hasMasks ? maskHints : maskExamples)
   }
 
   private var modelEntries: [YAMLEntry] {
@@ -104,51 +95,23 @@ extension StudyDraft {
     let policy = scan.labels.isEmpty ? EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject) : .auto
     fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
     // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
-    if regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check {
+    if regionSource == .objectMasks, !scan.needsChoice, case .done(backgroundPredictsClass: false, _) = check {
       fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }
     return .field("evaluation", .block(fields))
   }
 
-  private func path(_ path: String) -> YAMLValue {
+  func path(_ path: String) -> YAMLValue {
     .text(directory.abbreviating(path))
   }
 
-  private func sourceEntries(of dataset: DatasetSettings) -> [YAMLEntry] {
-    // The scan of a folder always finds a `DatasetLayout`: the path patterns or the table that list the images.
-    guard let layout = dataset.source.layout else { return [] }
-    var fields = layout.yamlEntries(formatPath: directory.abbreviating)
-    if !layout.isFolder, !layout.images.isEmpty {
-      let explanation = """
-        Inferred pattern. Placeholders other than {label}, {patient}, {view}, {slice}, {split} and {site}
-        pair images with masks, and are checked as possible confounders.
-        """
-      fields.insert(.comment(explanation), at: 0)
-    } else if layout.table?.columns.isEmpty == false {
-      fields.insert(.comment("The columns are guessed from their names."), at: 0)
-    }
-    guard let patients = scan.patients else { return fields }
-    return fields + [
-      .comment("A guess: \(patients.description). If every file is from a different patient, set `none`."),
-      .field("patients", patients.patterns.yamlValue),
-    ]
-  }
-
-  /// Returns the fields that name the masks, or comments that explain how to add masks.
-  private func maskEntries(of dataset: DatasetSettings) -> [YAMLEntry] {
-    guard hasMasks else { return maskExamples }
-    let annotations: [YAMLEntry] = dataset.annotations.map { [.field("annotations", path($0))] } ?? []
-    if let pseudoMasks { return annotations + pseudoMasks.fields(relativeTo: directory) }
-    var fields: [YAMLEntry] = []
-    if let folder = dataset.maskFolder { fields.append(.field("masks", path(folder))) }
-    if let search = dataset.maskSearch {
-      fields.append(.field("masks", .text(search.rawValue), comment: "recognized by their pixels and names"))
-    }
+  private var maskHints: [YAMLEntry] {
+    guard pseudoMasks == nil else { return [] }
     let hint = """
       If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values: irrelevant: [255]
       For such masks, `mitigation: recommended` chooses the method.
       """
-    return fields + annotations + [.comment(hint)]
+    return [.comment(hint)]
   }
 
   private var maskExamples: [YAMLEntry] {
@@ -159,8 +122,8 @@ extension StudyDraft {
     ]
     let withAttention = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
     let withoutAttention = """
-      Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
-      it, and to train against it, remove the `#` before an arm below and before one of these lines:
+      To measure whether models rely on a region, and to train against it, remove the `#` before an arm below and
+      before one of these lines:
       """
     return [.comment(usesAttentionMasks ? withAttention : withoutAttention)] + examples.map(YAMLEntry.disabled)
   }

@@ -125,7 +125,7 @@ package struct StudyDraft: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
+  package var needsConfounderCheck: Bool { !scan.needsChoice && (needsBackgroundCheck || needsColumnCheck) }
 
   /// Whether to check if the background predicts the class, which is worth the slow robustness tests. In photographs,
   /// the background swap test measures the effect instead.

@@ -7,7 +7,7 @@ import Foundation
 /// `heatsweep run` command line, which finds the file again by it. The second is of all other lines, including any that
 /// were added below, and shows whether the user has edited them. An edited file is never replaced.
 package struct StudyFileChecksum {
-  /// Whether the file was written without checking the images for confounders, since they could not be read.
+  /// Whether the file was written without reading the images: they were unreadable, or the user has to choose how.
   package let isProvisional: Bool
 
   /// Whether the file differs from what was written.

@@ -3,7 +3,7 @@ import Documents
 import Images
 import Mitigations
 
-/// The decisions about a dataset or a test set that may be guesses, and so are shown before any result.
+/// The decisions about an external test set that may be guesses, and so are shown before any result.
 package struct DataChoices: Codable, Sendable, Equatable {
   /// A line per decision, which begins with the field that corrects it.
   package private(set) var lines: [String]
@@ -14,25 +14,8 @@ package struct DataChoices: Codable, Sendable, Equatable {
   package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, format: ImageFormat) {
     let source = patients.isEmpty ? "named by the layout or the files" : patients.map(\.text).joined(separator: ", ")
     lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "not named")"]
-    if let policy = layout?.labelRule.policy {
-      lines += policy.yamlEntries.yaml.split(separator: "\n").map(String.init)
-    } else if format.classes.count == 2 {
+    if layout?.labelRule.policy == nil, format.classes.count == 2 {
       lines.append("positive: \(format.classes[format.positiveClass])")
-    }
-  }
-
-  /// Fails for a built-in dataset, about which nothing is guessed.
-  package init?(of experiment: Experiment) {
-    guard let dataset = experiment.source.customDataset else { return nil }
-    self.init(
-      layout: dataset.settings.source.layout, patients: dataset.settings.patients.patterns,
-      hasPatients: dataset.format.patients.maxFileCount > 0, format: dataset.format)
-    if let subject = experiment.source.subject { add(experiment.evaluation.swapTest, for: subject) }
-    if dataset.format.patients.isRequired {
-      lines.append("patient_input: \(experiment.alternatives.map(\.patientInput.rawValue).uniqued().list("or"))")
-    }
-    lines += experiment.alternatives.compactMap(\.recommendation?.name).uniqued().map {
-      "mitigation: `recommended` is \($0)"
     }
   }
 

@@ -20,23 +20,16 @@ package struct LabelSet: Codable, Sendable, Equatable {
     self.omitted = omitted
   }
 
-  /// Reads the field `labels`; `nil` for `all`.
-  static func names(in field: DocumentField) throws -> [String]? {
-    guard field.node.text != "all" else { return nil }
-    let names = try field.itemOrItems(expected: "`all` or names of labels").map {
-      try $0.text(expected: "the name of a label") { !$0.isEmpty }
-    }
-    if let name = names.firstDuplicate(by: \.self) { throw field.error("duplicate label \(quoted(name))") }
-    return names
-  }
-
-  init(_ field: DocumentField, name: String, among all: [LabelSummary], columns: ColumnScreening) throws {
+  /// - Parameter listed: the labels that the field names; empty for `all`.
+  init(
+    _ field: DocumentField, listing listed: [String], name: String, among all: [LabelSummary], columns: ColumnScreening
+  ) throws {
     let known = all.map(\.name)
-    let requested = try (Self.names(in: field) ?? all.filter(\.isFinding).map(\.name)).map { name in
+    let requested = try (listed.isEmpty ? all.filter(\.isFinding).map(\.name) : listed).map { name in
       guard let label = all.first(where: { $0.name == name }) else {
         if columns.hasColumn(named: name) {
           throw field.error(
-            "the column \(quoted(name)) is no label; it needs cells of 1, 0 or -1, in a table without a `label`")
+            "the column \(quoted(name)) cannot be a label, since the table has a column `label`")
         }
         let suggestion = SpellingSuggestion.text(for: name, among: known)
         let hint = suggestion.isEmpty ? "; the dataset has \(known.quotedList())" : suggestion

@@ -100,6 +100,7 @@ extension DatasetSettings {
     settings.annotations = annotations.map(transform)
     settings.counterexampleFolder = counterexampleFolder.map(transform)
     settings.maskFolder = maskFolder.map(transform)
+    settings.splitFiles = splitFiles?.mappingPaths(transform)
     switch source {
     case .files(let layout): settings.source = .files(layout.mappingPaths(transform))
     case .archive(let path, let names): settings.source = .archive(path: transform(path), names: names)
@@ -116,9 +117,9 @@ extension DatasetSettings {
 extension DatasetLayout {
   fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetLayout {
     var layout = self
-    if let path = maskTable?.path { layout.maskTable?.file = .csv(transform(path)) }
+    layout.maskTable = maskTable?.mappingPaths(transform)
     layout.root = transform(root)
-    if let path = table?.path { layout.table?.file = .csv(transform(path)) }
+    layout.table = table?.mappingPaths(transform)
     return layout
   }
 }

@@ -4,7 +4,7 @@ import Foundation
 ///
 /// All that heatsweep opens there must be listed, so that `OutputDirectory` checks it.
 package enum OutputEntry: String, CaseIterable, Sendable {
-  case models, logs, tensorboard, endpoint, tests, data, figures
+  case models, logs, tensorboard, endpoint, tests, data, figures, splits
   case store = "study.sqlite"
   case newStore = "study.sqlite.new"
   case receivedStore = ".received.sqlite"
@@ -37,6 +37,11 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   /// Returns the directory with the weights, example heatmaps and checkpoints of a trial.
   package static func modelDirectory(ofTrial id: String, in directory: URL) -> URL {
     models.url(in: directory).appending(path: id)
+  }
+
+  /// Returns the table with the split or fold of each image of an experiment.
+  package static func splitTable(of experiment: String, in directory: URL) -> URL {
+    splits.url(in: directory).appending(path: "\(experiment).csv")
   }
 
   /// Removes the event file with the columns of TensorBoard's table of hyperparameters.

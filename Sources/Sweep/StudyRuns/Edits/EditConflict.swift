@@ -1,5 +1,7 @@
 import Cluster
+import Documents
 import Files
+import Foundation
 import Studies
 
 /// The error for an edit of a study file that changes the settings of arms with results.
@@ -12,9 +14,23 @@ package struct EditConflict: Error {
 
   let otherArmCount: Int
 
+  /// The name of the first arm's experiment in the study file, and its number of folds.
+  var dataset: (name: String, foldCount: Int?)?
+
   package var message: String { "\(problem); \(hint)" }
 
   package var changeList: String { changes.map(\.description).joined(separator: ", ") }
+
+  /// Returns a period and a sentence on how to keep images in their splits; empty unless the dataset has changed.
+  /// - Parameter results: the output directory of the earlier run.
+  package func splitAdvice(results: URL) -> String {
+    guard let dataset, changes.contains(where: { $0.isDataset && $0.isFileContentChange }) else { return "" }
+    let path = OutputEntry.splitTable(of: dataset.name, in: results).relativePath
+    guard FileManager.default.fileExists(atPath: path) else { return "" }
+    let field =
+      "split: {\(dataset.foldCount.map { "folds: \($0), " } ?? "")table: \(YAMLText.scalar(URL(filePath: path).path))}"
+    return ". To keep the earlier images in their splits, set `\(field)` in `data`"
+  }
 
   var problem: String {
     let first = "arm `\(firstArm.arm)` of experiment `\(firstArm.experiment)`"
@@ -69,6 +85,9 @@ extension TrialMatching {
       arms.append(new.armID)
       changes += diff.changes(from: .init(old, in: oldFile), to: .init(new, in: newFile))
     }
-    return EditConflict(changes: changes.uniqued(), firstArm: arms[0], otherArmCount: arms.count - 1)
+    let experiment = try Trial(payload: conflicts[0].stored.plan.payload).experiment
+    return EditConflict(
+      changes: changes.uniqued(), firstArm: arms[0], otherArmCount: arms.count - 1,
+      dataset: (experiment.baseName, experiment.source.foldCount))
   }
 }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Files
 import Images
@@ -22,10 +23,16 @@ struct ArmReader {
     var arm = try armWithDefaults(named: name)
     // The pruner decides whether `grace_period` is read.
     arm.pruner = try fields["pruner"]?.choice(PrunerKind.self) ?? arm.pruner
+    let defaultMultipliers = arm.learningRateMultipliers
     try fields.read(usedSettings(of: arm).compactMap(\.reader), into: &arm)
+    if let field = fields["lr_multipliers"], !arm.isLinearProbe {
+      arm.learningRateMultipliers = try LearningRateMultiplier.list(field, defaults: defaultMultipliers)
+    }
     try readMitigations(into: &arm)
     if let field = fields["class_weights"] {
-      arm.classWeights = try ClassWeights(field, classes: experiment.source.format.classes)
+      let labels = experiment.source.labelSet.map { $0.labels + $0.omitted } ?? []
+      arm.classWeights = try ClassWeights(
+        field, classes: experiment.source.format.classes, ofOtherLabels: labels.flatMap(MultiLabel.classes))
     }
     try validate(arm)
     if !arm.isLinearProbe { try validate(arm, atLowerBoundsOf: ranges) }

@@ -1,7 +1,7 @@
 import Documents
 
 /// Results name a nested setting by its path, such as `mitigation.weight`, and so may a study file. Such a field
-/// changes one entry of the value that stands beside it or is inherited.
+/// changes one entry of the value that stands beside it, is inherited, or is the default.
 extension DocumentField {
   /// Returns a study with nested fields in place of paths.
   func nestingSettingPaths() throws -> DocumentField {
@@ -48,9 +48,30 @@ extension DocumentField {
     var item = items[path.index]
     if isMitigation, base != nil, item.node.text != nil { item = item.settingEntry("type", to: item) }
     let name = String(path.withoutIndex.dropFirst(path.root.count + 1))
+    if !isMitigation { item = try entries(of: base == nil ? nil : item, in: path.root) }
     items[path.index] = name.isEmpty ? self : item.settingEntry(name, to: self)
     guard let base, base.node.list != nil else { return items[0] }
     return base.replacingValues(by: items)
+  }
+
+  /// Returns the value of a setting as a mapping, so that a path can change one entry and keep the others.
+  /// - Parameter value: `nil` for the default.
+  private func entries(of value: DocumentField?, in setting: String) throws -> DocumentField {
+    if let value, value.node.fields != nil { return value }
+    let text: String
+    switch (setting, value?.node.text) {
+    case ("lr_schedule", nil), ("lr_schedule", "constant"):
+      let schedule: LearningRateSchedule = value == nil ? .warmupLinearDecay : .constant
+      text = "{warmup_ratio: \(schedule.warmupRatio), decay: \(schedule.decay)}"
+    case ("lr_multipliers", nil): text = "{head: default}"
+    case (_, nil), (_, "none"): text = "{}"
+    default: throw error("`\(setting)` is a name, which has no entries to change; write the whole field")
+    }
+    let empty = removingEntries(named: node.fields?.compactMap(\.name.text) ?? [])
+    let written = try DocumentField(document: text, file: "", expected: setting)
+    return ((try? written.entries(expected: setting)) ?? []).reduce(empty) {
+      $0.settingEntry($1.name.node.text ?? "", to: $1.value)
+    }
   }
 
   private func entry(_ name: String) -> DocumentField? {

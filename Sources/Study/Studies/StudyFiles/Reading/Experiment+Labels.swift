@@ -19,12 +19,13 @@ extension Experiment {
     let fields = own.inheriting(study)
     let labels = try own["data"]?.fields(known: DatasetSettings.fields.names)["labels"]
     guard let labels, let context, let dataset = whole.source.customDataset else {
-      _ = try labels.map(LabelSet.names)
       try whole.addArms(fields, context: context, usage: &usage)
       return [whole]
     }
     let all = try context.datasets.dataset(dataset.settings, seed: seed, progress: context.datasets.report)
-    let set = try LabelSet(labels, name: whole.name, among: all.labelSummaries, columns: all.summary.screening)
+    let set = try LabelSet(
+      labels, listing: dataset.settings.labelPolicy?.names ?? [], name: whole.name, among: all.labelSummaries,
+      columns: all.summary.screening)
     // Findings occur together, and are no shortcuts of each other unless one is made the group.
     let dismissed = all.labelSummaries.map(\.name).filter { name in
       let isLabel = (set.labels + set.omitted).contains(name) || !MultiLabel.isFinding(label: name)

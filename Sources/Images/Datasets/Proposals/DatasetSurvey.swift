@@ -7,23 +7,13 @@ import PixelProcessing
 import Processes
 
 /// A quick look at a folder of images, for suggesting a study: its files are listed, but only a few images are read.
+@dynamicMemberLookup
 package struct DatasetSurvey: Sendable {
-  /// The images, and the masks or annotations if there are any beside them.
-  package let settings: DatasetSettings
+  /// The readings that fit the folder; at least one.
+  package let proposals: [DatasetProposal]
 
-  /// The names of the classes; empty if the patterns of `settings` leave open which field is the class.
-  package let classes: [String]
-
-  package let imageCount: Int
-
-  /// The labels of a multi-label dataset; empty for others.
-  package let labels: [String]
-
-  /// The column with the dataset's own folds, and their number; `nil` if it has none that can be used.
-  package let folds: (column: String, count: Int)?
-
-  /// Whether the files define the splits.
-  package let definesSplits: Bool
+  /// Whether the user has to choose among the proposals, or to confirm the only one.
+  package let needsChoice: Bool
 
   /// The median height and width of the images.
   package let size: PixelSize
@@ -32,17 +22,17 @@ package struct DatasetSurvey: Sendable {
   package let sides: (smallest: Int, largest: Int)
 
   package let subject: ImageSubject
+
+  /// Whether the images have masks in all proposals.
   package let hasMasks: Bool
+
   package let hasSites: Bool
   package let hasViews: Bool
 
   /// Whether the images have a column that could become their group, if it is associated with the class.
   package let hasColumns: Bool
 
-  /// The patients in the paths, if `settings.patients` has their patterns.
-  package let patients: PatientFinder?
-
-  /// See `LayoutProposal.notes`.
+  /// The reasons why tables, masks or annotations in or beside the folder are not used.
   package let notes: [String]
 
   /// The size of the sample of all images.
@@ -56,19 +46,21 @@ package struct DatasetSurvey: Sendable {
   private static let minClassSample = 5
 
   package init(folder: String) throws {
-    var proposal = try LayoutProposal(folder: folder)
-    proposal.addPatients()
-    let settings = proposal.settings
-    let manifest = proposal.manifest
-    let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
-    var classes: [String] = []
-    do {
-      if hasClasses { classes = try settings.classNames(in: manifest) }
-    } catch {
-      // Labels that are no classes yet need a line in the study file, which reading that file names.
-      guard let layout = settings.source.layout, !layout.images.isEmpty, !layout.hasClassFolders else { throw error }
+    let finder = try ReadingFinder(folder: folder)
+    let readings = try finder.readings()
+    proposals = readings.map { DatasetProposal($0, among: readings) }
+    needsChoice = readings.count > 1 || [.doubtful, .unlikely].contains(readings[0].kind)
+    let used = readings.flatMap { $0.layout.table?.paths ?? [] }
+    let problems = finder.problems.map { "\($0)" }.filter { !used.contains(where: $0.hasPrefix) }.uniqued()
+    hasMasks = readings.allSatisfy(\.manifest.entries.hasMasks)
+    notes = problems.map { "not used: \($0)" } + (hasMasks ? [] : Self.notes(onMasksBeside: folder))
+    let classes = proposals[0].classes
+    let manifest = readings[0].manifest
+    let entries = manifest.entries
+    guard !entries.isEmpty else {
+      try UnusableFiles(manifest.unusableFiles).check(skipping: false)
+      throw DatasetError(folder, "no image has a label").adding(details: manifest.notes.map(\.text))
     }
-    let entries = manifest.entries.filter { classes.isEmpty || classes.contains($0.label) }
     let sample = Self.sample(of: entries)
     let results = concurrentMap(sample.count, threads: AvailableCores.count) { index in
       var entry = sample[index]
@@ -91,11 +83,12 @@ package struct DatasetSurvey: Sendable {
     size = PixelSize(rows: median(sizes.map(\.1.rows)), columns: median(sizes.map(\.1.columns)))
     let medians = Dictionary(grouping: sizes, by: \.0).values.filter { $0.count >= Self.minClassSample }
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }
-    sides = (medians.min() ?? 0, medians.max() ?? 0)
+    sides = needsChoice ? (0, 0) : (medians.min() ?? 0, medians.max() ?? 0)
     subject = ImageSubject(sample: sizes.map(\.2), hasVolumes: sizes.contains(where: \.3))
-    hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
-    hasViews = settings.labelPolicy == nil && !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
+    hasViews =
+      !needsChoice && readings[0].settings.labelPolicy == nil
+      && !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
     hasColumns =
       !classes.isEmpty
@@ -103,19 +96,24 @@ package struct DatasetSurvey: Sendable {
         of: entries, classes: entries.map { classIndices[$0.label] ?? 0 }, names: manifest.columnNames
       )
       .codings.contains { $0.kind != .number && $0.kind != .demographic }
-    definesSplits = manifest.randomSplits.count < DatasetSplit.allCases.count
-    self.settings = settings
-    self.classes = classes
-    labels = manifest.findings
-    let given = manifest.columnNames.others.filter(ColumnMeaning.namesFolds).compactMap { name in
-      let folds = try? ColumnFolds(
-        name, of: entries, classes: entries.map(\.label), names: manifest.columnNames, location: folder)
-      return folds.map { (column: name, count: Set($0.indices).count) }
+  }
+
+  /// The first proposal with several labels, whose arms suit all others too, or else the first of all.
+  package var main: DatasetProposal { proposals.first { !$0.labels.isEmpty } ?? proposals[0] }
+
+  package subscript<Value>(dynamicMember path: KeyPath<DatasetProposal, Value>) -> Value { main[keyPath: path] }
+
+  /// Names the folders and files beside a folder that are called like its masks.
+  private static func notes(onMasksBeside folder: String) -> [String] {
+    let siblings = DatasetReading.maskFolders.map { "\(folder.parentFolder)/\($0)" }
+    let paths = siblings + ["_masks", "-masks", ".json"].map { folder + $0 }
+    return paths.filter { $0 != folder && PathKind(of: $0) != nil }.map { path in
+      let field = path.contains(/(?i)(masks|class)$/) ? "masks" : "annotations"
+      return """
+        \(path) is outside the folder, and is not used. If it marks these images, add \
+        `\(field): \(YAMLText.scalar(path))` to `data` in the study file
+        """
     }
-    folds = definesSplits ? nil : given.first
-    imageCount = entries.count
-    notes = proposal.notes
-    patients = proposal.patients
   }
 
   private static func sample(of entries: [ManifestEntry]) -> [ManifestEntry] {

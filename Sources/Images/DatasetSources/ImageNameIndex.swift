@@ -1,0 +1,38 @@
+import Documents
+
+/// Finds the images to which the names in a list or in a table refer.
+///
+/// A name may lack the extension, and may have more or fewer leading folders than the path of its image.
+package struct ImageNameIndex {
+  private let indicesByName: [String: [Int]]
+  private var namesByEnding: [ArraySlice<String>: [String]] = [:]
+
+  package init(_ entries: [ManifestEntry]) {
+    indicesByName = Dictionary(grouping: entries.indices) { entries[$0].name }
+    for name in entries.map(\.name).uniqued() {
+      for ending in Self.endings(of: name) { namesByEnding[ending, default: []].append(name) }
+    }
+  }
+
+  /// Returns `a/b/1`, `b/1` and `1` for `a/b/001.png`.
+  private static func endings(of name: String) -> [ArraySlice<String>] {
+    let components = name.split { $0 == "/" || $0 == "\\" }.map(String.init).filter { $0 != "." }
+    let normalized = components.dropLast() + components.suffix(1).map(TextNormalization.normalizedID)
+    return normalized.indices.map { normalized[$0...] }
+  }
+
+  /// Returns the indices of the entries of an image, of which a volume can have several; empty if it is absent.
+  /// - Throws: `DatasetError` if the name fits several images.
+  package func indices(of name: String, location: @autoclosure () -> String) throws -> [Int] {
+    if let indices = indicesByName[name] { return indices }
+    let endings = Self.endings(of: name)
+    guard let longest = endings.first(where: { namesByEnding[$0] != nil }) else { return [] }
+    // `dog/1.png` does not refer to `cat/1.png`: one of the two paths must be an ending of the other.
+    let matches = namesByEnding[longest, default: []].filter { match in
+      longest == endings[0] || match.utf8.count { $0 == UInt8(ascii: "/") } < longest.count
+    }
+    guard matches.count > 1 else { return matches.flatMap { indicesByName[$0, default: []] } }
+    let names = matches.prefix(2).map(quoted).list("or")
+    throw DatasetError(location(), "\(quoted(name)) can be \(names). Add its folder and its extension")
+  }
+}

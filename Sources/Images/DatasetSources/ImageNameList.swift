@@ -1,0 +1,32 @@
+import Documents
+
+/// A text file with the name of an image in each line, or a table with a column of such names.
+package struct ImageNameList {
+  package let table: CSVTable
+
+  /// The name in each row of the table.
+  package let names: [String]
+
+  /// Of a table, takes the column with file names, or else one with a name such as `image_id`, or else the first.
+  package init(path: String) throws {
+    if ColumnDetector.isTable(path) {
+      table = try CSVTable.read(path) {
+        !CSVTable.containsImageName($0) && !$0.allSatisfy { $0.contains(where: \.isNumber) }
+      }
+    } else {
+      let text = try withErrorLocation(path) {
+        try DocumentFile.text(path: path, expected: "a list of images", maxBytes: 200_000_000)
+      }
+      let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+      var list = CSVTable(file: path, columns: [FieldName.image], rows: lines.map { [trimmed($0)] })
+      // A list has no header.
+      for index in list.rows.indices { list.rows[index].line -= 1 }
+      list.rows.removeAll { $0.cells == [""] }
+      table = list
+    }
+    let withFiles = zip(table.columns, table.rows.first?.cells ?? []).map { CSVTable.containsImageName([$1]) ? $0 : "" }
+    let titles = withFiles.allSatisfy(\.isEmpty) ? table.columns : withFiles
+    let column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
+    names = table.rows.map { trimmed($0.cells[column]) }
+  }
+}

@@ -1,0 +1,109 @@
+import Documents
+import Foundation
+import Images
+
+/// The files that assign images to splits, as the official splits of most public datasets do.
+package enum SplitFiles: Codable, Sendable, Equatable {
+  /// The path of a list of images for some splits, by the name of the split. An image that is in no list is left out
+  /// or, without a list for training, is a training image.
+  case lists([String: String])
+
+  /// A table with the split or the fold of each image. An image that it lacks joins the other images of its patient. If
+  /// there are none, it is a training image or, in a cross-validation, goes to a random fold.
+  case table(String)
+
+  /// Reads the fields of `split`; `nil` if they name no file.
+  init?(_ fields: DocumentFields, directory: URL?) throws {
+    let names = DatasetSplit.allCases.map(\.rawValue)
+    if let table = fields["table"] {
+      try fields.reject(names, "`table` determines the splits")
+      self = .table(try table.path(directory, expected: "a CSV file"))
+      return
+    }
+    let lists = names.compactMap { name in fields[name].map { (name, $0) } }
+    guard !lists.isEmpty, lists.allSatisfy({ $1.node.text.flatMap(decimalNumber) == nil }) else { return nil }
+    if fields["validation"] == nil { _ = try fields.required("test") }
+    self = .lists(
+      try Dictionary(uniqueKeysWithValues: lists).mapValues { try $0.path(directory, expected: "a list of images") })
+  }
+
+  /// The entries of the field `split`, such as `test` and its file.
+  package var entries: [(name: String, path: String)] {
+    switch self {
+    case .table(let path): [("table", path)]
+    case .lists(let paths):
+      DatasetSplit.allCases.compactMap { split in paths[split.rawValue].map { (split.rawValue, $0) } }
+    }
+  }
+
+  package func mappingPaths(_ transform: (String) -> String) -> SplitFiles {
+    switch self {
+    case .table(let path): .table(transform(path))
+    case .lists(let paths): .lists(paths.mapValues(transform))
+    }
+  }
+
+  /// Gives the images their splits or their folds.
+  /// - Throws: `DatasetError` if a file names none of the images, or if an image is in two splits.
+  func apply(to manifest: inout DatasetManifest, hasFolds: Bool) throws {
+    let values = try values(in: &manifest, column: hasFolds ? "fold" : FieldName.split)
+    let splits = DatasetSplit.splits(named: Set(values.values))
+    if case .lists(let paths) = self {
+      let ofOthers: DatasetSplit? = paths[DatasetSplit.training.rawValue] == nil ? .training : nil
+      for index in manifest.entries.indices {
+        manifest.entries[index].split = values[index].flatMap { splits[$0] } ?? ofOthers
+      }
+      return
+    }
+    let folds = ClassName.sorted(Set(values.values))
+    let areFolds =
+      (SplitFractions.minFolds...Folds.maxCount).contains(folds.count) && folds.allSatisfy { decimalNumber($0) != nil }
+    guard hasFolds ? areFolds : splits.count == folds.count && Set(splits.values) != [.training] else {
+      let expected =
+        hasFolds ? "the numbers of \(SplitFractions.minFolds) to \(Folds.maxCount) folds" : DatasetSplit.expectedNames
+      throw DatasetError(entries[0].path, expected: expected, found: folds.map(quoted).shortList())
+    }
+    let ofPatients = Dictionary(values.map { (manifest.entries[$0].patient, $1) }, uniquingKeysWith: min)
+    for (index, entry) in manifest.entries.enumerated() {
+      let value = values[index] ?? ofPatients[entry.patient]
+      manifest.entries[index].fold = hasFolds ? value.flatMap(folds.firstIndex) : nil
+      manifest.entries[index].split = hasFolds ? nil : value.flatMap { splits[$0] } ?? entry.split ?? .training
+    }
+    manifest.notes.add(
+      .unused,
+      "Images that the table of splits lacks join their patient, or else \(hasFolds ? "any fold" : "training")",
+      files: manifest.entries.indices.filter { values[$0] == nil }.map { manifest.entries[$0].name })
+  }
+
+  /// Returns the name of the split or fold by the index of each listed entry, and notes the names without an image.
+  private func values(in manifest: inout DatasetManifest, column name: String) throws -> [Int: String] {
+    let images = ImageNameIndex(manifest.entries)
+    var values: [Int: String] = [:]
+    for (field, path) in entries {
+      let list = try ImageNameList(path: path)
+      let column = TableColumns.index(of: name, among: list.table.columns)
+      if case .table = self, column == nil {
+        throw DatasetError(path, expected: "a column `\(name)`", found: list.table.columns.quotedList())
+      }
+      var absent: [String] = []
+      for (image, row) in zip(list.names, list.table.rows) {
+        let value = if case .table = self, let column { LabelPolicy.key(of: row.cells[column]) } else { field }
+        let indices = try images.indices(of: image, location: row.location)
+        if indices.isEmpty { absent.append(image) }
+        for index in indices {
+          guard let other = values.updateValue(value, forKey: index), other != value else { continue }
+          throw DatasetError(row.location, "\(quoted(image)) is in both \(other) and \(value). Keep it in one")
+        }
+      }
+      guard absent.count < list.names.count else {
+        let example = quoted(manifest.entries.first?.name ?? "")
+        throw DatasetError(
+          path, expected: "names of images, such as \(example)", found: absent.first.map(quoted) ?? "none")
+      }
+      let isMany = Double(absent.count) > ManifestNote.maxAffectedFraction * Double(list.names.count)
+      let text = "Names in \(quoted(URL(filePath: path).lastPathComponent)) that are not among the images"
+      manifest.notes.add(isMany ? .warning : .unused, text, files: absent)
+    }
+    return values
+  }
+}

@@ -1,0 +1,73 @@
+import DatasetSources
+import Documents
+import PixelProcessing
+
+/// Counts the images that are left out or have contradictory labels, and warns if they are many.
+extension DatasetManifest {
+  /// - Parameters:
+  ///   - images: the images that were read.
+  ///   - originals: see `RelatedImages.originals`.
+  ///   - classes: the names of the classes; a single empty one if there are several labels.
+  mutating func accountForLosses(in images: StoredImages, originals: [Int?], classes: [String]) {
+    let findings = findings
+    let samples = images.samples
+    func names(_ sample: Sample) -> [String] {
+      findings.isEmpty ? [classes[sample.classIndex]] : sample.labels.present.filter(findings.contains)
+    }
+    let copies = zip(samples, originals).compactMap { sample, original in original.map { (sample, samples[$0]) } }
+      .filter { names($0) != names($1) && !$0.isNeighbor(of: $1) }
+    if let (copy, original) = copies.first {
+      let examples = [copy, original].map {
+        "\(names: $0.name) (\(names($0).joined(separator: ", ")))" as SensitiveText
+      }
+      let subject = copies.count == 1 ? "1 image is" : "\(copies.count) images are"
+      var note = ManifestNote(
+        "\(subject) also in another class, such as \(examples[0]) and \(examples[1]).", kind: .omission)
+      note.affectedImages = copies.map { (names($0) + names($1)).uniqued() }
+      notes.append(note)
+    }
+    let marked = samples.map { sample in
+      (sample.name, findings.filter { sample.byLabel[$0]?.maskPosition != nil && sample.labels[$0] == .negative })
+    }.filter { !$1.isEmpty }
+    notes.add(
+      .omission, "Images that have a mask of a label, but count as negative", files: marked.map(\.0),
+      classes: marked.map(\.1))
+    warnOfLosses(among: images, classes: findings.isEmpty ? classes : findings)
+    noteUnknownLabels(of: findings)
+  }
+
+  private mutating func warnOfLosses(among images: StoredImages, classes: [String]) {
+    let classesByName = Dictionary(entries.map { ($0.name, $0.classes) }) { first, _ in first }
+    var unusable = ManifestNote(images.unusableFiles.summary ?? "")
+    unusable.affectedImages = images.unusable.map { classesByName[$0.name] ?? [] }
+    let causes = (notes + [unusable]).sorted { $0.affectedImages.count > $1.affectedImages.count }
+    let affected = causes.flatMap(\.affectedImages)
+    let affectedCounts = Dictionary(affected.joined().map { ($0, 1.0) }, uniquingKeysWith: +)
+    let usedCounts = Dictionary(images.entries.flatMap(\.classes).map { ($0, 1.0) }, uniquingKeysWith: +)
+    let ofAll = Double(affected.count) / Double(affected.count + images.entries.count)
+    let ofClasses = classes.compactMap { name in
+      affectedCounts[name].map { (name: name, fraction: $0 / ($0 + usedCounts[name, default: 0])) }
+    }
+    let worst = ofClasses.filter { $0.fraction > ofAll + 0.005 }.max { $0.fraction < $1.fraction }
+    guard max(ofAll, ofClasses.map(\.fraction).max() ?? 0) > ManifestNote.maxAffectedFraction else { return }
+    let cause = causes.first { note in note.affectedImages.contains { $0.contains(worst?.name ?? "") } } ?? causes[0]
+    let share =
+      "\(Int((100 * (worst?.fraction ?? ofAll)).rounded())) % of the images"
+      + (worst.map { " of \(quoted($0.name))" } ?? "")
+    notes.warn("\(share) are left out or have contradictory labels. \(cause.message)")
+  }
+
+  mutating func noteUnknownLabels(of findings: [String]) {
+    let counts = findings.map { label in
+      let classes = entries.map { $0.labels[label].classIndex }
+      return (label: label, unknown: classes.count { $0 == nil })
+    }.filter { $0.unknown > 0 }.sorted { $0.unknown > $1.unknown }
+    guard let most = counts.first?.unknown else { return }
+    let list = counts.map { "\($0.unknown) for \(quoted($0.label))" }.shortList(maxCount: 4)
+    let isMany = Double(most) > ManifestNote.maxAffectedFraction * Double(entries.count)
+    notes.append(
+      ManifestNote(
+        "Images whose label is uncertain or missing are left out of validation and testing: \(list).",
+        kind: isMany ? .warning : .omission))
+  }
+}

@@ -1,0 +1,139 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// What was read as what, and what was left out. `heatsweep check` and `heatsweep run` begin with it.
+package struct DatasetAccount: Codable, Sendable, Equatable {
+  package struct Row: Codable, Sendable, Equatable {
+    /// What the row is about, such as `patient`.
+    package let topic: String
+
+    package let text: String
+
+    /// Whether heatsweep has guessed it.
+    package var isGuess = false
+
+    package init(_ topic: String, _ text: String) {
+      self.topic = topic
+      self.text = text
+    }
+  }
+
+  /// The size of the dataset, such as `299 images of 158 patients`.
+  package let size: String
+
+  package var rows: [Row]
+
+  /// A sentence for each reason why images, rows, masks or values are not used, with their number.
+  package let omissions: [String]
+
+  /// The columns that are used although they are not screened: placeholders, identifiers of patients, and folds.
+  package let otherUses: [String]
+
+  init(_ dataset: DatasetBuilder, labels: [LabelSummary]) {
+    otherUses = dataset.manifest.columnNames.others.filter { name in
+      dataset.settings.source.layout?.pathFields.contains(name) == true || dataset.settings.folds == .column(name)
+        || dataset.related.patientSources.contains { $0.hasSuffix(quoted(name)) }
+    }
+    let samples = dataset.images.samples
+    let hasPatients = dataset.manifest.patients != nil || !dataset.related.patientSources.isEmpty
+    size =
+      samples.count.counted("image")
+      + (hasPatients ? " of \(Set(samples.map(\.patient)).count.counted("patient"))" : "")
+    rows = dataset.sourceRows + [dataset.patientRow] + dataset.labelRows(labels)
+    rows += [Row("masks", dataset.maskText), Row("split", dataset.splitText + (hasPatients ? ", by patient" : ""))]
+    let excluded =
+      dataset.excludedCount > 0 ? ["Left out images whose class is not in `classes`: \(dataset.excludedCount)."] : []
+    omissions = dataset.manifest.notes(ofKinds: .omission, .missingImages, .unused).map(\.text) + excluded
+  }
+}
+
+extension DatasetBuilder {
+  fileprivate typealias Row = DatasetAccount.Row
+
+  private var layout: DatasetLayout? { settings.source.layout }
+
+  private func fileName(_ path: String) -> String { URL(filePath: path).lastPathComponent }
+
+  /// Returns where a field comes from: its column, the paths, or an array.
+  private func origin(column: String?) -> String {
+    column.map { "column \($0)" } ?? (layout == nil ? "an array" : "the paths")
+  }
+
+  fileprivate var sourceRows: [Row] {
+    guard let layout else { return [Row("images", fileName(settings.source.path))] }
+    let images = layout.isFolder ? "a folder per class" : layout.images.map(\.text).joined(separator: ", ")
+    let row = Row("images", layout.isTableOnly ? "column \(layout.table?.columns["image"] ?? "image")" : images)
+    guard let paths = layout.table?.paths, !paths.isEmpty else { return [row] }
+    let (all, used) = manifest.rowCounts
+    return [
+      row, Row("table", "\(paths.map(fileName).list("and")): \(used < all ? "\(used) of " : "")\(all.counted("row"))"),
+    ]
+  }
+
+  fileprivate var patientRow: Row {
+    guard manifest.patients == nil else {
+      let patterns = settings.patients.patterns.map(\.text).joined(separator: ", ")
+      return Row(
+        "patient",
+        patterns.isEmpty || manifest.columnNames.patient != nil
+          ? origin(column: manifest.columnNames.patient) : patterns)
+    }
+    var row = Row(
+      "patient", related.patientSources.isEmpty ? "none: each file counts as one" : related.patientSources.list("and"))
+    row.isGuess = !related.patientSources.isEmpty
+    return row
+  }
+
+  fileprivate func labelRows(_ labels: [LabelSummary]) -> [Row] {
+    let source =
+      if !manifest.labelColumns.isEmpty {
+        "their own columns"
+      } else if let layout, manifest.columnNames.label == nil, !layout.hasLabelField {
+        layout.maskClass == nil ? "the annotations" : "the masks"
+      } else {
+        origin(column: manifest.columnNames.label)
+      }
+    guard let policy = settings.labelPolicy else {
+      let counts = Dictionary(images.samples.map { ($0.classIndex, 1) }, uniquingKeysWith: +)
+      let names = classes.enumerated().map { "\($1) (\(counts[$0, default: 0]))" }
+      return [Row("classes", "\(names.shortList(maxCount: 6)), from \(source)")]
+    }
+    let names = labels.filter { $0.isFinding && $0.omission == nil }.map { label in
+      "\(label.name) (\(images.samples.count { $0.labels[label.name] == .positive }))"
+    }
+    let meanings = ImageLabels.Value.allCases.reversed().compactMap { meaning in
+      let values = manifest.labelValues.filter { policy.value(of: $0) == meaning }.map { $0.isEmpty ? "blank" : $0 }
+      let use = meaning == .uncertain && policy.uncertain != .ignore ? " (\(policy.uncertain) in training)" : ""
+      return values.isEmpty ? nil : "\(values.shortList(maxCount: 3)) = \(meaning)\(use)"
+    }
+    return [Row("labels", "\(names.shortList(maxCount: 8)), from \(source)")]
+      + (meanings.isEmpty ? [] : [Row("values", meanings.joined(separator: "; "))])
+  }
+
+  fileprivate var maskText: String {
+    let count = images.samples.count { $0.maskPosition != nil || $0.byLabel.values.contains { $0.maskPosition != nil } }
+    guard count > 0 else { return "none" }
+    let source = (settings.maskFolder ?? settings.annotations).map(fileName) ?? layout?.masks?.text
+    let owner = settings.labelPolicy == nil ? "" : images.masksByLabel.isEmpty ? ", shared by all labels" : ", by label"
+    return "\(source.map { "\($0): " } ?? "")\(count.counted("image"))\(owner)"
+  }
+
+  fileprivate var splitText: String {
+    let files = settings.splitFiles?.entries.map { fileName($0.path) }.list("and")
+    if let folds = settings.folds {
+      let count = Set(images.samples.map(\.fold)).count
+      return switch folds {
+      case .random: files.map { "\(count) folds from \($0)" } ?? "\(count) random folds"
+      case .sites: "\(count) folds, one per site"
+      case .column(let name): "\(count) folds from column \(name)"
+      }
+    }
+    let counts = DatasetSplit.allCases.map { split in "\(images.samples.count { $0.split == split }) \(split.rawValue)"
+    }.joined(separator: ", ")
+    guard manifest.randomSplits.count < DatasetSplit.allCases.count else { return "\(counts), at random" }
+    let drawn = manifest.randomSplits.last.map { "; \($0.rawValue) is drawn from \(manifest.randomSplits[0].rawValue)" }
+    return "\(counts), from \(files ?? origin(column: manifest.columnNames.split))\(drawn ?? "")"
+  }
+}

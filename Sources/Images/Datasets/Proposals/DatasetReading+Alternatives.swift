@@ -1,0 +1,98 @@
+import DatasetSources
+import Documents
+import Images
+
+/// The ways to complete a reading whose labels are known. Each method returns all that fit, or else the reading itself.
+extension DatasetReading {
+  /// Returns the reading with each source of annotations, unless it has masks.
+  func withAnnotations(from sources: () -> [String]) -> [DatasetReading] {
+    guard !manifest.entries.hasMasks else { return [self] }
+    return orSelf(
+      sources().map { path in
+        changing(to: "the annotations in \(quoted(String(path.trimmingPrefix(layout.root + "/"))))") { settings, _ in
+          settings.annotations = path
+        }
+      })
+  }
+
+  /// Returns the reading with each column whose values are names of splits or, without one, with each column of folds.
+  func withSplits() -> [DatasetReading] {
+    guard manifest.randomSplits == DatasetSplit.allCases else { return [self] }
+    let columns = manifest.otherColumns
+    let splits = columns.filter { DatasetSplit.areNames($0.values.map { $0 ?? "" }) }
+    guard splits.isEmpty else {
+      return orSelf(
+        splits.map(\.name).map { name in
+          changing(to: "the split in column \(quoted(name))") { $1.table?.columns["split"] = name }
+        })
+    }
+    let folds = manifest.columnNames.others.filter { ColumnMeaning.namesFolds($0) && self.folds(in: $0) != nil }
+    return orSelf(
+      folds.map { name in
+        changing(to: "the folds in column \(quoted(name))") { settings, _ in settings.folds = .column(name) }
+      })
+  }
+
+  /// Returns the fold of each image; `nil` unless a column defines valid ones.
+  private func folds(in column: String) -> [Int]? {
+    let entries = manifest.entries
+    return try? ColumnFolds(
+      column, of: entries, classes: entries.map(\.label), names: manifest.columnNames, location: ""
+    ).indices
+  }
+
+  /// The fold of each image; `nil` unless the dataset has its own.
+  var folds: [Int]? { if case .column(let name) = settings.folds { folds(in: name) } else { nil } }
+
+  /// Returns the reading with each column or part of the paths that may be the patient.
+  ///
+  /// Patients that no study could keep in one split are not proposed. Preparing the dataset warns of them.
+  func withPatients() -> [DatasetReading] {
+    guard manifest.columnNames.patient.map(ColumnMeaning.namesPatient) != true else { return [self] }
+    let known = manifest.patients
+    let columns = Identifier.outermost(
+      among: manifest.otherColumns, patients: nil, classes: manifest.entries.map(\.label)
+    )
+    .filter { column in
+      ColumnMeaning.namesPatient(column.name) || known.map { column.contains($0) && column.count < $0.count } ?? true
+    }
+    let ofColumns = columns.filter(canKeepTogether).map(withPatients)
+    let areNamed = columns.allSatisfy { ColumnMeaning.namesIdentifier($0.name) || ColumnMeaning.namesPatient($0.name) }
+    if !columns.isEmpty, areNamed { return orSelf(ofColumns) }
+    // A column that is constant for each of the known patients may also be a measurement.
+    guard known == nil else { return orSelf([self] + ofColumns) }
+    let fields = PatientFinder.all(in: manifest.entries).filter { field in
+      field.unmatchedCount == 0 && field.evidence > .similarKinds && canKeepTogether(field.identifier)
+        && !columns.contains { $0.contains(field.identifier) }
+    }
+    // Without a table, the outermost field is taken, which is on the safe side.
+    let ofPaths = (layout.table == nil ? fields.prefix(1) : fields[...]).map { field in
+      changing(to: "the patient in the paths: \(field.description)") { settings, _ in
+        settings.patients = .patterns(field.patterns)
+      }
+    }
+    let without =
+      ofColumns.count > 1 ? changing(to: "no patients") { settings, _ in settings.patients = .eachFile } : nil
+    return orSelf(ofColumns + ofPaths + [without])
+  }
+
+  private func withPatients(in column: Identifier) -> DatasetReading? {
+    changing(to: "the patient in column \(quoted(column.name))") { _, layout in
+      layout = layout.renaming("patient", to: "case_id")
+      if layout.imageFields.contains(column.name) {
+        layout = layout.renaming(column.name, to: "patient")
+      } else {
+        layout.table?.columns["patient"] = column.name
+      }
+    }
+  }
+
+  private func canKeepTogether(_ patients: Identifier) -> Bool {
+    patients.dividedCount(folds ?? manifest.entries.map { $0.split?.index ?? -1 }) == 0
+      && hasEnough(patients: zip(patients.values, manifest.entries).map { $0 ?? $1.name })
+  }
+
+  private func orSelf(_ readings: [DatasetReading?]) -> [DatasetReading] {
+    readings.allSatisfy { $0 == nil } ? [self] : readings.compactMap(\.self)
+  }
+}

@@ -1,0 +1,259 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// Finds all readings that fit a folder. If there are several, the user chooses.
+///
+/// Labels can be in a table, in the names of folders or files, or in annotations. Where something is called a label, as
+/// a column `diagnosis` or the folders `benign` and `malignant` are, the nameless candidates for the same images are
+/// taken for metadata. Readings that give the images the same labels count as one.
+final class ReadingFinder {
+  private let folder: String
+  private let tables: [String]
+
+  /// The proposer for the images alone, and then one for each table that can be joined to them.
+  private let proposers: [PatternProposer]
+
+  /// The reasons why tables and annotations cannot be used.
+  private(set) var problems: [any Error] = []
+
+  /// The files and folders that have annotations.
+  private(set) lazy var annotations: [String] = {
+    let boxes = tables.filter(CSVTable.seemsToHaveBoxes)
+    let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
+    let usual = names.filter { $0.lowercased().hasPrefix("annotations") && !ColumnDetector.isTable($0) }.map {
+      "\(folder)/\($0)"
+    }
+    let found = usual.flatMap { path in attempt { try AnnotationFiles(path: path).sources } ?? [] }
+    return (boxes + (found.isEmpty ? (try? AnnotationFiles(path: folder).sources) ?? [] : found)).uniqued()
+  }()
+
+  init(folder: String) throws {
+    let tree = try FileTree(below: URL(filePath: folder), skipsUnreadable: true)
+    self.folder = folder
+    tables = tree.inputFiles.filter(ColumnDetector.isTable).prefix(ColumnDetector.maxTableCount).map {
+      "\(folder)/\($0)"
+    }
+    proposers = PatternProposer.all(in: folder, files: tree.visibleFiles, tables: tables)
+  }
+
+  /// Returns at least one reading. If no labels are usable, it returns a reading whose study file then explains why.
+  /// - Throws: `DatasetError` if no images can be listed.
+  func readings() throws -> [DatasetReading] {
+    let all = try labeledReadings()
+    let named = all.filter { $0.kind == .named }
+    let remaining = all.filter { reading in reading.kind == .named || !named.contains { $0.covers(reading) } }
+    let usable = remaining.filter(\.hasUsableLabels)
+    let likely = usable.filter { $0.kind != .unlikely }
+    if likely.isEmpty, let unusable = remaining.first(where: { $0.kind != .unlikely }) { return [unusable] }
+    guard !usable.isEmpty else { return [try unlabeled()] }
+    return Self.distinct(likely.isEmpty ? usable : likely).flatMap { $0.withSplits() }.flatMap { $0.withPatients() }
+      .flatMap { $0.withAnnotations { annotations } }
+  }
+
+  /// The layouts in which the folder may have labels, for a test set whose classes are known.
+  var candidateLayouts: [DatasetLayout] {
+    let inTables = tableSettings.compactMap(\.source.layout).flatMap { layout -> [DatasetLayout] in
+      guard !layout.isTableOnly, let all = try? LabelCandidates(layout).inTable else { return [layout] }
+      return all.map(\.layout) + [layout]
+    }
+    guard let paths = proposers.first else { return inTables }
+    let inPaths = (try? LabelCandidates(paths.layout(naming: .candidates)).inPaths) ?? []
+    return inTables + [try? classFolders()?.layout].compactMap(\.self) + inPaths.map(\.layout) + [
+      paths.layout(naming: .nothing)
+    ]
+  }
+
+  /// Merges the readings that agree. A table stays, since it may also have the patients and the splits.
+  private static func distinct(_ readings: [DatasetReading]) -> [DatasetReading] {
+    readings.reduce(into: []) { kept, reading in
+      guard let index = kept.firstIndex(where: { $0.isSame(as: reading) }) else { return kept.append(reading) }
+      let losesTable = reading.layout.table == nil && kept[index].layout.table != nil
+      if !losesTable, reading.findsMore(than: kept[index]) { kept[index] = reading }
+    }
+  }
+
+  private func attempt<Value>(_ body: () throws -> Value) -> Value? {
+    do {
+      return try body()
+    } catch {
+      problems.append(error)
+      return nil
+    }
+  }
+
+  private func labeledReadings() throws -> [DatasetReading] {
+    let all = tableSettings.flatMap(readings)
+    // A table of boxes beside one of labels has only the annotations.
+    let ofBoxes = tables.filter(CSVTable.seemsToHaveBoxes)
+    let others = all.filter { !ofBoxes.contains($0.layout.table?.path ?? "") }
+    let ofTables = others.contains { $0.kind == .named } ? others : all
+    let folders = Result { try classFolders() }
+    if let reading = try? folders.get() { return ofTables + [reading] }
+    let tableProblem = problems.first
+    let ofAnnotations = ofTables.contains { $0.kind == .named } ? [] : annotationReadings()
+    // Why folders or a table cannot be read matters only if the labels are nowhere else.
+    if ofTables.isEmpty, ofAnnotations.isEmpty {
+      _ = try folders.get()
+      if let tableProblem { throw tableProblem }
+    }
+    return ofTables + pathReadings() + ofAnnotations
+  }
+
+  /// Returns the patterns of images for which no labels were found.
+  private func unlabeled() throws -> DatasetReading {
+    if let layout = proposers.last?.layout(naming: .candidates), let reading = try? DatasetReading(unlabeled: layout) {
+      return reading
+    }
+    if proposers.isEmpty, let table = tables.first(where: { ColumnDetector.wellKnownColumns(in: $0) != nil }) {
+      let data = "`data: {table: \(YAMLText.scalar(table)), root: FOLDER}`"
+      throw DatasetError(table, "the table is not beside its images. Name their folder in a study file: \(data)")
+    }
+    return try plainClassFolders()
+  }
+}
+
+/// Labels in tables.
+extension ReadingFinder {
+  /// The settings, without labels, of each table that lists images or can be joined to their paths.
+  private var tableSettings: [DatasetSettings] {
+    let listing = tables.filter { $0.parentFolder == folder }.compactMap(ColumnDetector.layout(listingImagesIn:))
+    let all = (listing + proposers.dropFirst().map { $0.layout(naming: .nothing) }).map {
+      DatasetSettings(source: .files($0))
+    }
+    // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the same columns.
+    guard var merged = listing.first(where: { DatasetSplit(inNameOf: $0.path) == .training }) else { return all }
+    let header = ColumnDetector(path: merged.path)?.firstRow
+    let lists = listing.map(\.path).compactMap { path in DatasetSplit(inNameOf: path).map { ($0.rawValue, path) } }
+      .filter { ColumnDetector(path: $1)?.firstRow == header }
+    guard lists.count > 1, lists.firstDuplicate(by: \.0) == nil else { return all }
+    merged.table?.file = .merged(lists.map(\.1))
+    var settings = DatasetSettings(source: .files(merged))
+    settings.splitFiles = .lists(Dictionary(uniqueKeysWithValues: lists))
+    return [settings] + all.filter { !lists.map(\.1).contains($0.source.layout?.table?.path ?? "") }
+  }
+
+  private func readings(ofTable unlabeled: DatasetSettings) -> [DatasetReading] {
+    guard let layout = unlabeled.source.layout, let all = attempt({ try LabelCandidates(layout).inTable }) else {
+      return []
+    }
+    let results = all.map { candidate in
+      var settings = unlabeled
+      settings.source = .files(candidate.layout)
+      return Result { try DatasetReading(settings, name: candidate.name, kind: candidate.kind) }
+    }
+    let listed = results.compactMap { try? $0.get() }
+    guard let first = listed.first else { return results.prefix(1).compactMap { attempt($0.get) } }
+    // All readings of a table have the same files, and each search for masks lists them again.
+    let masked = first.withMaskFiles().map { [$0] + listed.dropFirst().map { $0.withMaskFiles() ?? $0 } }
+    return (masked ?? listed).map(withMasksOfLabels)
+  }
+
+  /// Returns the reading in which the paths of masks name their labels, if they do.
+  private func withMasksOfLabels(_ reading: DatasetReading) -> DatasetReading {
+    guard reading.settings.labelPolicy != nil, reading.layout.masks != nil,
+      let named = proposers.map({ $0.layout(naming: .labelOfMasks) }).first(where: {
+        $0.images == reading.layout.images
+      })
+    else { return reading }
+    return reading.changing { $1.masks = named.masks } ?? reading
+  }
+}
+
+/// Labels in paths and in annotations.
+extension ReadingFinder {
+  private func reading(_ layout: DatasetLayout, name: String, kind: LabelCandidates.Kind = .unnamed) throws
+    -> DatasetReading
+  {
+    let reading = try DatasetReading(DatasetSettings(source: .files(layout)), name: name, kind: kind)
+    return reading.withMaskFiles() ?? reading
+  }
+
+  /// Returns the reading that finds the most, among one and some others that agree with it.
+  private func fullest(_ reading: DatasetReading, among others: [DatasetReading]) -> DatasetReading {
+    others.reduce(reading) { $1.agrees(with: $0) && $1.findsMore(than: $0) ? $1 : $0 }
+  }
+
+  private func plainClassFolders() throws -> DatasetReading {
+    let reading = try reading(DatasetLayout(proposingClassFoldersIn: folder), name: "")
+    try reading.settings.checkClassFolders(reading.manifest)
+    return reading
+  }
+
+  /// Returns the reading with a folder per class; `nil` unless one level of folders looks like classes.
+  private func classFolders() throws -> DatasetReading? {
+    let layouts = proposers.map { $0.layout(naming: .classFolder) }
+    let patterns = layouts.map { $0.hasLabelField ? try? reading($0, name: "") : nil }
+    let pattern = patterns.first ?? nil
+    if pattern == nil, proposers.first?.hasAmbiguousFolders == true { return nil }
+    var found = pattern
+    do {
+      let plain = try plainClassFolders()
+      let main = pattern ?? layouts.first.flatMap { try? DatasetReading(unlabeled: $0) }
+      // The patterns know the folders of patients, sites and masks, which the plain reading may take for classes.
+      let knowsMore =
+        pattern?.manifest.entries.contains { $0.mask != nil || $0.patient.isNamed || $0.site != nil } == true
+      if main.map({ !plain.takesStraysForClasses(beside: $0) && (!knowsMore || plain.agrees(with: $0)) }) ?? true {
+        found = plain
+      }
+    } catch let error as DatasetError
+      where error.hasNoLabels || pattern?.layout.images[0].text.hasPrefix("{label}/") == false
+    {
+      // The objection is to folders that the patterns do not take for classes.
+    }
+    guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
+    let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
+    reading.name = "the folders \(classes.shortList(maxCount: 3))"
+    reading.kind = ClassName.denoteFindings(classes) ? .named : .unnamed
+    return reading
+  }
+
+  private func pathReadings() -> [DatasetReading] {
+    // A table that cannot be read may have the real labels.
+    let isInDoubt = !problems.isEmpty || proposers.count <= tables.count || !UnreadableTables.hints(in: folder).isEmpty
+    let all = proposers.map { proposer in
+      ((try? LabelCandidates(proposer.layout(naming: .candidates)).inPaths) ?? []).compactMap {
+        try? reading($0.layout, name: "the paths, \($0.name)", kind: isInDoubt ? .doubtful : $0.kind)
+      }
+    }
+    return (all.first ?? []).map { fullest($0, among: Array(all.dropFirst().joined())) }
+  }
+
+  /// The categories of objects are classes if nearly every image has exactly one, and otherwise labels.
+  private func annotationReadings() -> [DatasetReading] {
+    guard let layout = proposers.first?.layout(naming: .nothing).withoutExplicitMasks else { return [] }
+    return annotations.compactMap { path in
+      let both = [LabelRule.name, .several(LabelPolicy())].compactMap { rule in
+        var labeled = layout
+        labeled.labelRule = rule
+        var settings = DatasetSettings(source: .files(labeled))
+        settings.annotations = path
+        return try? DatasetReading(settings, name: "the categories of the annotated objects")
+      }.filter(\.hasUsableLabels)
+      let minCount = (1 - ManifestNote.maxAffectedFraction) * Double(both.last?.manifest.entries.count ?? 0)
+      return both.first { Double($0.manifest.entries.count) >= minCount }
+    }
+  }
+}
+
+extension DatasetReading {
+  /// Annotations of the same objects in two formats are two readings, since they may be boxes or outlines.
+  fileprivate func isSame(as other: DatasetReading) -> Bool {
+    Set([self, other].compactMap(\.settings.annotations)).count < 2 && agrees(with: other) && other.covers(self)
+  }
+
+  /// Whether this lacks most images of some patterns, or has them all in one class, while its other classes are a few
+  /// other images, such as the figures in a repository.
+  fileprivate func takesStraysForClasses(beside other: DatasetReading) -> Bool {
+    let names = Set(other.manifest.entries.map(\.name))
+    let labels = manifest.entries.filter { names.contains($0.name) }.map(\.label)
+    guard 2 * labels.count >= names.count else { return true }
+    let main = Set(labels)
+    guard main.count == 1 else { return false }
+    let counts = Dictionary(grouping: manifest.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
+      .values.map(\.count)
+    return counts.contains { $0 < SplitFractions.minFolds }
+      || counts.reduce(0, +) * FolderSample.outlierSizeRatio < manifest.entries.count
+  }
+}

@@ -1,0 +1,96 @@
+import DatasetSources
+import Datasets
+import Documents
+
+/// The fields of a generated study file that say how the folder is read.
+extension StudyDraft {
+  /// The comment at the end of each line that heatsweep has guessed.
+  static let guessComment = "a guess"
+
+  /// The fields that all readings have in common, and then those of each alternative as comments.
+  var readingEntries: [YAMLEntry] {
+    guard scan.needsChoice else { return commonEntries }
+    return commonEntries + [
+      .comment("Choose how to read the folder: remove the `#` before the fields of one alternative.")
+    ]
+      + alternatives.flatMap { [.comment($0.title)] + $0.entries.map(YAMLEntry.disabled) } + [
+        .comment("End of the alternatives.")
+      ]
+  }
+
+  /// Returns the error that asks the user to choose a reading; `nil` if only one fits.
+  /// - Parameters:
+  ///   - path: the path of the study file.
+  ///   - text: its contents, whose lines the error names.
+  package func choiceError(inFile path: String, text: String) -> DatasetError? {
+    guard scan.needsChoice else { return nil }
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+    let details = alternatives.flatMap { title, entries in
+      let start = (lines.firstIndex { $0.hasSuffix(title) } ?? 0) + 2
+      return ["  \(title)"] + zip(start..., entries.yaml.split(separator: "\n")).map { "       line \($0)  \($1)" }
+    }
+    let problem =
+      alternatives.count > 1
+      ? "the folder can be read in \(alternatives.count) ways. Remove the `#` from the lines of one of them"
+      : "the labels are not certain. If this reading is right, remove the `#` from its lines"
+    return DatasetError(path, "\(problem), and run the command again:").adding(details: details)
+  }
+
+  private var commonEntries: [YAMLEntry] {
+    let all = scan.proposals.map(entries)
+    // The only reading needs a confirmation.
+    if scan.needsChoice, all.count == 1 { return [] }
+    return all[0].filter { entry in all.allSatisfy { $0.contains { [$0].yaml == [entry].yaml } } }
+  }
+
+  private var alternatives: [(title: String, entries: [YAMLEntry])] {
+    let common = commonEntries.map { [$0].yaml }
+    return scan.proposals.enumerated().map { index, proposal in
+      // What the user chooses is no guess.
+      let own = entries(of: proposal).filter { !common.contains([$0].yaml) }.map { $0.commented(nil) }
+      return ("\(index + 1). \(proposal.name.safeForLine)", own)
+    }
+  }
+
+  private func entries(of proposal: DatasetProposal) -> [YAMLEntry] {
+    let dataset = settings(of: proposal)
+    var fields = dataset.source.layout?.yamlEntries(formatPath: directory.abbreviating) ?? []
+    if dataset.patients != .unstated {
+      fields.append(.field("patients", dataset.patients == .eachFile ? "none" : dataset.patients.patterns.yamlValue))
+    }
+    if let path = dataset.annotations { fields.append(.field("annotations", self.path(path))) }
+    if pseudoMasks == nil, let masks = dataset.maskFolder.map(path) ?? dataset.maskSearch.map({ .text($0.rawValue) }) {
+      fields.append(.field("masks", masks))
+    }
+    if let positive = dataset.positive, !scan.needsChoice { fields.append(.field("positive", .text(positive))) }
+    if let files = dataset.splitFiles { fields.append(.field("split", .mapping(files.entries.map { ($0, path($1)) }))) }
+    if case .column(let name) = dataset.folds { fields.append(.field("split", ["folds": .text(name)])) }
+    fields = fields.map { entry in
+      if case .field(let name, _, _) = entry, ["root", "folder"].contains(name) {
+        entry
+      } else {
+        entry.commented(Self.guessComment)
+      }
+    }
+    if case .random(let count) = dataset.folds {
+      let reason = "cross-validation: each model is tested on a different fold"
+      fields.append(.field("split", ["folds": .number(count)], comment: reason))
+    }
+    return fields + (pseudoMasks?.fields(relativeTo: directory) ?? [])
+  }
+}
+
+extension YAMLEntry {
+  fileprivate func commented(_ comment: String?) -> YAMLEntry {
+    if case .field(let name, let value, _) = self { .field(name, value, comment: comment) } else { self }
+  }
+}
+
+extension StudyFile {
+  /// Returns the lines of a study file that heatsweep has guessed, without their comments.
+  package static func guesses(in text: String) -> [String] {
+    text.split(separator: "\n").compactMap { line in
+      line.wholeMatch(of: /\s*([a-z_]+: .*?)\s+# (.*)/).flatMap { $0.2 == StudyDraft.guessComment ? String($0.1) : nil }
+    }
+  }
+}

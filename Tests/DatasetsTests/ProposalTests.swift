@@ -1,0 +1,105 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Testing
+
+extension PreparedDataset {
+  /// The warnings that `run` and the report show, as one text.
+  var seriousWarnings: String { summary.warnings.filter(\.canOverturnConclusion).map(\.text).joined(separator: "\n") }
+
+  /// Returns the number of patients whose images are in several splits.
+  /// - Parameter patients: the patient of each image, by its name.
+  func dividedCount(of patients: [String: Int]) -> Int {
+    Dictionary(grouping: byName) { patients[$0.key] }.values.count { Set($0.map(\.value.split)).count > 1 }
+  }
+}
+
+/// What is proposed for a folder, and what is left to the user, for 30 patients with two studies of two images each.
+@Suite struct ProposalTests {
+  private static let numbers = Array(0..<120)
+
+  private static func patients(_ paths: [String]) -> [String: Int] {
+    Dictionary(uniqueKeysWithValues: zip(paths, numbers.map { $0 / 4 }))
+  }
+
+  private func withStudies(in parent: (Int) -> String, _ body: (DatasetSurvey, [String]) throws -> Void) throws {
+    let paths = Self.numbers.map { "files/\(parent($0 / 4))s\(5000 + $0 / 2)/\(7000 + $0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let rows = (0..<60).map { "\(1000 + 30 * ($0 / 2)),\(5000 + $0),\($0 / 2 % 2),\($0 / 4 % 2)" }
+      try folder.write("subject_id,study_id,Edema,Fracture", rows, to: "labels.csv")
+      try body(DatasetSurvey(folder: folder.url.path), paths)
+    }
+  }
+
+  @Test func `of a study and its patient, the patient counts`() throws {
+    try withStudies { _ in
+      ""
+    } _: { survey, paths in
+      let dataset = try survey.settings.prepare(seed: 1)
+      #expect(!survey.needsChoice && dataset.account.size == "120 images of 30 patients")
+      #expect(dataset.dividedCount(of: Self.patients(paths)) == 0)
+    }
+  }
+
+  @Test func `folders that may be classes are offered beside the labels of a table`() throws {
+    try withStudies {
+      "p\(10 + 3 * $0 / 10)/p\(1000 + 30 * $0)/"
+    } _: { survey, _ in
+      #expect(survey.needsChoice && survey.proposals.map(\.labels) == [["Edema", "Fracture"], []])
+      let dataset = try survey.proposals[0].settings.prepare(seed: 1)
+      #expect(dataset.account.size == "120 images of 30 patients")
+    }
+  }
+
+  @Test(arguments: ["ID", "Tier", "c3"]) func `column of any name keeps its images together`(name: String) throws {
+    let paths = Self.numbers.map { "\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,label,\(name)", Self.numbers.map { "\($0).png,\($0 / 4 % 2),\($0 / 4)" }, to: "t.csv")
+      let guessed = try folder.prepare("table: t.csv")
+      #expect(guessed.dividedCount(of: Self.patients(paths)) == 0)
+      #expect(guessed.account.rows.filter(\.isGuess).map(\.topic) == ["patient"])
+      #expect(try folder.prepare("table: t.csv\npatients: none").dividedCount(of: Self.patients(paths)) > 10)
+    }
+  }
+
+  @Test func `names of splits are splits, even in a column of folds`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "\($0).png" }) { folder in
+      let rows = Self.numbers.map { "\($0).png,\($0 % 2),\($0 < 70 ? "train" : $0 < 90 ? "val" : "test")" }
+      try folder.write("image,label,fold", rows, to: "t.csv")
+      #expect(try folder.survey().splits.map(\.images.count) == [70, 20, 30])
+      #expect(folder.message("table: t.csv\nsplit: {folds: fold}")?.contains("are splits, and not folds") == true)
+    }
+  }
+
+  @Test func `number at the start of some names is the patient, and the folders of uploads are only offered`() throws {
+    let patients = Self.numbers.map { $0 < 20 ? $0 / 2 : $0 }
+    let names = Self.numbers.map { "\(1000 + patients[$0])_\(["OD", "OI"][$0 % 2])_f" }
+    let paths = Self.numbers.map { "FUNDUS/FUNDUS\(1 + $0 / 20)/\(names[$0]).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("Name,DME", Self.numbers.map { "\(names[$0]),\(patients[$0] % 2)" }, to: "FUNDUS.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice && survey.proposals.map(\.classes.count) == [2, 6])
+      #expect(try survey.proposals[0].settings.prepare(seed: 1).account.size == "120 images of 110 patients")
+    }
+  }
+
+  @Test func `annotations of the same objects in two formats are two readings`() throws {
+    try ImageFolder.withNoise((0..<20).map { "images/\(["Fractured", "Non_fractured"][$0 % 2])/IMG\($0).png" }) {
+      folder in
+      let box = "<bndbox><xmin>9</xmin><ymin>9</ymin><xmax>24</xmax><ymax>24</ymax></bndbox>"
+      for number in stride(from: 0, to: 20, by: 2) {
+        let object = "<object><name>fracture</name>\(box)</object>"
+        try folder.write(
+          "<annotation><filename>IMG\(number).png</filename>\(object)</annotation>",
+          to: "Annotations/VOC/IMG\(number).xml")
+        try folder.write("0 0.5 0.5 0.5 0.5", to: "Annotations/YOLO/IMG\(number).txt")
+      }
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice && Set(survey.proposals.map(\.name)).count == 2)
+      #expect(survey.proposals.map { $0.settings.annotations?.split(separator: "/").last } == ["VOC", "YOLO"])
+      #expect(
+        try folder.prepare("folder: images\nannotations: Annotations").seriousWarnings.contains("several formats"))
+    }
+  }
+}
