@@ -71,6 +71,25 @@ import Testing
     }
   }
 
+  @Test func `uncertain item in a list is no label, and makes the unlisted ones uncertain`() throws {
+    try withTable("label") {
+      ["A|B", "", "uncertain", "A|?"][$0 % 4]
+    } check: { folder in
+      let manifest = try settings("table: t.csv\nlabels: all\nlabel_values: {'?': missing}", in: folder.url).manifest()
+      #expect(manifest.labels == ["A", "B"])
+      #expect(manifest.entries.prefix(4).map { $0.labels["B"] } == [.positive, .negative, .uncertain, .missing])
+    }
+  }
+
+  @Test func `class that has lost all its images is a warning`() throws {
+    try withTable("label") {
+      $0 == 0 ? "rare" : "\($0 % 2)"
+    } check: { folder in
+      try FileManager.default.removeItem(at: folder.url.appending(path: Self.paths[0]))
+      #expect(try folder.prepare("table: t.csv").seriousWarnings.hasPrefix("100 % of the images of `rare`"))
+    }
+  }
+
   @Test func `each label has mask files of its own`() throws {
     try withTable("Exudate,Hemorrhage") {
       "\($0 % 2),\($0 / 2 % 2)"

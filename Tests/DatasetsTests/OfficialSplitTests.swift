@@ -87,8 +87,8 @@ import Testing
     let ids = Self.numbers.map {
       (image: "0\(7000 + $0)-bde0afdd", study: 5_000_000 + $0 / 2, patient: 1000 + 15 * ($0 / 2))
     }
-    let paths = ids.map { "files/p\($0.patient / 100)/p\($0.patient)/s\($0.study)/\($0.image).jpg" }
-    try ImageFolder.withNoise(paths) { folder in
+    let paths = ids.map { "p\($0.patient / 100)/p\($0.patient)/s\($0.study)/\($0.image).jpg" }
+    try ImageFolder.withNoise(paths.map { "files/\($0)" }) { folder in
       let splits = zip(Self.numbers, ids).map {
         "\($1.image),\($1.study),\($1.patient),\(["train", "validate", "test"][Self.split($0).index])"
       }
@@ -132,6 +132,36 @@ import Testing
       try folder.write(training, to: "train.txt")
       try folder.write(test, to: "test.txt")
       #expect(folder.message("folder: .\nsplit: {training: train.txt, test: test.txt}")?.contains(problem) == true)
+    }
+  }
+
+  @Test func `list replaces only its own split, and its lines may end with a class`() throws {
+    let paths = (0..<24).map { "\($0 < 16 ? "train" : "test")/\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write(paths[..<4].map { "\($0) 1\n" }.joined(), to: "val.txt")
+      #expect(try folder.prepare("folder: .\nsplit: {validation: val.txt}").splits.map(\.images.count) == [12, 4, 8])
+    }
+  }
+
+  @Test func `table of folds must keep patients together, and a partial one is a warning`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      try folder.write("image,label,patient", (0..<24).map { "\($0).png,\($0 / 2 % 2),\($0 / 2)" }, to: "t.csv")
+      let yaml = "table: t.csv\nsplit: {folds: 3, table: f.csv}"
+      try folder.write("image,fold", (0..<24).map { "\($0),\($0 % 3)" }, to: "f.csv")
+      #expect(folder.message(yaml)?.contains("is in the folds 0 and 1") == true)
+      try folder.write("image,fold", (0..<12).map { "\($0),\($0 / 4)" }, to: "f.csv")
+      #expect(try folder.prepare(yaml).seriousWarnings.contains("the table of splits lacks"))
+      #expect(folder.message(yaml.replacing("3", with: "4"))?.contains("the numbers of 4 folds") == true)
+    }
+  }
+
+  @Test func `row without a partner in the first table is kept`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      try folder.write("image,label", (0..<12).map { "\($0).png,\($0 % 2)" }, to: "a.csv")
+      try folder.write("label,image,note", (11..<25).map { "\($0 % 2),\($0).png,new" }, to: "b.csv")
+      let dataset = try folder.prepare("table: [a.csv, b.csv]")
+      #expect(dataset.labels == Dictionary(uniqueKeysWithValues: (0..<24).map { ("\($0).png", "\($0 % 2)") }))
+      #expect(dataset.account.omissions.map { $0.hasPrefix("Left out 1 of 25 rows") } == [true])
     }
   }
 

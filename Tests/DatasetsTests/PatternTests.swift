@@ -256,17 +256,18 @@ import Testing
       #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
       let rows = LesionFolder.numbers.map { LesionFolder.path("AB_N,D,\($0 < 6 ? "old" : "new"),N", $0) }
       try set.folder.write("Patient,grade,kind,age", rows, to: "data.csv")
-      #expect(choices(set) == ["grade", "kind"].map { "columns: {patient: Patient, label: \($0)}" })
+      #expect(choices(set) == ["columns: {patient: Patient, label: kind}"])
+      #expect(try DatasetSurvey(folder: set.url.path).labels == ["grade"])
       #expect(try source(set)?.images[0].text == "{patient}_{id}/{patient}_{id}_{slice}.png")
     }
   }
 
-  @Test func `folders of patients with folders of views are no classes`() throws {
+  @Test func `folders of patients with folders of views are never taken for classes unasked`() throws {
     try LesionFolder.with { set in
       for view in ["ct", "mr"] {
         try set.write(images: "STS_N/\(view)/scan.png", masks: "STS_N/\(view)/scan_mask.png")
       }
-      #expect(try source(set)?.images[0].text == "{patient}/{view}/scan.png")
+      #expect(try source(set)?.images[0].text == "{patient}/{label}/scan.png")
       #expect(try DatasetSurvey(folder: set.url.path).needsChoice)
     }
   }

@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Randomness
 import Testing
 
 extension PreparedDataset {
@@ -63,6 +64,73 @@ extension PreparedDataset {
     }
   }
 
+  private func withTable(_ header: String, _ row: (Int) -> String, check: (ImageFolder, [String]) throws -> Void) throws
+  {
+    let paths = Self.numbers.map { "images/\(7000 + 37 * $0 % 120).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,\(header)", Self.numbers.map { "\(paths[$0]),\(row($0))" }, to: "t.csv")
+      try check(folder, paths)
+    }
+  }
+
+  @Test func `few animals are kept together if their column says what they are`() throws {
+    try withTable("label,mouse") {
+      "\($0 / 60),\($0 / 20)"
+    } check: { folder, _ in
+      let dataset = try folder.survey()
+      #expect(dataset.account.size == "120 images of 6 patients")
+    }
+  }
+
+  @Test func `patient counts if an outer identifier has too few values to split`() throws {
+    try withTable("label,plate_id,patient_id") {
+      "\($0 < 96 ? "a" : "b"),\($0 / 12),\($0 / 4)"
+    } check: { folder, paths in
+      for dataset in [try folder.survey(), try folder.prepare("table: t.csv")] {
+        #expect(dataset.dividedCount(of: Self.patients(paths)) == 0 && dataset.seriousWarnings.contains("`plate_id`"))
+      }
+    }
+  }
+
+  @Test func `identifier in the table is offered beside the patient in the paths`() throws {
+    let paths = Self.numbers.map { "images/patient\(100 + $0 / 4)_\($0 % 4).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,label,reader_id", Self.numbers.map { "\(paths[$0]),\($0 / 60),\($0 % 23)" }, to: "t.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      let counts = try survey.proposals.map { try $0.settings.prepare(seed: 1).dividedCount(of: Self.patients(paths)) }
+      #expect(counts.contains(0) && (survey.needsChoice || counts == [0]))
+    }
+  }
+
+  @Test(arguments: [
+    (["cat", "dog"], "x,y", false), (["cat", "dog"], "category", false), (["contrast", "non_contrast"], "tumor", true),
+    (["benign", "malignant"], "tumor", false),
+  ])
+  func `folders are in doubt only if a column could be the label instead`(
+    names: [String], header: String, isInDoubt: Bool
+  ) throws {
+    let paths = Self.numbers.map { "\(names[$0 % 2])/\(7000 + $0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let rows = Self.numbers.map {
+        "\(paths[$0]),\(["x,y": "\($0),\(3 * $0)", "category": "Animals"][header] ?? "\($0 / 60)")"
+      }
+      try folder.write("file,\(header)", rows, to: "t.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice == isInDoubt && survey.proposals.last?.classes == names)
+    }
+  }
+
+  @Test(arguments: ["", "0"]) func `second table is the test set only if it has labels`(label: String) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
+      let rows = Self.numbers.map { "images/\($0).png,\($0 < 90 || !label.isEmpty ? "\($0 % 2)" : "")" }
+      try folder.write("image,label", Array(rows[..<90]), to: "train.csv")
+      try folder.write("image,label,note", rows[90...].map { "\($0),new" }, to: "test.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(!survey.needsChoice && survey.definesSplits == !label.isEmpty)
+      #expect(survey.imageCount == (label.isEmpty ? 90 : 120))
+    }
+  }
+
   @Test func `names of splits are splits, even in a column of folds`() throws {
     try ImageFolder.withNoise(Self.numbers.map { "\($0).png" }) { folder in
       let rows = Self.numbers.map { "\($0).png,\($0 % 2),\($0 < 70 ? "train" : $0 < 90 ? "val" : "test")" }
@@ -81,6 +149,19 @@ extension PreparedDataset {
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(survey.needsChoice && survey.proposals.map(\.classes.count) == [2, 6])
       #expect(try survey.proposals[0].settings.prepare(seed: 1).account.size == "120 images of 110 patients")
+    }
+  }
+
+  @Test(arguments: ["A", "A-B-A"]) func `parts of hashes that are equal by chance are no patients`(form: String) throws
+  {
+    var random = RandomGenerator(seed: 1)
+    let paths = (0..<200).map { number in
+      let name = form.replacing(/[AB]/) { String(String(random.next(), radix: 16).suffix($0.0 == "A" ? 8 : 2)) }
+      return "\(["cat", "dog"][number % 2])/\(name).png"
+    }
+    try ImageFolder.withNoise(paths) { folder in
+      let dataset = try folder.survey()
+      #expect(dataset.account.size == "200 images" && dataset.seriousWarnings == "")
     }
   }
 

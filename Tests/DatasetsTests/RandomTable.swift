@@ -100,7 +100,9 @@ struct RandomTable {
     var columns: [Column] = [
       (one(of: ["image", "filename", "Name", "Bild"]), images.map(reference)),
       (
-        one(of: ["patient", "Patient ID", "subject_id", "ID", "animal", "Fallnummer", "donor", "col7", "plant"]),
+        one(
+          of: ["patient", "Patient ID", "subject_id", "ID", "animal", "Fallnummer", "donor", "col7", "plant"]
+            + (prefix.isEmpty ? [] : ["volume"])),
         images.map { "\(prefix)\(300 + $0.patient)" }
       ),
     ]
@@ -133,10 +135,13 @@ struct RandomTable {
       ("age", images.map { "\(30 + $0.patient * 7 % 41)" }),
       ("Sex", images.map { $0.patient % 7 < 3 ? "F" : "M" }),
       ("scanner", images.map { _ in one(of: ["GE", "Siemens", "Philips"]) }),
+      ("reader_id", images.map { _ in "\(random.uniform(below: 15))" }),
       ("exposure", images.map { _ in "\(random.uniform())" }),
       ("taken", images.map { "2021-03-\(10 + $0.patient % 17)" }),
       ("comment", images.map { _ in chance(0.1) ? one(of: ["blurred, repeat", "see report"]) : "" }),
     ]
-    return all.filter { _ in chance(0.3) }
+    let coordinates: [Column] = ["x", "y"].map { name in (name, images.map { _ in "\(256 * random.uniform(below: 4))" })
+    }
+    return all.filter { _ in chance(0.25) } + (chance(0.1) ? coordinates : [])
   }
 }

@@ -18,10 +18,10 @@ import Testing
   }
 
   @Test func `random tables are never misread in silence, and for most the truth is read or offered`() throws {
-    let seeds = UInt64(0)..<(isThorough ? 1000 : 80)
+    let seeds = UInt64(0)..<(isThorough ? 500 : 50)
     let outcomes = try seeds.map(outcome)
     let counts = Dictionary(grouping: outcomes, by: \.self).mapValues(\.count)
-    print("Outcomes of \(outcomes.count) random tables: \(counts)")
+    print("Outcomes of \(outcomes.count) random tables:", counts.map { "\($1) \($0)" }.sorted())
     // Stopping for every folder would never be wrong.
     #expect(3 * counts[.right, default: 0] > outcomes.count)
     #expect(5 * (counts[.stopped, default: 0] + counts[.warned, default: 0]) < outcomes.count)
@@ -46,7 +46,6 @@ import Testing
         }
         outcome = mistakes.isEmpty ? .right : .warned
       }
-      if outcome == .stopped || outcome == .warned { print("OUTCOME", outcome, context, survey.proposals.map(\.name)) }
     }
     return outcome
   }

@@ -94,7 +94,7 @@ import Testing
       """
     ),
     ("tables: x", "study.yaml:2: data.tables: unknown field; did you mean `table`?"),
-    ("table: {a: b}", "study.yaml:2: data.table: expected the path of a CSV file, found a mapping"),
+    ("table: {a: b}", "study.yaml:2: data.table: expected a list of CSV files, found a mapping"),
     (
       "acdc: table/images.csv", "study.yaml:2: data.acdc: expected a directory, found a file at GOLDEN/table/images.csv"
     ),

@@ -170,10 +170,10 @@ private struct TableFolder {
         folder.message(table(good), "split: {training: 0.7, validation: 0.2, test: 0.1}")
           == "images.csv: remove `split` from the study file: the dataset defines the splits")
       #expect(
-        folder.message(table(["train", "train", "dev", "val", "test", "test"]))
+        folder.message(table(["train", "train", "new", "val", "test", "test"]))
           == """
           images.csv line 4: column `split`: expected `training`, `validation` or `test`, or all of 0, 1 and 2, found \
-          `dev`
+          `new`
           """
       )
       #expect(

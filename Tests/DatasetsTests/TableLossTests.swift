@@ -56,7 +56,7 @@ import Testing
     } check: { folder in
       let numbers = file == "valid.csv" ? 48..<60 : 0..<48
       try folder.write(
-        "image,\(columns)", numbers.map { "\($0),\(columns.replacing(/\w+/, with: "\($0 / 16)"))" }, to: file)
+        "image,\(columns)", numbers.map { "\($0),\(columns.replacing(/\w+/, with: "\($0 / 8)"))" }, to: file)
       let caveats = try caveats(in: folder)
       #expect(caveats.contains(warning ?? file) == (warning != nil))
     }

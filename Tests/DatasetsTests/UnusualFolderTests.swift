@@ -107,8 +107,8 @@ import Testing
     }
   }
 
-  @Test(arguments: [("cat/1.txt", "photos"), ("labels/cat/1.txt", "photos/labels")])
-  func `annotations that a study does not use are found`(path: String, source: String) throws {
+  @Test(arguments: ["cat/1.txt", "labels/cat/1.txt"])
+  func `annotations that a study does not use are found`(path: String) throws {
     try inFolder(["cat", "dog"]) { folder in
       func lines(_ yaml: String = "") throws -> [String] {
         try settings("folder: .\n\(yaml)", in: folder.url).linesForUnusedMasks(searchesAnnotations: true)
@@ -118,7 +118,7 @@ import Testing
       try folder.write(#"{"license": "CC BY"}"#, to: "info.json")
       #expect(try lines() == [])
       try folder.write("0 0.5 0.5 0.4 0.4", to: path)
-      #expect(try lines().map { $0.hasPrefix("annotations: ") && $0.hasSuffix(source) } == [true])
+      #expect(try lines().map { $0.hasPrefix("annotations: ") && $0.hasSuffix("/photos") } == [true])
       #expect(try lines("masks: none") == [])
     }
   }

@@ -248,7 +248,7 @@ import TrialResults
     #expect(notes.contains("Class b has 3 patients") && !notes.contains(copies))
     #expect(
       study.study.lines(for: [DatasetRecord(experiment: "photos", warnings: warnings)].warnings, in: "my photos.yaml")
-        == ["warning: \(copies)", "2 notes on the dataset; to list them, run: heatsweep check 'my photos.yaml'"])
+        == ["warning: \(copies)"] + warnings.dropFirst().map(\.text))
     #expect(
       study.study.lines(for: [DataWarning(experiments: ["photos"], warning: warnings[2])], in: "photos.yaml") == [few])
   }

@@ -19,9 +19,9 @@ extension EndToEndTests {
     @Test func `dataset in ACDC layout is checked, trained on and reported`() throws {
       try sandbox.writeACDC()
       let check = try sandbox.run("check", "acdc.yaml", "--output", "data")
-      #expect(check.output.contains("60 images of 32 x 36 pixels"), "\(check.output)\(check.errors)")
+      #expect(check.output.hasPrefix("Dataset own: 60 images of 15 patients"), "\(check.output)\(check.errors)")
       let page = try String(contentsOf: sandbox.root.appending(path: "data/data.html"), encoding: .utf8)
-      #expect(page.contains("data:image/png;base64,") && page.contains("HCM"))
+      #expect(page.contains("data:image/png;base64,") && page.contains("60 images of 32 x 36 pixels"))
       let table = try CSVTable(path: sandbox.root.appending(path: "data/images.csv").path)
       #expect(table.rows.count == 60)
 
@@ -133,7 +133,7 @@ extension EndToEndTests {
       let run = try sandbox.start(["run", "folder.yaml", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(
-        run.errors.contains("notes on the dataset; to list them, run: heatsweep check folder.yaml"), "\(run.errors)")
+        run.errors.contains("\n  8 images have no mask"), "\(run.errors)")
       // The classes are easy to distinguish.
       for (key, row) in try sandbox.results() {
         let accuracy = Double(row["test_accuracy"] ?? "") ?? 0
@@ -220,7 +220,7 @@ extension EndToEndTests {
       try sandbox.write(shortStudy.replacing("lesions.csv", with: "images.csv"), to: "folder/study.yaml")
       let check = try sandbox.start(["check", "folder/study.yaml", "--output", "data"])
       #expect(try check.waitForExit() == 0, "\(check.errors)")
-      #expect(check.output.contains("48 images of 128 x 128 pixels"), "\(check.output)")
+      #expect(try sandbox.page(of: check).contains("48 images of 128 x 128 pixels"), "\(check.output)")
       let run = try sandbox.start(["run", "folder/study.yaml", "--trials", "1", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(try sandbox.results().count == 2)

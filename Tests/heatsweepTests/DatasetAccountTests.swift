@@ -4,11 +4,10 @@ import Randomness
 import Testing
 
 extension StudySandbox {
-  /// Returns the text of the page that `heatsweep check` has written, with its quotation marks.
+  /// Returns the page that `heatsweep check` has written.
   func page(of check: ProgramRun) throws -> String {
     let path = try #require(check.output.firstMatch(of: /report: (.*)/)).1
-    return try String(contentsOfFile: String(path), encoding: .utf8).replacing("&quot;", with: "\"")
-      .replacing("&#39;", with: "'")
+    return try String(contentsOfFile: String(path), encoding: .utf8)
   }
 }
 

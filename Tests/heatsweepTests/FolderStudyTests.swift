@@ -26,7 +26,7 @@ extension EndToEndTests {
       let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
       #expect(warnings.first?.lowercased().contains("border color alone tells “day”") == true, "\(run.errors)")
       #expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
-      #expect(run.errors.contains("only a baseline") && run.errors.contains("positive: night; swap_test: never"))
+      #expect(run.errors.contains("only a baseline") && run.errors.contains(/positive +night/))
       #expect(
         try text("photos.yaml").hasPrefix(
           "# Written by `heatsweep run photos --model compact` for 24 images of 2 classes."))
@@ -47,8 +47,7 @@ extension EndToEndTests {
       let check = try sandbox.run("check", "./photos", "--model", "compact")
       #expect(try check.waitForExit() == 0, "\(check.errors)")
       #expect(check.errors.contains("study file: photos.yaml\n"), "\(check.errors)")
-      #expect(check.output.contains("24 images of 32 x 32 pixels"), "\(check.output)")
-      #expect(check.output.contains("\npositive: night\n"), "\(check.output)")
+      #expect(check.output.hasPrefix("Dataset photos: 24 images\n"), "\(check.output)")
       #expect(try text("photos.yaml").contains("seed: 2 "))
     }
 
@@ -122,8 +121,8 @@ extension EndToEndTests {
       try sandbox.write(table, to: "scans/images.csv")
       let check = try sandbox.succeed("check", "scans", "--model", "compact")
       #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
-      #expect(
-        check.output.contains("Plan: 2 arms") && check.output.contains("`not_shortcuts: [sex]`"), "\(check.output)")
+      #expect(check.output.contains("Plan: 2 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
+      #expect(try sandbox.page(of: check).contains("not_shortcuts: [sex]"))
       let study = try text("scans.yaml")
       #expect(study.contains("group: ruler "))
       #expect(study.contains("{name: group_adjustment, mitigation: group_adjustment}"))
@@ -131,7 +130,7 @@ extension EndToEndTests {
       try sandbox.write(
         study.replacing("group: ruler", with: "not_shortcuts: [ruler]\n      group: ruler"), to: "scans.yaml")
       let dismissed = try sandbox.succeed("check", "scans.yaml")
-      #expect(dismissed.output.contains("Dismissed: `ruler`"), "\(dismissed.output)")
+      #expect(dismissed.output.contains(/not used +columns: ruler/), "\(dismissed.output)")
     }
 
     /// The arms of a folder with masks or columns depend on its images, which are thus prepared before its study.
@@ -236,7 +235,7 @@ extension EndToEndTests {
       }
       let rest = try sandbox.start(["check", "photos", "--model", "compact", "--skip-damaged"])
       #expect(try rest.waitForExit() == 0, "\(rest.errors)")
-      #expect(rest.output.contains("21 images of 32 x 32 pixels"), "\(rest.output)")
+      #expect(rest.output.hasPrefix("Dataset photos: 21 images\n"), "\(rest.output)")
       #expect(rest.output.contains("Left out 3 of 24 images that cannot be used: "), "\(rest.output)")
 
       // The files of an external test set are checked before the training.

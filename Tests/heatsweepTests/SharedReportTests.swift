@@ -10,7 +10,9 @@ extension EndToEndTests {
     /// Expects that only the files that `SECURITY.md` lists have the name of a patient of `GeneratedScans`.
     private func expectNoNames(in directory: String, of sandbox: StudySandbox) throws {
       let paths = try FileManager.default.subpathsOfDirectory(atPath: sandbox.root.appending(path: directory).path)
-      let confidential = ["names.csv", "images.csv", "datasets.json", "external.json", "study.sqlite", "logs/"]
+      let confidential = [
+        "names.csv", "images.csv", "datasets.json", "external.json", "study.sqlite", "logs/", "splits/",
+      ]
       for path in paths where !confidential.contains(where: path.hasPrefix) {
         let text = sandbox.text("\(directory)/\(path)")
         #expect((0...9).filter { strstr(text, "patient\($0)") != nil } == [], "\(path)")

@@ -24,14 +24,14 @@ extension EndToEndTests {
         let model = "{layers: [conv 3x3x4, global average, dense 2]}"
         let study = "{name: a, model: \(model), arms: [{name: baseline}], experiments: [{name: a, data: {\(data)}}]}"
         try sandbox.write(study, to: "study.yaml")
-        return try sandbox.succeed("check", "study.yaml").errors
+        return try sandbox.succeed("check", "study.yaml").output
       }
 
       let unused = try warnings("folder: photos")
       #expect(
         unused.contains(": `metadata.csv` and `east/grades.xlsx` in ") && unused.contains("`table: "), "\(unused)")
       let used = try warnings("images: 'photos/*/x{id}.png', table: photos/metadata.csv, columns: {label: tumor}")
-      #expect(used.contains(": `east/grades.xlsx` in "), "\(used)")
+      #expect(used.contains("files: east/grades.xlsx\n"), "\(used)")
     }
   }
 }

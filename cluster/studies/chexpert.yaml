@@ -1,7 +1,8 @@
 # CheXpert (Irvin et al., 2019), with the five labels of its competition. As in most papers, the models are tested on the official validation set,
 # which radiologists have labeled. Their own validation images are drawn from the training patients.
 #
-# Download the dataset from https://stanfordmlgroup.github.io/competitions/chexpert/, and copy this file into the folder that has train.csv.
+# Download the dataset from https://stanfordmlgroup.github.io/competitions/chexpert/, and copy this file into the folder that has train.csv. If the
+# training patients come in several batches, move them all into its folder `train`.
 name: chexpert
 question: How well does a linear probe find the five findings of the CheXpert competition?
 seed: 1

@@ -14,7 +14,7 @@ trials_per_arm: 1
 experiments:
   - name: nih
     data:
-      images: ["images/*.png", "images_*/images/*.png"]
+      images: ["images/*.png", "images*/images/*.png"]
       table: Data_Entry_2017_v2020.csv
       columns: {image: Image Index, label: Finding Labels, patient: Patient ID}
       labels: all

@@ -2,8 +2,8 @@
 #
 # Download both archives from http://host.robots.ox.ac.uk/pascal/VOC/voc2007/, unpack them into one folder, and copy this file into VOCdevkit/VOC2007.
 #
-# Two things differ from the official evaluation: objects that are marked `difficult` count like any other, and the average precision is not
-# interpolated.
+# Three things differ from most published results: `val` is held out for validation, objects that are marked `difficult` count like any other, and
+# the average precision is not interpolated.
 name: voc
 question: Do boxes help a linear probe to recognize the 20 kinds of objects of PASCAL VOC?
 seed: 1

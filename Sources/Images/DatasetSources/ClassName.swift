@@ -47,10 +47,9 @@ package enum ClassName {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 
-  /// Returns whether names tell a finding from its absence, as `benign` and `malignant` do, but not `cat` and `dog`.
-  package static func denoteFindings(_ names: [String]) -> Bool {
-    let kinds = Set(names.map { Positivity(of: $0, beside: "") })
-    return kinds.count > 1 && kinds != [.unknown, .excluded]
+  /// Returns whether a name is a known word for a finding, as `malignant` is, but not `cat` or `contrast`.
+  package static func denotesFinding(_ name: String) -> Bool {
+    Positivity(of: name, beside: "") == .finding
   }
 
   /// Guesses the index of the positive class in a binary task: that of the name that more clearly denotes a finding, or

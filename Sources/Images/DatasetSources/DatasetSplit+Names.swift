@@ -10,7 +10,7 @@ extension DatasetSplit {
     let hasYear = Int(name.suffix(4)).map((2000..<2100).contains) == true
     switch name.dropLast(hasYear ? 4 : 0).lowercased() {
     case "training", "train": self = .training
-    case "validation", "validate", "valid", "val": self = .validation
+    case "validation", "validate", "valid", "val", "dev": self = .validation
     case "testing", "test": self = .test
     default: return nil
     }

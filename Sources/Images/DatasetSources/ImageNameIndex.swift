@@ -7,10 +7,15 @@ package struct ImageNameIndex {
   private let indicesByName: [String: [Int]]
   private var namesByEnding: [ArraySlice<String>: [String]] = [:]
 
+  /// The same for only the longest ending of each name.
+  private var namesByPath: [ArraySlice<String>: [String]] = [:]
+
   package init(_ entries: [ManifestEntry]) {
     indicesByName = Dictionary(grouping: entries.indices) { entries[$0].name }
     for name in entries.map(\.name).uniqued() {
-      for ending in Self.endings(of: name) { namesByEnding[ending, default: []].append(name) }
+      let endings = Self.endings(of: name)
+      for ending in endings { namesByEnding[ending, default: []].append(name) }
+      for path in endings.prefix(1) { namesByPath[path, default: []].append(name) }
     }
   }
 
@@ -26,11 +31,8 @@ package struct ImageNameIndex {
   package func indices(of name: String, location: @autoclosure () -> String) throws -> [Int] {
     if let indices = indicesByName[name] { return indices }
     let endings = Self.endings(of: name)
-    guard let longest = endings.first(where: { namesByEnding[$0] != nil }) else { return [] }
     // `dog/1.png` does not refer to `cat/1.png`: one of the two paths must be an ending of the other.
-    let matches = namesByEnding[longest, default: []].filter { match in
-      longest == endings[0] || match.utf8.count { $0 == UInt8(ascii: "/") } < longest.count
-    }
+    let matches = endings.first.flatMap { namesByEnding[$0] } ?? endings.compactMap { namesByPath[$0] }.first ?? []
     guard matches.count > 1 else { return matches.flatMap { indicesByName[$0, default: []] } }
     let names = matches.prefix(2).map(quoted).list("or")
     throw DatasetError(location(), "\(quoted(name)) can be \(names). Add its folder and its extension")

@@ -18,7 +18,7 @@ package struct ImageNameList {
         try DocumentFile.text(path: path, expected: "a list of images", maxBytes: 200_000_000)
       }
       let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-      var list = CSVTable(file: path, columns: [FieldName.image], rows: lines.map { [trimmed($0)] })
+      var list = CSVTable(file: path, columns: [FieldName.image], rows: lines.map { [Self.name(inLine: $0)] })
       // A list has no header.
       for index in list.rows.indices { list.rows[index].line -= 1 }
       list.rows.removeAll { $0.cells == [""] }
@@ -28,5 +28,11 @@ package struct ImageNameList {
     let titles = withFiles.allSatisfy(\.isEmpty) ? table.columns : withFiles
     let column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
     names = table.rows.map { trimmed($0.cells[column]) }
+  }
+
+  /// Returns a line without the class that may follow the name of a file, as in `cat/1.png 0`.
+  private static func name(inLine line: Substring) -> String {
+    let start = line.lastIndex(where: \.isWhitespace).map { trimmed(line[..<$0]) } ?? ""
+    return CSVTable.containsImageName([start]) ? start : trimmed(line)
   }
 }

@@ -27,6 +27,11 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
   /// The fraction of the images of a class that may be left out, or have contradictory labels, without a warning.
   package static let maxAffectedFraction = 0.02
 
+  /// Returns `warning` if more than `maxAffectedFraction` of some items are affected, and otherwise `unused`.
+  package static func kind(ofUnused count: Int, among total: Int) -> Kind {
+    Double(count) > maxAffectedFraction * Double(total) ? .warning : .unused
+  }
+
   package let message: SensitiveText
   package let kind: Kind
 

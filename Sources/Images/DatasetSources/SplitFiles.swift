@@ -4,8 +4,8 @@ import Images
 
 /// The files that assign images to splits, as the official splits of most public datasets do.
 package enum SplitFiles: Codable, Sendable, Equatable {
-  /// The path of a list of images for some splits, by the name of the split. An image that is in no list is left out
-  /// or, without a list for training, is a training image.
+  /// The path of a list of images for some splits, by the name of the split. An image that is in no list stays in
+  /// its own split, or else in training. It is left out if that split has a list.
   case lists([String: String])
 
   /// A table with the split or the fold of each image. An image that it lacks joins the other images of its patient. If
@@ -44,33 +44,38 @@ package enum SplitFiles: Codable, Sendable, Equatable {
   }
 
   /// Gives the images their splits or their folds.
-  /// - Throws: `DatasetError` if a file names none of the images, or if an image is in two splits.
-  func apply(to manifest: inout DatasetManifest, hasFolds: Bool) throws {
+  /// - Parameter foldCount: the number of folds in the study file; `nil` for a single split.
+  /// - Throws: `DatasetError` if a file names none of the images, an image is in two splits, or a patient in two folds.
+  func apply(to manifest: inout DatasetManifest, foldCount: Int?) throws {
+    let hasFolds = foldCount != nil
     let values = try values(in: &manifest, column: hasFolds ? "fold" : FieldName.split)
     let splits = DatasetSplit.splits(named: Set(values.values))
     if case .lists(let paths) = self {
-      let ofOthers: DatasetSplit? = paths[DatasetSplit.training.rawValue] == nil ? .training : nil
       for index in manifest.entries.indices {
-        manifest.entries[index].split = values[index].flatMap { splits[$0] } ?? ofOthers
+        let own = manifest.entries[index].split ?? .training
+        manifest.entries[index].split = values[index].flatMap { splits[$0] } ?? (paths[own.rawValue] == nil ? own : nil)
       }
       return
     }
     let folds = ClassName.sorted(Set(values.values))
-    let areFolds =
-      (SplitFractions.minFolds...Folds.maxCount).contains(folds.count) && folds.allSatisfy { decimalNumber($0) != nil }
+    let areFolds = folds.count == foldCount && folds.allSatisfy { decimalNumber($0) != nil }
     guard hasFolds ? areFolds : splits.count == folds.count && Set(splits.values) != [.training] else {
-      let expected =
-        hasFolds ? "the numbers of \(SplitFractions.minFolds) to \(Folds.maxCount) folds" : DatasetSplit.expectedNames
+      let expected = foldCount.map { "the numbers of \($0) folds, as `split.folds` says" } ?? DatasetSplit.expectedNames
       throw DatasetError(entries[0].path, expected: expected, found: folds.map(quoted).shortList())
     }
     let ofPatients = Dictionary(values.map { (manifest.entries[$0].patient, $1) }, uniquingKeysWith: min)
     for (index, entry) in manifest.entries.enumerated() {
       let value = values[index] ?? ofPatients[entry.patient]
+      if hasFolds, let value, let other = ofPatients[entry.patient], other != value {
+        let problem = "the patient of \(quoted(entry.name)) is in the folds \(other) and \(value)"
+        throw DatasetError(entries[0].path, "\(problem). Keep each patient in one fold")
+      }
       manifest.entries[index].fold = hasFolds ? value.flatMap(folds.firstIndex) : nil
       manifest.entries[index].split = hasFolds ? nil : value.flatMap { splits[$0] } ?? entry.split ?? .training
     }
+    let count = manifest.entries.count
     manifest.notes.add(
-      .unused,
+      ManifestNote.kind(ofUnused: count - values.count, among: count),
       "Images that the table of splits lacks join their patient, or else \(hasFolds ? "any fold" : "training")",
       files: manifest.entries.indices.filter { values[$0] == nil }.map { manifest.entries[$0].name })
   }
@@ -100,9 +105,8 @@ package enum SplitFiles: Codable, Sendable, Equatable {
         throw DatasetError(
           path, expected: "names of images, such as \(example)", found: absent.first.map(quoted) ?? "none")
       }
-      let isMany = Double(absent.count) > ManifestNote.maxAffectedFraction * Double(list.names.count)
       let text = "Names in \(quoted(URL(filePath: path).lastPathComponent)) that are not among the images"
-      manifest.notes.add(isMany ? .warning : .unused, text, files: absent)
+      manifest.notes.add(ManifestNote.kind(ofUnused: absent.count, among: list.names.count), text, files: absent)
     }
     return values
   }

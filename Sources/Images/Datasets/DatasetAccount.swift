@@ -89,7 +89,7 @@ extension DatasetBuilder {
   fileprivate func labelRows(_ labels: [LabelSummary]) -> [Row] {
     let source =
       if !manifest.labelColumns.isEmpty {
-        "their own columns"
+        labels.count { $0.isFinding } == 1 ? "its own column" : "their own columns"
       } else if let layout, manifest.columnNames.label == nil, !layout.hasLabelField {
         layout.maskClass == nil ? "the annotations" : "the masks"
       } else {

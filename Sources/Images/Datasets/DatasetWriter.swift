@@ -53,7 +53,8 @@ struct DatasetWriter {
     let related = try assignSplits(to: &images, pixels: pixels)
     var described = manifest
     try assignMasksToLabels(in: &images, notes: &described.notes)
-    described.accountForLosses(in: images, originals: related.originals, classes: classes)
+    described.accountForLosses(
+      in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
     described.notes += UnusedTables.warnings(settings, manifest, images)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
@@ -105,7 +106,7 @@ struct DatasetWriter {
     let maskCount = images.samples.count { $0.maskPosition != nil }
     let unused = images.assignMasks(to: findings)
     notes.add(
-      Double(unused.count) > ManifestNote.maxAffectedFraction * Double(maskCount) ? .warning : .unused,
+      ManifestNote.kind(ofUnused: unused.count, among: maskCount),
       "Unless `{label}` in `masks` names their label, masks are not used for images with several findings or none",
       files: unused)
   }
@@ -140,9 +141,10 @@ struct DatasetWriter {
   private func identifiers(of samples: [Sample]) -> [Identifier] {
     guard settings.patients != .eachFile else { return [] }
     let columns = manifest.otherColumns.filter { settings.folds != .column($0.name) }
-    let names = Identifier.outermost(
-      among: columns, patients: manifest.patients, classes: manifest.entries.map(\.label)
-    ).map(\.name)
+    let classes = manifest.entries.map(\.label)
+    let names = Identifier.outermost(among: columns, patients: manifest.patients, classes: classes) {
+      $0.canBeSplit(classes: classes)
+    }.map(\.name)
     return manifest.columnNames.others.enumerated().filter { names.contains($1) }.map { index, name in
       Identifier(name: "the column \(quoted(name))", cells: samples.map { $0.cells.dropFirst(index).first ?? "" })
     }

@@ -57,8 +57,9 @@ struct MatchedAnnotations {
     manifest.layoutDescription = lines.joined(separator: "\n")
     if files.sources.count > 1 {
       let paths = files.sources.map { "`\($0)`" }.list("or")
-      manifest.notes.warn(
-        "Images are annotated in several formats, whose objects add up. Set `annotations` to \(paths).")
+      let areApart = files.sources.firstDuplicate(by: \.self) == nil
+      let fix = areApart ? "Set `annotations` to \(paths)" : "Move all formats but one to another folder"
+      manifest.notes.warn("Images are annotated in several formats, whose objects add up. \(fix).")
     }
     let count = Set(pairs.compactMap(\.image)).count
     if count < matcher.images.count {

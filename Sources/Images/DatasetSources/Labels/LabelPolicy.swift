@@ -106,10 +106,16 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
   }
 
   /// Returns the labels of an image from a list, such as that of its objects. An empty list means the same as a blank.
+  /// An item such as `uncertain` or `n/a` is the value of all labels that are not listed.
   func labels(listing names: [String]) -> ImageLabels {
-    let known = names.filter { !ClassName.missingValues.contains($0.lowercased()) }
-    guard !known.isEmpty else { return ImageLabels(others: value(of: names.first ?? "") ?? .missing) }
-    return ImageLabels(Dictionary(known.map { (label(named: $0), .positive) }) { first, _ in first })
+    guard !names.isEmpty else { return ImageLabels(others: value(of: "") ?? .missing) }
+    let values = names.filter { name in
+      let key = Self.key(of: name)
+      return ClassName.missingValues.contains(key) || key == "uncertain"
+        || self.values[key].map { $0 != .positive } == true
+    }
+    let listed = names.filter { !values.contains($0) }.map { (label(named: $0), ImageLabels.Value.positive) }
+    return ImageLabels(Dictionary(listed) { first, _ in first }, others: values.compactMap(value).max() ?? .negative)
   }
 
   /// Returns the class for training: 1 for a positive image, 0 for a negative one, and `nil` if it is left out.

@@ -1,23 +1,35 @@
 import Documents
+import Foundation
 
 /// Reads the tables of datasets, and decodes box coordinates and one-hot classes into the columns `box` and `label`.
 extension CSVTable {
-  /// The maximum size of a file. A table with 300,000 long paths has about 40 MB.
+  /// The maximum size of a file. A table with 400,000 long paths has about 55 MB.
   private static let maxBytes = 200_000_000
 
-  /// Reads a CSV file without its empty rows, which spreadsheet programs may write.
+  /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
   static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
     var table = try withErrorLocation(path) {
       let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
-      return try CSVTable(parsing: data, file: path, isHeader: isHeader)
+      return try CSVTable(parsing: removingTitle(from: data), file: path, isHeader: isHeader)
     }
     table.rows.removeAll { $0.cells.allSatisfy { $0.allSatisfy(\.isWhitespace) } }
     return table
   }
 
-  /// Returns this table with the rows of another that has the same columns. If the columns differ, the other table is
-  /// joined on those that both have, and its cells are `n/a` in the rows that it lacks.
-  /// - Throws: `DatasetError` if no row can be joined, or if a row would be joined to several.
+  /// Empties the first line if it has a single value, while the next two have several.
+  private static func removingTitle(from data: Data) -> Data {
+    let lineBreaks = Array("\r\n".utf8)
+    let lines = data.prefix(10_000).split(maxSplits: 3, whereSeparator: lineBreaks.contains).prefix(3)
+    let isTitle = ",;\t".utf8.contains { delimiter in
+      lines.map { $0.split(separator: delimiter).count > 1 } == [false, true, true]
+    }
+    let hasOneValue = lines.first?.split(whereSeparator: ",;\t".utf8.contains).count == 1
+    return isTitle && hasOneValue ? Data(data.drop { !lineBreaks.contains($0) }) : data
+  }
+
+  /// Returns this table with the rows of another that has the same columns. If the columns differ, it returns the outer
+  /// join on those that both have, whose cells are `n/a` where a table lacks a row.
+  /// - Throws: `DatasetError` if the tables have nothing in common, or if a row would be joined to several.
   func merging(_ other: CSVTable) throws -> CSVTable {
     var merged = self
     guard columns != other.columns else {
@@ -30,12 +42,15 @@ extension CSVTable {
       let indices = shared.compactMap(table.columns.firstIndex)
       return table.rows.map { row in indices.map { LabelPolicy.key(of: row.cells[$0]) } }
     }
-    let rowsByKey = Dictionary(grouping: zip(keys(of: other), other.rows), by: \.0)
-    let partners = keys(of: self).map { rowsByKey[$0, default: []] }
-    guard !shared.isEmpty, !added.isEmpty, partners.contains(where: { !$0.isEmpty }) else {
+    let ownKeys = keys(of: self)
+    let others = Array(zip(keys(of: other), other.rows))
+    let rowsByKey = Dictionary(grouping: others, by: \.0)
+    let partners = ownKeys.map { rowsByKey[$0, default: []] }
+    let hasAllColumns = shared.count == min(namedColumns.count, other.namedColumns.count)
+    guard !shared.isEmpty, hasAllColumns || partners.contains(where: { !$0.isEmpty }) else {
       throw DatasetError(
         other.file,
-        expected: "the same columns as \(file) in the same order, or columns on which its rows can be joined",
+        expected: "the columns of \(file), or a column with the same name and equally written cells, to join on",
         found: other.columns.quotedList())
     }
     if let repeated = partners.first(where: { $0.count > 1 }) {
@@ -45,6 +60,12 @@ extension CSVTable {
     merged.columns += added.map { other.columns[$0] }
     for (index, partner) in partners.enumerated() {
       merged.rows[index].cells += added.map { partner.first?.1.cells[$0] ?? "n/a" }
+    }
+    let known = Set(ownKeys)
+    let sources = merged.columns.map { $0.isEmpty ? nil : other.columns.firstIndex(of: $0) }
+    for (key, var row) in others where !known.contains(key) {
+      row.cells = sources.map { $0.map { row.cells[$0] } ?? "n/a" }
+      merged.rows.append(row)
     }
     return merged
   }

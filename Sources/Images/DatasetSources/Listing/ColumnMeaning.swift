@@ -60,9 +60,17 @@ package enum ColumnMeaning {
     words(in: name).joined().wholeMatch(of: /(patient|subject|participant|person)(id|no|nr|number)?|pa?tid|mrn/) != nil
   }
 
+  /// Returns whether a column is named after something that has several images, such as `mouse` or `lesion_id`.
+  static func namesSubject(_ name: String) -> Bool {
+    let words = words(in: name).filter { !counterWords.contains($0) }
+    return TableColumns.isAlias(name, for: FieldName.patient)
+      || words.last.map(PathKeywords.patientsAndGroups.contains) == true
+  }
+
   /// Returns `false` if the name of a column says that it is a measurement, a device, a slice, a class or a fold.
-  static func mayIdentify(_ name: String) -> Bool {
-    let others = quantityWords.union(deviceWords).union(partWords).union(demographicWords)
+  /// - Parameter areNumbers: whether the values of the column are numbers, as those of a measurement are.
+  static func mayIdentify(_ name: String, areNumbers: Bool) -> Bool {
+    let others = deviceWords.union(partWords).union(demographicWords).union(areNumbers ? quantityWords : [])
     return namesIdentifier(name)
       || (others.isDisjoint(with: words(in: name)) && !namesSplits(name)
         && !TableColumns.isAlias(name, for: FieldName.label))

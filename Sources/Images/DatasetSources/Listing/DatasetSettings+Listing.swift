@@ -9,7 +9,8 @@ extension DatasetSettings {
     var manifest = try labeledImages(patientPatterns: patients.patterns, countsUnlisted: true)
     manifest.namedLabels = labelPolicy?.names ?? []
     try validatePatients(in: &manifest)
-    try splitFiles?.apply(to: &manifest, hasFolds: folds != nil)
+    let foldCount: Int? = if case .random(let count) = folds { count } else { nil }
+    try splitFiles?.apply(to: &manifest, foldCount: foldCount)
     // The folds of sites or of a column replace the splits of the dataset.
     if folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()

@@ -1,26 +1,38 @@
 /// The images of a dataset by file name, ignoring Unicode normalization. Extensions are optional and case-insensitive.
 struct ImageFileIndex {
-  let masks: FoundMasks
-  private let filesByStem: [Substring: [String]]
+  /// Some paths by each ending of their folder: `a/b/1.png` is under `a/b`, `b` and the empty text.
+  private typealias FilesByFolder = [String: [String]]
 
-  /// The paths of the files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
-  private let filesByNumber: [UInt?: [String]]
+  let masks: FoundMasks
+  private var filesByStem: [Substring: FilesByFolder] = [:]
+
+  /// The files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
+  private var filesByNumber: [UInt: FilesByFolder] = [:]
 
   init(_ paths: [String], masks: FoundMasks) {
-    filesByStem = Dictionary(grouping: paths) { Self.name(of: $0).stem }
-    filesByNumber = Dictionary(grouping: paths) { UInt(Self.name(of: $0).stem) }
     self.masks = masks
+    for path in paths {
+      let stem = Self.name(of: path).stem
+      for folder in Self.endings(of: path.split(separator: "/").dropLast()) {
+        filesByStem[stem, default: [:]][folder, default: []].append(path)
+        if let number = UInt(stem) { filesByNumber[number, default: [:]][folder, default: []].append(path) }
+      }
+    }
   }
 
   /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it.
   /// Among files of the same name, `kind` selects either the masks or the images.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
-    guard let fileName = path.components.last else { return [] }
-    let candidates = files(named: ImageFileName(fileName))
-    guard !candidates.isEmpty else { return [] }
-    let bestCount = candidates.map(path.commonFolderCount).max() ?? 0
-    let minCount = path.isOutsideRoot ? bestCount : path.components.count - 1
-    let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }
+    guard let name = path.components.last.map({ ImageFileName($0) }),
+      let candidates = filesByStem[name.stem] ?? UInt(name.stem).flatMap({ filesByNumber[$0] })
+    else { return [] }
+    let folders = Self.endings(of: path.components.dropLast()).prefix(path.isOutsideRoot ? .max : 1)
+    let byFolder = folders.lazy.map { folder in
+      candidates[folder, default: []].filter {
+        name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension
+      }
+    }
+    let matches = byFolder.first { !$0.isEmpty } ?? []
     let knownMasks = matches.filter(masks.paths.contains)
     if kind == .mask { return knownMasks.isEmpty ? matches : knownMasks }
     // An unpaired mask is never an image. A paired one is if it is the sole match, as the table then lists it.
@@ -28,9 +40,9 @@ struct ImageFileIndex {
     return matches.filter { !excluded.contains($0) }
   }
 
-  private func files(named name: ImageFileName) -> [String] {
-    let files = filesByStem[name.stem] ?? UInt(name.stem).flatMap { filesByNumber[$0] } ?? []
-    return files.filter { name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension }
+  /// Returns the paths that remain of some folders if leading ones are dropped, the longest first.
+  private static func endings(of folders: ArraySlice<some StringProtocol>) -> [String] {
+    (0...folders.count).map { folders.dropFirst($0).joined(separator: "/") }
   }
 
   private static func name(of path: String) -> ImageFileName {

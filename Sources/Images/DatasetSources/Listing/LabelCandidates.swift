@@ -95,19 +95,25 @@ package struct LabelCandidates {
     listing.records.map { $0.rows.map { trimmed($0.cells[index]) }.uniqued() }
   }
 
+  /// Returns whether a column has a name such as `diagnosis`. Beside `x`, the name `y` is that of a coordinate.
+  private func isCalledLabel(_ name: String, in table: MetadataTable) -> Bool {
+    let isCoordinate = name.lowercased() == "y" && TableColumns.index(of: "x", among: table.csv.columns) != nil
+    return TableColumns.isAlias(name, for: FieldName.label) && !isCoordinate
+  }
+
   /// Returns the readings of a column as classes, and as lists of labels.
   private func candidates(_ index: Int, of table: MetadataTable) -> [Candidate] {
     let name = table.csv.columns[index]
     let cells = cells(index)
     let values = FieldValues(values: cells.map(\.first))
     let isOther = ColumnMeaning(name: name) != .unknown || ColumnMeaning.namesPatient(name)
-    let kind: Kind = TableColumns.isAlias(name, for: FieldName.label) ? .named : isOther ? .unlikely : .unnamed
+    let kind: Kind = isCalledLabel(name, in: table) ? .named : isOther ? .unlikely : .unnamed
     let areSplits = ColumnMeaning.namesSplits(name) || cells.joined().allSatisfy { DatasetSplit(name: $0) != nil }
     guard !areSplits else { return [] }
     var labeled = layout
     labeled.table?.columns[FieldName.label] = name
     var all: [Candidate] = []
-    if kind == .named
+    if (kind == .named && (values.counts.count > 1 || name.lowercased() == FieldName.label))
       || values.canBeClassLabels(patients: patients, allowsManyNumericClasses: table.unusedColumns == [index])
     {
       all.append(Candidate(name: "column \(quoted(name)): \(values)", layout: labeled, kind: kind))

@@ -28,10 +28,4 @@ struct TablePath {
   var isOutsideRoot: Bool {
     startsInParent || isNonexistentAbsolute || (components.first?.count == 2 && components.first?.last == ":")
   }
-
-  /// Returns the number of folders, from the innermost one, that the path has in common with another.
-  func commonFolderCount(with other: String) -> Int {
-    let folders = other.split(separator: "/").dropLast().reversed()
-    return zip(folders, components.dropLast().reversed()).prefix { $0 == $1 }.count
-  }
 }

@@ -31,6 +31,14 @@ package struct ColumnDetector {
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
 
+  /// The cells of the first row above the columns that are not empty. A test set may have an empty column of labels.
+  package var filledColumns: Set<String> {
+    Set(
+      firstRow.indices.filter { index in table.rows.dropFirst().contains { !$0.cells[index].isEmpty } }.map {
+        firstRow[$0]
+      })
+  }
+
   /// Whether a path has the extension of a table, and is not hidden.
   package static func isTable(_ path: String) -> Bool {
     let name = NSString(string: path)

@@ -2,6 +2,9 @@ import Documents
 
 /// A column or a DICOM attribute whose values repeat like those of patients, so that their images belong in one split.
 package struct Identifier {
+  /// The fewest values that can be patients. Fewer, such as `part1` and `part2`, usually mean something else.
+  package static let minCount = 5
+
   /// The name of the column.
   package let name: String
 
@@ -17,12 +20,16 @@ package struct Identifier {
   /// Returns the columns that may identify patients. Of nested ones, such as a patient and their studies, only the
   /// outer one is returned.
   ///
-  /// Any column qualifies by its values, unless its name says that it is something else, such as an age or a scanner.
+  /// Any column qualifies by its values, unless its name says that it is something else, such as a weight or a scanner.
   /// If the patients are known, a further column only qualifies if it is named like an identifier, as `family_id` is.
   /// - Parameters:
   ///   - patients: the patients that the study file states; `nil` for none.
   ///   - classes: the class of each image. A column with one or two values per class is a label.
-  package static func outermost(among columns: [Identifier], patients: Identifier?, classes: [String]) -> [Identifier] {
+  ///   - isUsable: whether a study can keep the images of each value together. If not, inner columns are returned too.
+  package static func outermost(
+    among columns: [Identifier], patients: Identifier?, classes: [String],
+    isUsable: (Identifier) -> Bool = { _ in true }
+  ) -> [Identifier] {
     let labels = Identifier(name: "", cells: classes)
     let named = columns.first { ColumnMeaning.namesPatient($0.name) && $0.count > 1 }
     let candidates = columns.filter { column in
@@ -31,15 +38,17 @@ package struct Identifier {
         return ColumnMeaning.namesIdentifier(column.name) && column.repeatsLikePatients && column.contains(known)
       }
       let isLabel = column.count <= 2 * labels.count && labels.contains(column)
-      // A few values may be anything, unless the name is a usual one for patients, such as `lesion_id`.
-      let isUsual = TableColumns.isAlias(column.name, for: FieldName.patient) && column.count > 1 && column.repeats
-      return isUsual || (ColumnMeaning.mayIdentify(column.name) && column.repeatsLikePatients && !isLabel)
+      // A few values may be anything, unless the name says what they are.
+      if ColumnMeaning.namesSubject(column.name), column.count >= minCount, column.repeats { return true }
+      let areNumbers = column.values.allSatisfy { $0.map { decimalNumber($0) != nil } ?? true }
+      return ColumnMeaning.mayIdentify(column.name, areNumbers: areNumbers) && column.repeatsLikePatients && !isLabel
     }
     let all = [patients, named].compactMap(\.self) + candidates
     return all.indices.dropFirst(patients == nil ? 0 : 1).filter { inner in
       // Of columns that group the images in the same way, the first one stays.
       !all.indices.contains {
         $0 != inner && all[$0].contains(all[inner]) && ($0 < inner || !all[inner].contains(all[$0]))
+          && isUsable(all[$0])
       }
     }.map { all[$0] }
   }
@@ -59,6 +68,14 @@ package struct Identifier {
     let sample = known.evenlySpacedSample(of: 50)
     return repeats && 2 * sizes.prefix(4).reduce(0, +) <= known.count
       && 4 * sample.count { $0.wholeMatch(of: quantity) != nil } < sample.count
+  }
+
+  /// Returns whether each class has enough values for three splits.
+  /// - Parameter classes: the class of each image.
+  package func canBeSplit(classes: [some Hashable]) -> Bool {
+    Dictionary(grouping: values.indices) { classes[$0] }.values.allSatisfy { images in
+      Set(images.map { values[$0] ?? "\0\($0)" }).count >= SplitFractions.minFolds
+    }
   }
 
   /// Returns whether images that share a value of another identifier also share one of this.

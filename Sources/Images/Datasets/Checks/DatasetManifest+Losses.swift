@@ -8,7 +8,8 @@ extension DatasetManifest {
   ///   - images: the images that were read.
   ///   - originals: see `RelatedImages.originals`.
   ///   - classes: the names of the classes; a single empty one if there are several labels.
-  mutating func accountForLosses(in images: StoredImages, originals: [Int?], classes: [String]) {
+  ///   - areSelected: whether the study file lists the classes, so that the loss of others does not matter.
+  mutating func accountForLosses(in images: StoredImages, originals: [Int?], classes: [String], areSelected: Bool) {
     let findings = findings
     let samples = images.samples
     func names(_ sample: Sample) -> [String] {
@@ -32,7 +33,10 @@ extension DatasetManifest {
     notes.add(
       .omission, "Images that have a mask of a label, but count as negative", files: marked.map(\.0),
       classes: marked.map(\.1))
-    warnOfLosses(among: images, classes: findings.isEmpty ? classes : findings)
+    // A class may have lost all of its images.
+    let lost = notes.flatMap(\.affectedImages).joined().filter { !ClassName.missingValues.contains($0.lowercased()) }
+    warnOfLosses(
+      among: images, classes: !findings.isEmpty ? findings : areSelected ? classes : (classes + lost).uniqued())
     noteUnknownLabels(of: findings)
   }
 
@@ -48,7 +52,8 @@ extension DatasetManifest {
     let ofClasses = classes.compactMap { name in
       affectedCounts[name].map { (name: name, fraction: $0 / ($0 + usedCounts[name, default: 0])) }
     }
-    let worst = ofClasses.filter { $0.fraction > ofAll + 0.005 }.max { $0.fraction < $1.fraction }
+    // A class is named only if it has clearly lost more than the others.
+    let worst = ofClasses.filter { $0.fraction > 1.2 * ofAll }.max { $0.fraction < $1.fraction }
     guard max(ofAll, ofClasses.map(\.fraction).max() ?? 0) > ManifestNote.maxAffectedFraction else { return }
     let cause = causes.first { note in note.affectedImages.contains { $0.contains(worst?.name ?? "") } } ?? causes[0]
     let share =

@@ -26,7 +26,8 @@ extension DatasetChecks {
       let cells = Set(samples.compactMap { $0.cells.dropFirst(index).first })
       let values = Set(cells.compactMap(TextNormalization.normalizedValue))
       let areSplits = DatasetSplit.areNames(values)
-      guard values.count > 1, areSplits || ColumnMeaning.namesSplits(name) else { continue }
+      let hasSplits = DatasetSplit.areNames(values.filter { DatasetSplit(name: $0) != nil })
+      guard values.count > 1, hasSplits || ColumnMeaning.namesSplits(name) else { continue }
       let fix =
         if areSplits {
           "set `columns: {split: \(YAMLText.scalar(name))}`"

@@ -32,8 +32,7 @@ struct UnusedTables {
         let name = quoted(URL(filePath: path).lastPathComponent)
         return [
           """
-          \(name) cannot be read as a table with a header in its first line. Any labels, patients and splits in it are \
-          not used.
+          \(name) cannot be read as a table. Any labels, patients and splits in it are not used.
           """
         ]
       }
@@ -52,10 +51,11 @@ struct UnusedTables {
       && settings.splitFiles == nil
     let loss = "is not used, and images are split at random. To compare with published results,"
     if let split = DatasetSplit(inNameOf: table.file), split != .training {
-      let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)?.firstRow
+      let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)?.filledColumns
+      let isAlike = own.map { ColumnDetector(path: table.file)?.filledColumns.isSuperset(of: $0) == true } ?? false
       // A list of all images or of a single class serves another task, such as a segmentation.
       let isSubset = rows.count < images.entries.count && Set(rows.map(\.entry.classes)).count > 1
-      guard isRandom, rows.isEmpty ? own == table.columns : isSubset else { return [] }
+      guard isRandom, rows.isEmpty ? isAlike : isSubset else { return [] }
       return ["\(name) \(loss) \(rows.isEmpty ? "add it to `table`, and " : "")set `split: {test: FILE}`."]
     }
     guard 2 * rows.count > images.entries.count else { return [] }

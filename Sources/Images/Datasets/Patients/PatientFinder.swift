@@ -9,13 +9,13 @@ import Randomness
 /// Splits the paths of images into fields, and tests each field with repeated values for being the patient.
 ///
 /// The result is only proposed for the study file, or named in a warning. It never changes a dataset.
-package struct PatientFinder: Sendable {
+struct PatientFinder: Sendable {
   /// The reason for which a field seems to be the patient, from the weakest to the strongest.
-  package enum Evidence: Comparable, Sendable {
+  enum Evidence: Comparable, Sendable {
     /// Its images look alike, but its values are words of any length, which may also be breeds or places.
     case similarKinds
 
-    /// Each value has so few images that keeping them together costs nothing, whatever it means.
+    /// It begins the names, and each value has so few images that keeping them together costs nothing.
     case smallGroups
 
     case counter
@@ -24,10 +24,10 @@ package struct PatientFinder: Sendable {
   }
 
   /// The patterns for the field `patients`. There are several if paths have several forms.
-  package private(set) var patterns: [WildcardPattern] = []
+  private(set) var patterns: [WildcardPattern] = []
 
   /// The weakest evidence for one of the patterns.
-  package private(set) var evidence = Evidence.word
+  private(set) var evidence = Evidence.word
 
   /// The patient of each image; `nil` if no pattern matches.
   private(set) var patients: [String?]
@@ -35,8 +35,7 @@ package struct PatientFinder: Sendable {
   /// The fraction of images that must share their patient with another image of their class.
   private static let minSharedFraction = 0.05
 
-  /// Fewer values, such as `part1` and `part2`, usually mean something else.
-  private static let minPatients = 5
+  private static let minPatients = Identifier.minCount
 
   /// The numbers of patients, and of images of each, that are read to test a field.
   private static let sampleSize = (patients: 24, images: 6)
@@ -65,7 +64,7 @@ package struct PatientFinder: Sendable {
   }
 
   /// A description of the finding, such as ``38 values such as `ALWI`, whose images look alike``.
-  package var description: SensitiveText {
+  var description: SensitiveText {
     let names = Set(patients.compactMap(\.self))
     let reason =
       switch evidence {
@@ -100,8 +99,7 @@ package struct PatientFinder: Sendable {
       if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
       guard field.hasIdentifiers else { return nil }
       if areCounted(groups) { return (field, .counter) }
-      let areSmall = 2 * groups.count >= matchedCount && groups.count { $0.count > 1 } >= minPatients
-      return areSmall ? (field, .smallGroups) : nil
+      return areSmallAndLeading(field, in: entries) ? (field, .smallGroups) : nil
     }
   }
 
@@ -114,6 +112,18 @@ package struct PatientFinder: Sendable {
     guard sharedCount > 0, Double(sharedCount) >= minSharedFraction * Double(matched.count) else { return false }
     let known = Dictionary(grouping: matched) { [$1.label, $1.split?.rawValue, $1.site, $1.view, $1.group] }
     return known.values.contains { Set($0.map(\.0)).count > 1 }
+  }
+
+  /// Whether all names begin with a field whose values have at most two images on average. Other parts of names can
+  /// also be equal by chance, as those of hashes are.
+  private static func areSmallAndLeading(_ field: PathField, in entries: [ManifestEntry]) -> Bool {
+    let groups = Dictionary(grouping: zip(field.values, entries), by: \.0)
+    let shared = groups.filter { $1.count > 1 }
+    guard groups[nil] == nil, 2 * groups.count >= entries.count, shared.count >= minPatients else { return false }
+    return shared.allSatisfy { value, members in
+      let names = members.map { NSString(string: $1.path).lastPathComponent }
+      return names.reduce(names[0]) { $0.commonPrefix(with: $1) }.contains(value ?? "")
+    }
   }
 
   /// Whether the last numbers in the names of nearly every group count from 0 or 1.

@@ -51,19 +51,19 @@ extension DatasetReading {
     guard manifest.columnNames.patient.map(ColumnMeaning.namesPatient) != true else { return [self] }
     let known = manifest.patients
     let columns = Identifier.outermost(
-      among: manifest.otherColumns, patients: nil, classes: manifest.entries.map(\.label)
+      among: manifest.otherColumns, patients: nil, classes: manifest.entries.map(\.label), isUsable: canKeepTogether
     )
     .filter { column in
       ColumnMeaning.namesPatient(column.name) || known.map { column.contains($0) && column.count < $0.count } ?? true
     }
     let ofColumns = columns.filter(canKeepTogether).map(withPatients)
-    let areNamed = columns.allSatisfy { ColumnMeaning.namesIdentifier($0.name) || ColumnMeaning.namesPatient($0.name) }
-    if !columns.isEmpty, areNamed { return orSelf(ofColumns) }
+    if columns.map(\.name).contains(where: ColumnMeaning.namesPatient) { return orSelf(ofColumns) }
     // A column that is constant for each of the known patients may also be a measurement.
-    guard known == nil else { return orSelf([self] + ofColumns) }
+    let areIdentifiers = columns.map(\.name).allSatisfy(ColumnMeaning.namesIdentifier)
+    guard known == nil else { return orSelf((areIdentifiers ? [] : [self]) + ofColumns) }
     let fields = PatientFinder.all(in: manifest.entries).filter { field in
       field.unmatchedCount == 0 && field.evidence > .similarKinds && canKeepTogether(field.identifier)
-        && !columns.contains { $0.contains(field.identifier) }
+        && !columns.contains { $0.contains(field.identifier) && canKeepTogether($0) }
     }
     // Without a table, the outermost field is taken, which is on the safe side.
     let ofPaths = (layout.table == nil ? fields.prefix(1) : fields[...]).map { field in

@@ -122,11 +122,11 @@ extension ReadingFinder {
     let all = (listing + proposers.dropFirst().map { $0.layout(naming: .nothing) }).map {
       DatasetSettings(source: .files($0))
     }
-    // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the same columns.
+    // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the columns of the former.
     guard var merged = listing.first(where: { DatasetSplit(inNameOf: $0.path) == .training }) else { return all }
-    let header = ColumnDetector(path: merged.path)?.firstRow
+    let header = ColumnDetector(path: merged.path)?.filledColumns ?? []
     let lists = listing.map(\.path).compactMap { path in DatasetSplit(inNameOf: path).map { ($0.rawValue, path) } }
-      .filter { ColumnDetector(path: $1)?.firstRow == header }
+      .filter { ColumnDetector(path: $1)?.filledColumns.isSuperset(of: header) == true }
     guard lists.count > 1, lists.firstDuplicate(by: \.0) == nil else { return all }
     merged.table?.file = .merged(lists.map(\.1))
     var settings = DatasetSettings(source: .files(merged))
@@ -205,7 +205,7 @@ extension ReadingFinder {
     guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
     let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
     reading.name = "the folders \(classes.shortList(maxCount: 3))"
-    reading.kind = ClassName.denoteFindings(classes) ? .named : .unnamed
+    reading.kind = classes.contains(where: ClassName.denotesFinding) ? .named : .unnamed
     return reading
   }
 

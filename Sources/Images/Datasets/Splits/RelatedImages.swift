@@ -44,7 +44,9 @@ struct RelatedImages {
       (areUnnamed ? Self.identifiers(of: samples) : []) + columns.filter(\.repeats)
     func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
     var ofPatients = pairs(samples.patientNumbers)
-    for identifier in identifiers where areUnnamed {
+    // An identifier with too few values to split gets only a warning, and leaves the grouping to any others.
+    let splittable = identifiers.filter { $0.canBeSplit(classes: samples.map(\.classIndex)) }
+    for identifier in splittable.isEmpty ? identifiers : splittable where areUnnamed {
       let joined =
         ofPatients + pairs(zip(identifier.values, identifier.values.firstIndices).map { $0 == nil ? nil : $1 })
       // Two unrelated columns would chain nearly all images together.

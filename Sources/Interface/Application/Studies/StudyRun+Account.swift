@@ -57,6 +57,7 @@ extension StudyRun {
     let screening = images.summary.screening
     let labels = images.labelSummaries.filter(\.isFinding).map(\.name)
     let screened = screening.columns.filter { !$0.isDismissed && $0.kind != .property }.map(\.name)
+      .filter { $0 != screening.group }
     let columns = (screening.columns.filter(\.isDismissed).map(\.name) + screening.unscreened).filter {
       !labels.contains($0) && !images.account.otherUses.contains($0)
     }

@@ -3,7 +3,6 @@ import Datasets
 import Documents
 import Foundation
 import Studies
-import StudyRuns
 import TrialResults
 
 /// The files in a folder of images that may hold labels, and that a study or a test does not read.

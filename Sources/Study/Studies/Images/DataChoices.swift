@@ -1,7 +1,6 @@
 import DatasetSources
 import Documents
 import Images
-import Mitigations
 
 /// The decisions about an external test set that may be guesses, and so are shown before any result.
 package struct DataChoices: Codable, Sendable, Equatable {

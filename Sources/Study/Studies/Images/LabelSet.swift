@@ -29,7 +29,7 @@ package struct LabelSet: Codable, Sendable, Equatable {
       guard let label = all.first(where: { $0.name == name }) else {
         if columns.hasColumn(named: name) {
           throw field.error(
-            "the column \(quoted(name)) cannot be a label, since the table has a column `label`")
+            "the column \(quoted(name)) cannot be a label: it has another use, or the table has a column `label`")
         }
         let suggestion = SpellingSuggestion.text(for: name, among: known)
         let hint = suggestion.isEmpty ? "; the dataset has \(known.quotedList())" : suggestion

@@ -8,7 +8,7 @@ import Testing
 import TrialTestKit
 
 /// The guesses about a dataset, which are made when its study is resolved.
-@Suite struct DataChoicesTests {
+@Suite struct DatasetGuessTests {
   private let directory: TrialDirectory
 
   /// Writes green photographs, two per patient.
