@@ -165,6 +165,27 @@ import Testing
     }
   }
 
+  @Test func `further patients in a joined table are counted, and are no lost images`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      try folder.write("image,patient", (0..<24).map { "\($0).png,\($0 / 2)" }, to: "a.csv")
+      try folder.write("patient,label", (0..<20).map { "\($0),\($0 % 2)" }, to: "b.csv")
+      let dataset = try folder.prepare("table: [a.csv, b.csv]")
+      #expect(dataset.account.omissions.map { $0.hasPrefix("Rows that belong to no image: 8") } == [true])
+      #expect(!dataset.seriousWarnings.contains("left out"))
+    }
+  }
+
+  @Test(arguments: [
+    ",image_id", "Export\nrow,image_id", "\"Export, 2024\",\nrow,image_id", "\"Serial\nnumber\",image_id",
+  ])
+  func `title is skipped, and a header is not`(start: String) throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }) { folder in
+      try folder.write(start, (0..<4).map { "\($0),\(20 + $0)" }, to: "test.csv")
+      let names = try folder.prepare("folder: .\nsplit: {test: test.csv}").names[.test]
+      #expect(names == ["cat/20.png", "cat/22.png", "dog/21.png", "dog/23.png"])
+    }
+  }
+
   @Test(arguments: ["", "folds: 5, "]) func `table of an earlier run keeps images in their splits`(folds: String) throws
   {
     let paths = Self.numbers.map { "photos/\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }

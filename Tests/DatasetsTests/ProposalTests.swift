@@ -82,6 +82,18 @@ extension PreparedDataset {
     }
   }
 
+  @Test(arguments: [
+    ("age_at_biopsy", "N", 30), ("sequence", "TN", 5), ("weight", "N kg", 30), ("date", "2020/01/N", 20),
+  ])
+  func `measurements and protocols are no patients`(name: String, form: String, count: Int) throws {
+    try withTable("label,\(name)") {
+      "\($0 % 2),\(form.replacing("N", with: "\(10 + $0 / 2 % count)"))"
+    } check: { folder, _ in
+      let dataset = try folder.prepare("table: t.csv")
+      #expect(dataset.account.size == "120 images")
+    }
+  }
+
   @Test func `patient counts if an outer identifier has too few values to split`() throws {
     try withTable("label,plate_id,patient_id") {
       "\($0 < 96 ? "a" : "b"),\($0 / 12),\($0 / 4)"
@@ -104,7 +116,7 @@ extension PreparedDataset {
 
   @Test(arguments: [
     (["cat", "dog"], "x,y", false), (["cat", "dog"], "category", false), (["contrast", "non_contrast"], "tumor", true),
-    (["benign", "malignant"], "tumor", false),
+    (["benign", "malignant"], "tumor", false), (["normal", "otitis"], "ruler", false),
   ])
   func `folders are in doubt only if a column could be the label instead`(
     names: [String], header: String, isInDoubt: Bool
@@ -123,8 +135,9 @@ extension PreparedDataset {
   @Test(arguments: ["", "0"]) func `second table is the test set only if it has labels`(label: String) throws {
     try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
       let rows = Self.numbers.map { "images/\($0).png,\($0 < 90 || !label.isEmpty ? "\($0 % 2)" : "")" }
-      try folder.write("image,label", Array(rows[..<90]), to: "train.csv")
-      try folder.write("image,label,note", rows[90...].map { "\($0),new" }, to: "test.csv")
+      let training = rows[..<90].enumerated().map { "\($1),\($0 == 7 ? "blurred" : "")" }
+      try folder.write("image,label,comment", training, to: "train.csv")
+      try folder.write("image,label,comment,note", rows[90...].map { "\($0),,new" }, to: "test.csv")
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(!survey.needsChoice && survey.definesSplits == !label.isEmpty)
       #expect(survey.imageCount == (label.isEmpty ? 90 : 120))

@@ -53,7 +53,10 @@ import Testing
     var diff = StudyDiff(datasets: datasets)
     #expect(
       diff.descriptions(from: old, to: new) == [
-        "data (1 image with a changed label, such as night/x.png: day, now night; 1 image removed, such as day/3.png)"
+        """
+        data (1 image with a changed label, such as night/x.png: day, now night; 1 image removed, such as day/3.png; \
+        13 images in another split, such as day/11.png)
+        """
       ])
     diff = StudyDiff(datasets: DatasetStore())
     #expect(

@@ -48,6 +48,10 @@ enum Positivity: Comparable {
     }
   }
 
+  static func hasNormalWord(_ name: String) -> Bool {
+    !normalWords.isDisjoint(with: words(of: name))
+  }
+
   private static func isFinding(_ word: String) -> Bool {
     findingStems.contains(where: word.hasPrefix)
   }

@@ -143,6 +143,9 @@ struct RandomDataset {
     guard labels == .findings else { return }
     data["labels"] = draw.one(of: ["all", "[kind1, kind0]", "kind1"])
     draw.some(of: ["label_values": ["{'': missing}"], "uncertain_labels": ["negative", "positive"]], 0.5, into: &data)
+    guard seed.isMultiple(of: 2) else { return }
+    data["label_separator"] = "';|'"
+    data["label_aliases"] = "{rare: scarce}"
   }
 
   private mutating func drawArrays(_ draw: inout Draw) {

@@ -16,15 +16,14 @@ extension CSVTable {
     return table
   }
 
-  /// Empties the first line if it has a single value, while the next two have several.
+  /// Empties the first line if only its first cell is filled, while the next two lines have several values.
   private static func removingTitle(from data: Data) -> Data {
-    let lineBreaks = Array("\r\n".utf8)
-    let lines = data.prefix(10_000).split(maxSplits: 3, whereSeparator: lineBreaks.contains).prefix(3)
-    let isTitle = ",;\t".utf8.contains { delimiter in
-      lines.map { $0.split(separator: delimiter).count > 1 } == [false, true, true]
-    }
-    let hasOneValue = lines.first?.split(whereSeparator: ",;\t".utf8.contains).count == 1
-    return isTitle && hasOneValue ? Data(data.drop { !lineBreaks.contains($0) }) : data
+    let start = String(decoding: data.prefix(10_000), as: UTF8.self)
+    let lines = start.split(maxSplits: 3, whereSeparator: \.isNewline).prefix(3)
+    guard lines.count == 3, lines[0].wholeMatch(of: /([^,;\t"]+|"[^"]*")[,;\t]*/) != nil,
+      ",;\t".contains(where: { delimiter in lines.dropFirst().allSatisfy { $0.split(separator: delimiter).count > 1 } })
+    else { return data }
+    return Data(data.drop { !"\r\n".utf8.contains($0) })
   }
 
   /// Returns this table with the rows of another that has the same columns. If the columns differ, it returns the outer

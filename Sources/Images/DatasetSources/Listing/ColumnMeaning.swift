@@ -62,13 +62,14 @@ package enum ColumnMeaning {
 
   /// Returns whether a column is named after something that has several images, such as `mouse` or `lesion_id`.
   static func namesSubject(_ name: String) -> Bool {
-    let words = words(in: name).filter { !counterWords.contains($0) }
-    return TableColumns.isAlias(name, for: FieldName.patient)
-      || words.last.map(PathKeywords.patientsAndGroups.contains) == true
+    let word = words(in: name).filter { !counterWords.contains($0) }.joined(separator: " ")
+    // These are also the same few for all patients, such as T1 and T2.
+    let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session"])
+    return TableColumns.isAlias(name, for: FieldName.patient) || subjects.contains(word)
   }
 
   /// Returns `false` if the name of a column says that it is a measurement, a device, a slice, a class or a fold.
-  /// - Parameter areNumbers: whether the values of the column are numbers, as those of a measurement are.
+  /// - Parameter areNumbers: whether the values of the column begin with a number, as `70 kg` and `2020/01/15` do.
   static func mayIdentify(_ name: String, areNumbers: Bool) -> Bool {
     let others = deviceWords.union(partWords).union(demographicWords).union(areNumbers ? quantityWords : [])
     return namesIdentifier(name)

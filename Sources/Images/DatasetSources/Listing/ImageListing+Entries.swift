@@ -126,8 +126,13 @@ extension ImageListing {
   }
 
   private func notes(onRowsWithoutImageIn table: MetadataTable) -> [ManifestNote] {
-    let rows = found.rowsWithoutImage
-    guard let first = rows.first else { return [] }
+    // A row of a joined table, such as that of a further patient, names no image that could be absent.
+    func namesImage(_ row: CSVTable.Row) -> Bool { !table.name(of: row).split(separator: ", ").contains("n/a") }
+    var notes: [ManifestNote] = []
+    let unjoined = found.rowsWithoutImage.filter { !namesImage($0) }
+    notes.add(.unused, "Rows that belong to no image", files: unjoined.map(\.location))
+    let rows = found.rowsWithoutImage.filter(namesImage)
+    guard let first = rows.first else { return notes }
     let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
     let example: SensitiveText = "\(names: quoted(table.name(of: first))) in line \(first.line)"
     var note = ManifestNote(
@@ -139,7 +144,7 @@ extension ImageListing {
       }
       return (labelColumns?.labels(in: [row]) ?? labelList.labels(in: cells)).present
     }
-    return [note]
+    return notes + [note]
   }
 
   /// Returns a note for each unused column that lists further images, such as those of the other eye.

@@ -31,12 +31,17 @@ package struct ColumnDetector {
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
 
-  /// The cells of the first row above the columns that are not empty. A test set may have an empty column of labels.
-  package var filledColumns: Set<String> {
-    Set(
-      firstRow.indices.filter { index in table.rows.dropFirst().contains { !$0.cells[index].isEmpty } }.map {
-        firstRow[$0]
-      })
+  /// Returns whether this can be another split of a table: it has all its columns, and values in those that are mostly
+  /// filled there. The test set of a competition, whose labels are blank, is none.
+  package func isSplit(of other: ColumnDetector) -> Bool {
+    other.firstRow.indices.allSatisfy { index in
+      guard let own = firstRow.firstIndex(of: other.firstRow[index]) else { return false }
+      return filledCount(ofColumn: own) > 0 || 2 * other.filledCount(ofColumn: index) < other.table.rows.count
+    }
+  }
+
+  private func filledCount(ofColumn index: Int) -> Int {
+    table.rows.dropFirst().count { !$0.cells[index].isEmpty }
   }
 
   /// Whether a path has the extension of a table, and is not hidden.

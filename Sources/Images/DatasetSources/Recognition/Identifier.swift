@@ -40,7 +40,7 @@ package struct Identifier {
       let isLabel = column.count <= 2 * labels.count && labels.contains(column)
       // A few values may be anything, unless the name says what they are.
       if ColumnMeaning.namesSubject(column.name), column.count >= minCount, column.repeats { return true }
-      let areNumbers = column.values.allSatisfy { $0.map { decimalNumber($0) != nil } ?? true }
+      let areNumbers = column.values.allSatisfy { $0?.trimmingPrefix("-").first?.isNumber ?? true }
       return ColumnMeaning.mayIdentify(column.name, areNumbers: areNumbers) && column.repeatsLikePatients && !isLabel
     }
     let all = [patients, named].compactMap(\.self) + candidates

@@ -51,8 +51,8 @@ struct UnusedTables {
       && settings.splitFiles == nil
     let loss = "is not used, and images are split at random. To compare with published results,"
     if let split = DatasetSplit(inNameOf: table.file), split != .training {
-      let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)?.filledColumns
-      let isAlike = own.map { ColumnDetector(path: table.file)?.filledColumns.isSuperset(of: $0) == true } ?? false
+      let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)
+      let isAlike = own.flatMap { ColumnDetector(path: table.file)?.isSplit(of: $0) } ?? false
       // A list of all images or of a single class serves another task, such as a segmentation.
       let isSubset = rows.count < images.entries.count && Set(rows.map(\.entry.classes)).count > 1
       guard isRandom, rows.isEmpty ? isAlike : isSubset else { return [] }

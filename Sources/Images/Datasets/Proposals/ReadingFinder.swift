@@ -123,10 +123,11 @@ extension ReadingFinder {
       DatasetSettings(source: .files($0))
     }
     // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the columns of the former.
-    guard var merged = listing.first(where: { DatasetSplit(inNameOf: $0.path) == .training }) else { return all }
-    let header = ColumnDetector(path: merged.path)?.filledColumns ?? []
+    guard var merged = listing.first(where: { DatasetSplit(inNameOf: $0.path) == .training }),
+      let training = ColumnDetector(path: merged.path)
+    else { return all }
     let lists = listing.map(\.path).compactMap { path in DatasetSplit(inNameOf: path).map { ($0.rawValue, path) } }
-      .filter { ColumnDetector(path: $1)?.filledColumns.isSuperset(of: header) == true }
+      .filter { ColumnDetector(path: $1)?.isSplit(of: training) == true }
     guard lists.count > 1, lists.firstDuplicate(by: \.0) == nil else { return all }
     merged.table?.file = .merged(lists.map(\.1))
     var settings = DatasetSettings(source: .files(merged))
@@ -205,7 +206,7 @@ extension ReadingFinder {
     guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
     let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
     reading.name = "the folders \(classes.shortList(maxCount: 3))"
-    reading.kind = classes.contains(where: ClassName.denotesFinding) ? .named : .unnamed
+    reading.kind = classes.contains(where: ClassName.isDiagnosis) ? .named : .unnamed
     return reading
   }
 
