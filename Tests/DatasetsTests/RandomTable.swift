@@ -3,7 +3,7 @@ import Foundation
 import Images
 import Randomness
 
-/// A folder of images with a table, as somebody might have written them, and the truth about each image.
+/// A folder of images with a table, as a user might have written them, and the truth about each image.
 struct RandomTable {
   /// The way in which the table states the labels.
   enum Form: CaseIterable {
