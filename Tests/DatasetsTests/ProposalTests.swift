@@ -116,7 +116,7 @@ extension PreparedDataset {
 
   @Test(arguments: [
     (["cat", "dog"], "x,y", false), (["cat", "dog"], "category", false), (["contrast", "non_contrast"], "tumor", true),
-    (["benign", "malignant"], "tumor", false), (["normal", "otitis"], "ruler", false),
+    (["cat", "dog"], "class", true), (["benign", "malignant"], "tumor", false), (["normal", "otitis"], "ruler", false),
   ])
   func `folders are in doubt only if a column could be the label instead`(
     names: [String], header: String, isInDoubt: Bool

@@ -33,9 +33,9 @@ import Testing
     try ImageFolder.withNoise(table.images.map(\.path)) { folder in
       try folder.write(table.text, to: "table.csv")
       let context = "seed \(seed): \(table.images[0].path)\n\(table.text.prefix(250))"
-      guard let survey = try? DatasetSurvey(folder: folder.url.path) else { return }
+      guard let survey = try unlessRefused({ try DatasetSurvey(folder: folder.url.path) }) else { return }
       for proposal in survey.proposals where outcome != .offered {
-        guard let dataset = try? proposal.settings.prepare(seed: 1) else { continue }
+        guard let dataset = try unlessRefused({ try proposal.settings.prepare(seed: 1) }) else { continue }
         let mistakes = try mistakes(of: dataset, proposal.settings, against: table)
         guard !survey.needsChoice else {
           if mistakes.isEmpty { outcome = .offered }
@@ -48,6 +48,15 @@ import Testing
       }
     }
     return outcome
+  }
+
+  /// Returns `nil` if heatsweep stops with an error about the dataset. Any other error fails the test.
+  private func unlessRefused<Value>(_ body: () throws -> Value) throws -> Value? {
+    do {
+      return try body()
+    } catch is DatasetError {
+      return nil
+    }
   }
 
   /// Returns a word for each kind of mistake, which a warning about it has to contain.

@@ -6,6 +6,9 @@ extension CSVTable {
   /// The maximum size of a file. A table with 400,000 long paths has about 55 MB.
   private static let maxBytes = 200_000_000
 
+  /// The cell that a join fills in if one table lacks a row. All readers of cells treat it as a missing value.
+  static let absentCell = "n/a"
+
   /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
   static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
     var table = try withErrorLocation(path) {
@@ -27,7 +30,7 @@ extension CSVTable {
   }
 
   /// Returns this table with the rows of another that has the same columns. If the columns differ, it returns the outer
-  /// join on those that both have, whose cells are `n/a` where a table lacks a row.
+  /// join on those that both have, with an `absentCell` where a table lacks a row.
   /// - Throws: `DatasetError` if the tables have nothing in common, or if a row would be joined to several.
   func merging(_ other: CSVTable) throws -> CSVTable {
     var merged = self
@@ -58,12 +61,12 @@ extension CSVTable {
     }
     merged.columns += added.map { other.columns[$0] }
     for (index, partner) in partners.enumerated() {
-      merged.rows[index].cells += added.map { partner.first?.1.cells[$0] ?? "n/a" }
+      merged.rows[index].cells += added.map { partner.first?.1.cells[$0] ?? Self.absentCell }
     }
     let known = Set(ownKeys)
     let sources = merged.columns.map { $0.isEmpty ? nil : other.columns.firstIndex(of: $0) }
     for (key, var row) in others where !known.contains(key) {
-      row.cells = sources.map { $0.map { row.cells[$0] } ?? "n/a" }
+      row.cells = sources.map { $0.map { row.cells[$0] } ?? Self.absentCell }
       merged.rows.append(row)
     }
     return merged

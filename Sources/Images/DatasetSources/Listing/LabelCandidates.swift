@@ -18,6 +18,9 @@ package struct LabelCandidates {
     /// It is called a label, as a column `diagnosis` is.
     case named
 
+    /// It is a folder per class, which remains a candidate even beside one that is called a label.
+    case classFolders
+
     case unnamed
 
     /// It is often something else, such as a view, and so is never taken without asking.

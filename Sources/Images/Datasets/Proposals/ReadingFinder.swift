@@ -6,8 +6,8 @@ import Images
 /// Finds all readings that fit a folder. If there are several, the user chooses.
 ///
 /// Labels can be in a table, in the names of folders or files, or in annotations. Where something is called a label, as
-/// a column `diagnosis` or the folders `benign` and `malignant` are, the nameless candidates for the same images are
-/// taken for metadata. Readings that give the images the same labels count as one.
+/// a column `diagnosis` or the folders `benign` and `malignant` are, the other columns and parts of file names are taken
+/// for metadata. A folder per class is always offered. Readings that give the images the same labels count as one.
 final class ReadingFinder {
   private let folder: String
   private let tables: [String]
@@ -43,7 +43,9 @@ final class ReadingFinder {
   func readings() throws -> [DatasetReading] {
     let all = try labeledReadings()
     let named = all.filter { $0.kind == .named }
-    let remaining = all.filter { reading in reading.kind == .named || !named.contains { $0.covers(reading) } }
+    let remaining = all.filter { reading in
+      [.named, .classFolders].contains(reading.kind) || !named.contains { $0.covers(reading) }
+    }
     let usable = remaining.filter(\.hasUsableLabels)
     let likely = usable.filter { $0.kind != .unlikely }
     if likely.isEmpty, let unusable = remaining.first(where: { $0.kind != .unlikely }) { return [unusable] }
@@ -206,7 +208,7 @@ extension ReadingFinder {
     guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
     let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
     reading.name = "the folders \(classes.shortList(maxCount: 3))"
-    reading.kind = classes.contains(where: ClassName.isDiagnosis) ? .named : .unnamed
+    reading.kind = classes.contains(where: ClassName.isDiagnosis) ? .named : .classFolders
     return reading
   }
 

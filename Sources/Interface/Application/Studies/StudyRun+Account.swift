@@ -16,26 +16,36 @@ extension StudyRun {
     "split": ["split:", "{split"],
   ]
 
+  /// The account of one dataset.
+  private struct Account {
+    var lines: [String] = []
+
+    /// The sentences on what is left out, which need not be repeated as notes.
+    var omissions: [String] = []
+
+    var warnings: [String] = []
+  }
+
   /// Returns the account of each dataset, and the warnings about them.
   /// - Parameter records: the datasets of the study.
   func accountLines(_ records: [DatasetRecord]) -> [String] {
-    let serious = records.warnings.filter(\.warning.canOverturnConclusion).map(\.warning.text)
-    let blocks = study.experimentsByBaseName.flatMap { account(of: $0, besides: serious) }
-    let others = records.warnings.filter { warning in
-      !(blocks + serious).contains { $0.hasSuffix(" \(warning.warning.text)") }
-    }
-    let lines = blocks + study.lines(for: others, in: file).map { $0.hasPrefix("warning: ") ? $0 : "  \($0)" }
-    return lines.filter { !$0.hasPrefix("warning: ") } + lines.filter { $0.hasPrefix("warning: ") }
+    let serious = records.warnings.filter(\.warning.canOverturnConclusion)
+    let accounts = study.experimentsByBaseName.map { account(of: $0, besides: serious.map(\.warning.text)) }
+    let said = accounts.flatMap(\.omissions) + serious.map(\.warning.text)
+    let notes = records.warnings.filter { note in !said.contains { $0.hasSuffix(note.warning.text) } }
+    let warnings = accounts.flatMap(\.warnings) + serious.map(study.text)
+    return accounts.flatMap(\.lines) + study.lines(for: notes, in: file).map { "  \($0)" }
+      + warnings.map { "warning: \($0)" }
   }
 
   /// - Parameters:
   ///   - experiments: the experiment of a dataset, or those of its labels.
-  ///   - serious: the warnings that follow, and that need not be repeated.
-  private func account(of experiments: [Experiment], besides serious: [String]) -> [String] {
+  ///   - serious: the warnings that follow. One about many lost images quotes their omission, which is not repeated.
+  private func account(of experiments: [Experiment], besides serious: [String]) -> Account {
     guard let dataset = experiments[0].source.customDataset,
       let images = try?
         (file == nil ? dataset.load(from: datasets) : datasets.dataset(dataset.settings, seed: dataset.seed) { _ in })
-    else { return [] }
+    else { return Account() }
     let unused = folders(of: dataset).map { UnusedLabelFiles(in: $0, study: study) }
     let guesses = StudyFile.guesses(in: sweep.studyText)
     var rows =
@@ -49,8 +59,10 @@ extension StudyRun {
     let omissions = images.account.omissions.filter { omission in !serious.contains { $0.hasSuffix(omission) } }
     let sentences =
       omissions + images.labelSummaries.filter(\.isFinding).compactMap(\.omissionSentence) + hint
-    return ["Dataset \(experiments[0].baseName): \(images.account.size)"] + table.lines + sentences.map { "  \($0)" }
-      + warnings(about: unused, of: dataset).map { "warning: \($0)" }
+    let title = "Dataset \(experiments[0].baseName): \(images.account.size)"
+    return Account(
+      lines: [title] + table.lines + sentences.map { "  \($0)" }, omissions: images.account.omissions + sentences,
+      warnings: warnings(about: unused, of: dataset))
   }
 
   private func columnRows(of images: PreparedDataset, unusedFiles: [String]) -> [DatasetAccount.Row] {
