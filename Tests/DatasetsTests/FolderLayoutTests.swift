@@ -190,7 +190,8 @@ import Testing
         try folder.write("image,label", paths.enumerated().map { "\($1),\($0 < count ? "old" : "new")" }, to: name)
       }
       let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(survey.needsChoice && Set(survey.proposals.map(\.name)).count == 2)
+      #expect(
+        survey.needsChoice && survey.proposals.map(\.classes) == [["new", "old"], ["new", "old"], ["cat", "dog"]])
     }
   }
 

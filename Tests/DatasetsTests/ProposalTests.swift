@@ -73,8 +73,57 @@ extension PreparedDataset {
     }
   }
 
-  @Test func `few animals are kept together if their column says what they are`() throws {
-    try withTable("label,mouse") {
+  @Test func `type of a finding is offered, and the type of a scanner is not`() throws {
+    try withTable("tumor_type,stain,scanner_type") {
+      "t\($0 % 3),s\($0 / 60),m\($0 / 30)"
+    } check: { folder, _ in
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice && survey.proposals.map(\.classes) == [["t0", "t1", "t2"], ["s0", "s1"]])
+    }
+  }
+
+  @Test func `label that lacks a threshold is offered beside the folders`() throws {
+    let paths = Self.numbers.map { "\(["north", "south"][$0 % 2])/\(7000 + $0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,target", Self.numbers.map { "\(paths[$0]),0.\(100 + 7 * $0)" }, to: "t.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(survey.needsChoice && survey.proposals.map { $0.name.contains("`target`") } == [true, false])
+    }
+  }
+
+  @Test func `folder that the table does not list is counted`() throws {
+    let paths = Self.numbers.map { "batch\($0 / 40)/\(7000 + $0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,label", (0..<80).map { "\(paths[$0]),\($0 % 2)" }, to: "t.csv")
+      let warnings = try folder.prepare("table: t.csv").seriousWarnings
+      #expect(warnings.contains("no row in the table: 40, such as `batch2/7080.png`"), "\(warnings)")
+    }
+  }
+
+  @Test func `row that a joined table lacks has neither a site nor a box`() throws {
+    try withTable("label") {
+      "\($0 % 2)"
+    } check: { folder, paths in
+      try folder.write(
+        "image,site,xmin,ymin,xmax,ymax", (0..<60).map { "\(paths[$0]),s\($0 / 30),2,2,9,9" }, to: "u.csv")
+      let entries = try folder.settings("table: [t.csv, u.csv]").manifest().entries
+      #expect(Set(entries.map(\.site)) == ["s0", "s1", nil] && entries.count { $0.mask != nil } == 60)
+    }
+  }
+
+  @Test func `test table may lack a column of the training table`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
+      let rows = Self.numbers.map { "images/\($0).png,\($0 % 2)" }
+      try folder.write("image,label,annotator", rows[..<90].map { "\($0),anna" }, to: "train.csv")
+      try folder.write("image,label", Array(rows[90...]), to: "test.csv")
+      let survey = try DatasetSurvey(folder: folder.url.path)
+      #expect(!survey.needsChoice && survey.definesSplits && survey.imageCount == 120)
+    }
+  }
+
+  @Test(arguments: ["mouse", "source_video"])
+  func `few subjects are kept together if their column says what they are`(name: String) throws {
+    try withTable("label,\(name)") {
       "\($0 / 60),\($0 / 20)"
     } check: { folder, _ in
       let dataset = try folder.survey()
@@ -117,6 +166,7 @@ extension PreparedDataset {
   @Test(arguments: [
     (["cat", "dog"], "x,y", false), (["cat", "dog"], "category", false), (["contrast", "non_contrast"], "tumor", true),
     (["cat", "dog"], "class", true), (["benign", "malignant"], "tumor", false), (["normal", "otitis"], "ruler", false),
+    (["low_dose", "normal_dose"], "tumor", true),
   ])
   func `folders are in doubt only if a column could be the label instead`(
     names: [String], header: String, isInDoubt: Bool

@@ -40,7 +40,7 @@ struct RandomTable {
       one(of: [
         ["Edema", "Mass", "Pleural Effusion"], ["scab", "rust", "mildew"], ["A", "B", "C"], ["Riss", "Pore", "Delle"],
       ]).prefix(one(of: [2, 3])))
-    drawImages()
+    generateImages()
     writeTable()
   }
 
@@ -56,7 +56,7 @@ struct RandomTable {
     random.permutation(of: values.count).map { values[$0] }
   }
 
-  private mutating func drawImages() {
+  private mutating func generateImages() {
     let counts = one(of: [[1], [1, 2], [2], [1, 2, 3, 4]])
     let folder = one(of: ["images", "", "upload_UPLOAD", "scans/sSTUDY", "files/pUPLOAD/pPATIENT"])
     let hasSplits = chance(0.3)
@@ -100,9 +100,7 @@ struct RandomTable {
     var columns: [Column] = [
       (one(of: ["image", "filename", "Name", "Bild"]), images.map(reference)),
       (
-        one(
-          of: ["patient", "Patient ID", "subject_id", "ID", "animal", "Fallnummer", "donor", "col7", "plant"]
-            + (prefix.isEmpty ? [] : ["volume"])),
+        one(of: ["patient", "Patient ID", "subject_id", "ID", "animal", "Fallnummer", "donor", "col7", "volume"]),
         images.map { "\(prefix)\(300 + $0.patient)" }
       ),
     ]

@@ -59,7 +59,7 @@ import Testing
     }
   }
 
-  /// Returns a word for each kind of mistake, which a warning about it has to contain.
+  /// Returns a phrase for each kind of mistake, which a warning about it has to contain.
   private func mistakes(of dataset: PreparedDataset, _ settings: DatasetSettings, against table: RandomTable) throws
     -> [String]
   {
@@ -71,7 +71,7 @@ import Testing
     let checks = [
       "left out": used.count == labeled.count,
       "label": splits.count == used.count && used.allSatisfy { labels[$0.path, default: []] == $0.labels },
-      "patient": patients.allSatisfy { Set($0.map { splits[$0.path] }).count == 1 },
+      "patients are in several splits": patients.allSatisfy { Set($0.map { splits[$0.path] }).count == 1 },
       "split": used.allSatisfy { $0.split == nil || splits[$0.path] == $0.split },
     ]
     return checks.filter { !$0.value }.map(\.key)

@@ -246,11 +246,11 @@ import TrialResults
     #expect(report.warnings.filter { $0.kind == .dataset }.map(\.text) == [copies])
     let notes = try #require(report.html().components(separatedBy: "<h2>").first { $0.hasPrefix("Notes") })
     #expect(notes.contains("Class b has 3 patients") && !notes.contains(copies))
+    let note = DataWarning(experiments: ["photos"], warning: warnings[2])
+    #expect(study.study.lines(forNotes: [note], in: "photos.yaml") == [few])
     #expect(
-      study.study.lines(for: [DatasetRecord(experiment: "photos", warnings: warnings)].warnings, in: "my photos.yaml")
-        == ["warning: \(copies)"] + warnings.dropFirst().map(\.text))
-    #expect(
-      study.study.lines(for: [DataWarning(experiments: ["photos"], warning: warnings[2])], in: "photos.yaml") == [few])
+      study.study.lines(forNotes: Array(repeating: note, count: 4), in: "my photos.yaml")
+        == ["4 notes on the dataset are on the page that this writes: heatsweep check 'my photos.yaml'"])
   }
 
   @Test func `files that were left out are counted before a run, and all listed in the report`() throws {

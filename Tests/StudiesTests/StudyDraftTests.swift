@@ -343,7 +343,7 @@ import Testing
     }
   }
 
-  @Test func `column that is called a label is the label, whatever the folders are`() throws {
+  @Test func `column that is called a label is offered beside the folders`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let rows = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png,\($0 < 6 ? "old" : "new")\n" }
@@ -351,11 +351,10 @@ import Testing
       // Another table, which lists no images.
       try Data("file_name,target\nnone.png,a\n".utf8).write(to: photos.appending(path: "notes.csv"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(
-        StudyFile.guesses(in: draft.text).prefix(2) == [
-          "table: photos/list.csv", "columns: {image: file_name, label: target}",
-        ])
-      #expect(try study(draft, directory).experiments[0].source.format.classes == ["new", "old"])
+      let error = try #require(draft.choiceError(inFile: "photos.yaml", text: draft.text))
+      for line in ["in 2 ways", "columns: {image: file_name, label: target}", "the folders cat and dog"] {
+        #expect("\(error)".contains(line), "\(error)")
+      }
     }
   }
 

@@ -1,5 +1,5 @@
 # CheXpert (Irvin et al., 2019), with the five labels of its competition. As in most papers, the models are tested on the official validation set,
-# which radiologists have labeled. Their own validation images are drawn from the training patients.
+# which radiologists have labeled. Their own validation images are sampled from the training patients.
 #
 # Download the dataset from https://stanfordmlgroup.github.io/competitions/chexpert/, and copy this file into the folder that has train.csv. If the
 # training patients come in several batches, move them all into its folder `train`.

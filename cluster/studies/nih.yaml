@@ -1,4 +1,4 @@
-# NIH ChestX-ray14 (Wang et al., 2017), with its official test set. The validation images are drawn from the other patients.
+# NIH ChestX-ray14 (Wang et al., 2017), with its official test set. The validation images are sampled from the other patients.
 #
 # Download the dataset from https://nihcc.app.box.com/v/ChestXray-NIHCC, unpack the images, and copy this file into its folder. On Kaggle, the first
 # table is called Data_Entry_2017.csv.

@@ -47,9 +47,9 @@ package enum ClassName {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 
-  /// Returns whether a name is a known word for a diagnosis, as `malignant` and `normal` are, but not `no_contrast`.
+  /// Returns whether a name is a known word for a diagnosis, as `malignant` and `normal` are, but not `normal_dose`.
   package static func isDiagnosis(_ name: String) -> Bool {
-    Positivity(of: name, beside: "") == .finding || Positivity.hasNormalWord(name)
+    Positivity(of: name, beside: "") == .finding || Positivity.isNormalWord(name)
   }
 
   /// Guesses the index of the positive class in a binary task: that of the name that more clearly denotes a finding, or

@@ -48,8 +48,8 @@ enum Positivity: Comparable {
     }
   }
 
-  static func hasNormalWord(_ name: String) -> Bool {
-    !normalWords.isDisjoint(with: words(of: name))
+  static func isNormalWord(_ name: String) -> Bool {
+    normalWords.contains(words(of: name).joined())
   }
 
   private static func isFinding(_ word: String) -> Bool {

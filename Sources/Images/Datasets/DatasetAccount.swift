@@ -133,7 +133,9 @@ extension DatasetBuilder {
     let counts = DatasetSplit.allCases.map { split in "\(images.samples.count { $0.split == split }) \(split.rawValue)"
     }.joined(separator: ", ")
     guard manifest.randomSplits.count < DatasetSplit.allCases.count else { return "\(counts), at random" }
-    let drawn = manifest.randomSplits.last.map { "; \($0.rawValue) is drawn from \(manifest.randomSplits[0].rawValue)" }
-    return "\(counts), from \(files ?? origin(column: manifest.columnNames.split))\(drawn ?? "")"
+    let sampled = manifest.randomSplits.last.map {
+      "; \($0.rawValue) is taken from \(manifest.randomSplits[0].rawValue)"
+    }
+    return "\(counts), from \(files ?? origin(column: manifest.columnNames.split))\(sampled ?? "")"
   }
 }

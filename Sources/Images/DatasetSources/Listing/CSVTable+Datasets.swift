@@ -6,7 +6,7 @@ extension CSVTable {
   /// The maximum size of a file. A table with 400,000 long paths has about 55 MB.
   private static let maxBytes = 200_000_000
 
-  /// The cell that a join fills in if one table lacks a row. All readers of cells treat it as a missing value.
+  /// The cell that a join fills in if one table lacks a row. Unlike a blank, it never means “no finding”.
   static let absentCell = "n/a"
 
   /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
@@ -30,7 +30,7 @@ extension CSVTable {
   }
 
   /// Returns this table with the rows of another that has the same columns. If the columns differ, it returns the outer
-  /// join on those that both have, with an `absentCell` where a table lacks a row.
+  /// join on those that both have, with an `absentCell` if a table lacks a row.
   /// - Throws: `DatasetError` if the tables have nothing in common, or if a row would be joined to several.
   func merging(_ other: CSVTable) throws -> CSVTable {
     var merged = self
@@ -105,7 +105,9 @@ extension CSVTable {
     let hasMaskOrBox = [FieldName.mask, FieldName.box].contains { mapping[$0] != nil || normalizedNames.contains($0) }
     guard !hasMaskOrBox, let box = BoxColumns.find(in: columns) else { return nil }
     guard indices(named: mapping.values).isDisjoint(with: box.indices) else { return nil }
-    let cells = rows.map { row in box.indices.map { row.cells[$0] }.joined(separator: " ") }
+    let cells = rows.map { row in
+      box.indices.map { row.cells[$0] }.filter { $0 != Self.absentCell }.joined(separator: " ")
+    }
     replaceColumns(box.indices, with: FieldName.box, cells: cells)
     return box
   }

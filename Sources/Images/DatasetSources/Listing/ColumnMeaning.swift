@@ -28,7 +28,7 @@ package enum ColumnMeaning {
 
   private static let quantityWords: Set = [
     "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "rows",
-    "score", "size", "time", "volume", "weight", "width", "x", "y", "year", "years",
+    "score", "size", "time", "weight", "width", "x", "y", "year", "years",
   ]
   private static let deviceWords = Set(PathKeywords.sites).union(["scanner", "device", "machine", "station"])
 
@@ -41,6 +41,12 @@ package enum ColumnMeaning {
     } else {
       self = words.last.map(Self.codeWords.contains) == true ? .code : .unknown
     }
+  }
+
+  /// Returns whether a column is named after the patient or the acquisition, as `sex` and `scanner_type` are. What
+  /// stands before `type` or `code` decides, since `tumor_type` may be the label.
+  static func namesMetadata(_ name: String) -> Bool {
+    ColumnMeaning(name: name.replacing(/(?i)(type|code)$/, with: "")) != .unknown || namesPatient(name)
   }
 
   /// Returns whether a column has the name of an identifier, and not of that of a class, a device or a slice.
@@ -62,10 +68,11 @@ package enum ColumnMeaning {
 
   /// Returns whether a column is named after something that has several images, such as `mouse` or `lesion_id`.
   static func namesSubject(_ name: String) -> Bool {
-    let word = words(in: name).filter { !counterWords.contains($0) }.joined(separator: " ")
+    let word = words(in: name).last { !counterWords.contains($0) } ?? ""
     // These are also the same few for all patients, such as T1 and T2.
     let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session"])
-    return TableColumns.isAlias(name, for: FieldName.patient) || subjects.contains(word)
+    return TableColumns.isAlias(name, for: FieldName.patient)
+      || (subjects.contains(word) && mayIdentify(name, areNumbers: true))
   }
 
   /// Returns `false` if the name of a column says that it is a measurement, a device, a slice, a class or a fold.

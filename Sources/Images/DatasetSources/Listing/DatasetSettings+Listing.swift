@@ -34,7 +34,8 @@ extension DatasetSettings {
       let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
       var all = try listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule)
       if countsUnlisted, layout.isTableOnly {
-        all.notes.add(.omission, "Left out images that have no row in the table", files: all.unlistedNeighbors)
+        let unlisted = all.unlistedImages(in: layout.rootFolder.url.path)
+        all.notes.add(.omission, "Left out images that have no row in the table", files: unlisted)
       }
       return try labeledFiles(all, of: listing)
     case .archive(let path, let names): return try labeledArrays(NumPyLister.entries(archive: path, names: names))
@@ -143,19 +144,24 @@ extension DatasetSettings {
 }
 
 extension DatasetManifest {
-  /// The names of the files in the folders of the listed images that are images too, but neither listed nor masks.
-  fileprivate var unlistedNeighbors: [String] {
+  /// Returns the images that are neither listed nor masks, below the innermost folder that has all listed ones.
+  /// - Parameter root: the folder of the dataset, outside of which nothing is searched.
+  fileprivate func unlistedImages(in root: String) -> [String] {
     let masks = entries.flatMap { if case .pixels(let mask) = $0.mask { mask.files } else { [URL]() } }
     let images = entries.flatMap(\.pixels.files).map(\.path)
     let listed = Set(images + masks.map(\.path))
-    return images.map(\.parentFolder).uniqued().flatMap { folder -> [String] in
-      let all = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter(
-        ImageFileName.isVisibleImage
-      ).sorted()
-      let unlisted = all.filter { !listed.contains("\(folder)/\($0)") }
-      guard !unlisted.isEmpty else { return [] }
-      let masks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: folder))).paths
-      return unlisted.filter { !masks.contains($0) }
+    let folders = Set(images.map(\.parentFolder.withTrailingSlash))
+    var common = (folders.first ?? "").withoutTrailingSlash
+    while !common.isEmpty, !folders.allSatisfy({ $0.hasPrefix(common.withTrailingSlash) }) {
+      common = common.parentFolder
     }
+    guard folders.count == 1 || common.withTrailingSlash.hasPrefix(root.withTrailingSlash),
+      let tree = try? FileTree(below: URL(filePath: common), skipsUnreadable: true)
+    else { return [] }
+    let all = tree.inputFiles.filter(ImageFileName.isVisibleImage)
+    let unlisted = all.filter { !listed.contains("\(common)/\($0)") }
+    guard !unlisted.isEmpty else { return [] }
+    let foundMasks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: common))).paths
+    return unlisted.filter { !foundMasks.contains($0) }
   }
 }

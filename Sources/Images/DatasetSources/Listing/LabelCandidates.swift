@@ -109,8 +109,7 @@ package struct LabelCandidates {
     let name = table.csv.columns[index]
     let cells = cells(index)
     let values = FieldValues(values: cells.map(\.first))
-    let isOther = ColumnMeaning(name: name) != .unknown || ColumnMeaning.namesPatient(name)
-    let kind: Kind = isCalledLabel(name, in: table) ? .named : isOther ? .unlikely : .unnamed
+    let kind: Kind = isCalledLabel(name, in: table) ? .named : ColumnMeaning.namesMetadata(name) ? .unlikely : .unnamed
     let areSplits = ColumnMeaning.namesSplits(name) || cells.joined().allSatisfy { DatasetSplit(name: $0) != nil }
     guard !areSplits else { return [] }
     var labeled = layout

@@ -54,7 +54,11 @@ struct MetadataTable {
   }
 
   func values(of row: CSVTable.Row) -> [String: String] {
-    columns.mapValues { trimmed(row.cells[$0]) }
+    columns.reduce(into: [:]) { values, column in
+      let cell = trimmed(row.cells[column.value])
+      // Only a label tells an absent cell from a blank one.
+      values[column.key] = cell == CSVTable.absentCell && column.key != FieldName.label ? "" : cell
+    }
   }
 
   /// Returns the rows whose join keys have the given values.

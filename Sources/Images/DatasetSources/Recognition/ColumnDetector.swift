@@ -31,10 +31,11 @@ package struct ColumnDetector {
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
 
-  /// Returns whether this can be another split of a table: it has all its columns, and values in those that are mostly
-  /// filled there. The test set of a competition, whose labels are blank, is none.
+  /// Returns whether this can be another split of a table: it has the columns that are called labels there, or else all
+  /// columns, with values in those that are mostly filled there. The blank test set of a competition is none.
   package func isSplit(of other: ColumnDetector) -> Bool {
-    other.firstRow.indices.allSatisfy { index in
+    let labels = other.firstRow.indices.filter { TableColumns.isAlias(other.firstRow[$0], for: FieldName.label) }
+    return (labels.isEmpty ? Array(other.firstRow.indices) : labels).allSatisfy { index in
       guard let own = firstRow.firstIndex(of: other.firstRow[index]) else { return false }
       return filledCount(ofColumn: own) > 0 || 2 * other.filledCount(ofColumn: index) < other.table.rows.count
     }

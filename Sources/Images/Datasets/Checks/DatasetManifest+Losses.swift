@@ -56,10 +56,10 @@ extension DatasetManifest {
     let worst = ofClasses.filter { $0.fraction > 1.2 * ofAll }.max { $0.fraction < $1.fraction }
     guard max(ofAll, ofClasses.map(\.fraction).max() ?? 0) > ManifestNote.maxAffectedFraction else { return }
     let cause = causes.first { note in note.affectedImages.contains { $0.contains(worst?.name ?? "") } } ?? causes[0]
-    let share =
+    let portion =
       "\(Int((100 * (worst?.fraction ?? ofAll)).rounded())) % of the images"
       + (worst.map { " of \(quoted($0.name))" } ?? "")
-    notes.warn("\(share) are left out or have contradictory labels. \(cause.message)")
+    notes.warn("\(portion) are left out or have contradictory labels. \(cause.message)")
   }
 
   mutating func noteUnknownLabels(of findings: [String]) {

@@ -106,7 +106,7 @@ extension DatasetChecks {
 
   /// Returns the number of the fold or split of each entry.
   private func parts(of entries: [ManifestEntry]) -> [Int?] {
-    let byFile = Dictionary(samples.map { ($0.fileName, $0.part) }) { first, _ in first }
+    let byFile = Dictionary(samples.map { ($0.fileName, $0.splitOrFold) }) { first, _ in first }
     return entries.map { byFile[$0.name] }
   }
 

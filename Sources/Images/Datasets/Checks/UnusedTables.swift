@@ -66,7 +66,7 @@ struct UnusedTables {
     let splits = columns.filter {
       isRandom && (ColumnMeaning.namesSplits($0.name) || DatasetSplit.areNames($0.values.compactMap(\.self)))
     }
-    let parts = Dictionary(images.samples.map { ($0.fileName, $0.part) }) { first, _ in first }
+    let parts = Dictionary(images.samples.map { ($0.fileName, $0.splitOrFold) }) { first, _ in first }
     let known = manifest.patients.map { _ in Identifier(name: "", cells: rows.map { $0.entry.patient.name ?? "" }) }
     let patients = Identifier.outermost(among: columns, patients: known, classes: rows.map(\.entry.label))
       .filter { settings.patients != .eachFile && $0.dividedCount(rows.map { parts[$0.entry.name] }) > 0 }

@@ -5,9 +5,9 @@ import Images
 
 /// Finds all readings that fit a folder. If there are several, the user chooses.
 ///
-/// Labels can be in a table, in the names of folders or files, or in annotations. Where something is called a label, as
-/// a column `diagnosis` or the folders `benign` and `malignant` are, the other columns and parts of file names are taken
-/// for metadata. A folder per class is always offered. Readings that give the images the same labels count as one.
+/// Labels can be in a table, in the names of folders or files, or in annotations. If something is called a label, as a
+/// column `diagnosis` or the folders `benign` and `malignant` are, other columns and parts of file names are taken for
+/// metadata. A folder per class is always offered. Readings that give the images the same labels count as one.
 final class ReadingFinder {
   private let folder: String
   private let tables: [String]
@@ -50,7 +50,10 @@ final class ReadingFinder {
     let likely = usable.filter { $0.kind != .unlikely }
     if likely.isEmpty, let unusable = remaining.first(where: { $0.kind != .unlikely }) { return [unusable] }
     guard !usable.isEmpty else { return [try unlabeled()] }
-    return Self.distinct(likely.isEmpty ? usable : likely).flatMap { $0.withSplits() }.flatMap { $0.withPatients() }
+    // A column that is called a label may only lack a setting, such as a threshold.
+    let incomplete = named.contains(where: \.hasUsableLabels) ? [] : named.prefix(1)
+    return incomplete
+      + Self.distinct(likely.isEmpty ? usable : likely).flatMap { $0.withSplits() }.flatMap { $0.withPatients() }
       .flatMap { $0.withAnnotations { annotations } }
   }
 

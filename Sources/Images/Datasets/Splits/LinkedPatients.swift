@@ -56,7 +56,7 @@ struct LinkedPatients {
 
 extension Sample {
   /// The number of the fold or, without folds, of the split.
-  var part: Int { fold ?? split?.index ?? 0 }
+  var splitOrFold: Int { fold ?? split?.index ?? 0 }
 
   /// Whether two images are in the same split for every model.
   func sharesSplits(with other: Sample) -> Bool {

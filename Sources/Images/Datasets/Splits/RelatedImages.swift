@@ -138,7 +138,7 @@ struct RelatedImages {
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
     for identifier in identifiers {
-      let dividedCount = identifier.dividedCount(samples.map(\.part))
+      let dividedCount = identifier.dividedCount(samples.map(\.splitOrFold))
       let unknownCount = identifier.values.count { $0 == nil }
       if dividedCount > 0 {
         warn(
@@ -152,7 +152,7 @@ struct RelatedImages {
       }
     }
     guard isRandom else { return }
-    if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.part)) == 0 }) {
+    if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.splitOrFold)) == 0 }) {
       let patients = "\(Set(samples.map(\.patient)).count) patients, by \(patientSources.list("and"))"
       grouping = "All images of a patient are in the same split: \(patients). \(Self.remedy)"
       return

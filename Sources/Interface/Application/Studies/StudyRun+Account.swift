@@ -34,7 +34,7 @@ extension StudyRun {
     let said = accounts.flatMap(\.omissions) + serious.map(\.warning.text)
     let notes = records.warnings.filter { note in !said.contains { $0.hasSuffix(note.warning.text) } }
     let warnings = accounts.flatMap(\.warnings) + serious.map(study.text)
-    return accounts.flatMap(\.lines) + study.lines(for: notes, in: file).map { "  \($0)" }
+    return accounts.flatMap(\.lines) + study.lines(forNotes: notes, in: file).map { "  \($0)" }
       + warnings.map { "warning: \($0)" }
   }
 

@@ -42,11 +42,10 @@ extension [DatasetRecord] {
 }
 
 extension Study {
-  /// Warnings to print before a run: serious ones in full; minor ones are only counted if there are many.
+  /// Returns the notes on the datasets that are printed before a run. If there are many, they are only counted.
   /// - Parameter file: the study file; `nil` if it is unknown.
-  package func lines(for warnings: [DataWarning], in file: String?) -> [String] {
-    let serious = warnings.filter(\.warning.canOverturnConclusion).map { "warning: \(text($0))" }
-    let minor = warnings.filter { !$0.warning.canOverturnConclusion && !$0.isNotice }
+  package func lines(forNotes warnings: [DataWarning], in file: String?) -> [String] {
+    let minor = warnings.filter { !$0.isNotice }
     let notes: [String]
     if minor.count > 3 {
       let skipsFiles = experiments.contains { $0.source.customDataset?.settings.skipsDamagedFiles == true }
@@ -55,7 +54,7 @@ extension Study {
     } else {
       notes = minor.map(text)
     }
-    return warnings.filter(\.isNotice).map(text) + serious + notes
+    return warnings.filter(\.isNotice).map(text) + notes
   }
 
   /// Returns the text of a warning, with the names of its experiments unless it applies to all experiments of the
