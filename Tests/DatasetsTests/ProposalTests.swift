@@ -106,7 +106,7 @@ extension PreparedDataset {
     } check: { folder, paths in
       try folder.write(
         "image,site,xmin,ymin,xmax,ymax", (0..<60).map { "\(paths[$0]),s\($0 / 30),2,2,9,9" }, to: "u.csv")
-      let entries = try folder.settings("table: [t.csv, u.csv]").manifest().entries
+      let entries = try settings("table: [t.csv, u.csv]", in: folder.url).manifest().entries
       #expect(Set(entries.map(\.site)) == ["s0", "s1", nil] && entries.count { $0.mask != nil } == 60)
     }
   }

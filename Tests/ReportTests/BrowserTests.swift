@@ -38,6 +38,15 @@ struct BrowserTests {
     }
   }
 
+  @Test(arguments: Medium.allCases) func `each image stays in a row with its heatmaps`(medium: Medium) throws {
+    let page = try BrowserPage(width: medium.width, isPrinted: medium == .print)
+    try page.load(html: SyntheticStudy(trials: [3]).report().html())
+    let tops: [Double] = try page.evaluate(
+      "[...document.querySelectorAll('#heatmaps .plot')].map((plot) => plot.getBoundingClientRect().top)")
+    let rowLengths = Dictionary(grouping: tops, by: \.self).values.map(\.count)
+    #expect(!tops.isEmpty && rowLengths.allSatisfy { $0.isMultiple(of: 3) }, "\(tops)")
+  }
+
   @Test func `heatmap enlarges on a click, and shrinks on the next`() throws {
     let page = try BrowserPage(width: Medium.laptop.width)
     try page.load(html: SyntheticStudy(trials: [3]).report().html())

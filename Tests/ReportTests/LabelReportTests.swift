@@ -41,6 +41,15 @@ import Testing
     #expect(report.firstScreen.table.rows.map(\.first) == ["label", "A", "B", "mean"])
   }
 
+  @Test func `interim report plots no differences`() throws {
+    let study = PatientStudy(.init(skills: [1, 2, 3], trials: 4))
+    #expect(try study.report().html().contains("-forest-plot"))
+    let interim = StudyReport(
+      study: study.study, studyText: "", records: Array(study.records.dropLast()), images: [], examples: [],
+      datasets: study.datasets, versions: SyntheticStudy.versions, expectsMoreResults: true)
+    #expect(try !interim.html().contains("-forest-plot"))
+  }
+
   /// The first rate suits one label, and the second rate the other two. The arms themselves do not differ.
   @Test func `reference has the same values of a list, whatever the order of the labels`() throws {
     let labels = try [[2, 0.2], [0.2, 3], [0.2, 3]].enumerated().map { number, skills in

@@ -121,11 +121,11 @@ import Testing
       let data = try Table(directory, "figures/\(name).csv").rows
       #expect(caption.contains("confidence interval") == drawing.contains("class=\"interval"), "\(name): \(caption)")
       #expect(!caption.contains("Outline:") || drawing.contains("class=\"outline"), "\(name)")
-      if caption.contains("Each point is a model") {
+      if name.hasSuffix("-distributions") {
         #expect(data.count == results.count { $0["included"] == "true" })
         #expect(data.allSatisfy { drawing.contains("<title>\($0["trial_id"] ?? ""): ") })
       }
-      if caption.contains("same images") {
+      if name.hasSuffix("-maps") {
         let shown = Dictionary(grouping: data) { $0["arm"] }.values.map { rows in
           rows.map { "\(Table.fold(ofTrial: $0["trial_id"], shape)) \($0["image"] ?? "")" }
         }

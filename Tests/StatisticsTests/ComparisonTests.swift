@@ -49,7 +49,7 @@ import Testing
     #expect(comparison.test == .signedRank && comparison.pairs == 12)
     // 2 of the 2^12 ways to give the differences their signs.
     #expect(isClose(comparison.p, 2 / 4096))
-    #expect(comparison.smallestPossibleP == comparison.p)
+    #expect(smallestPossibleP((12, 12), isMatched: true) == comparison.p)
     #expect(isClose(try #require(comparison.shift), 0.555))
     #expect(try #require(comparison.lowerShift) > 0.5)
   }
@@ -59,7 +59,7 @@ import Testing
     let a = (0..<first).map(Double.init)
     let b = (0..<second).map { 100 + Double($0) }
     let comparison = try compareGroups(a, b)
-    #expect(isClose(try #require(comparison.smallestPossibleP), p) && isClose(comparison.p, p))
+    #expect(isClose(try #require(smallestPossibleP((first, second), isMatched: false)), p) && isClose(comparison.p, p))
   }
 
   @Test func `JSON has the documented keys`() throws {

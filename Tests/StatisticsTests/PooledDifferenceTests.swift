@@ -4,7 +4,7 @@ import Statistics
 import TestKit
 import Testing
 
-/// Simulated studies whose truth is known. The tests print the rates that the manual's `statistics.md` lists.
+/// Simulated studies whose truth is known.
 @Suite struct PooledDifferenceTests {
   struct Design: Sendable, CustomTestStringConvertible {
     var testDescription: String

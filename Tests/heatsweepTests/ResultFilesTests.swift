@@ -87,7 +87,7 @@ extension EndToEndTests {
         let shift = try #require(comparison.statistics.shift)
         #expect(try abs(shift - median(averages)) < 1e-12)
         #expect(try comparison.statistics.p == wilcoxonSignedRank(differences))
-        let (difference, p) = (try #require(entry.difference), try #require(entry.p))
+        let (difference, p) = (try #require(entry.difference), try #require(entry.pHolm))
         #expect(try abs(difference - mean(differences)) < 1e-12)
         #expect(page.contains(NumberText.difference(difference, nil, .fraction).value))
         #expect(page.contains(">\(NumberText.probability(p))<"))

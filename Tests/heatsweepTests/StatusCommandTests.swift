@@ -76,6 +76,7 @@ extension EndToEndTests {
       #expect(
         lines(run).first == "tiny: complete, 8/8 trials finished: done 8, diverged 0, failed 0, running 0, pending 0")
       #expect(lines(run).count { $0.hasPrefix("* Used by predict and export") } == 1, "\(run.output)")
+      #expect(["Experiment size", "Experiment marker"].allSatisfy(run.output.contains), "\(run.output)")
     }
   }
 }

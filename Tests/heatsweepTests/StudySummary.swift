@@ -12,7 +12,7 @@ struct StudySummary: Decodable {
     let arm: String
     let reference: String
     let difference: Double?
-    let p: Double?
+    let pHolm: Double?
     let role: String
     let verdict: String
   }

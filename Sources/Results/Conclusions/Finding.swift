@@ -26,6 +26,16 @@ package enum Finding: Encodable, Sendable, Equatable {
   /// The value of an arm, if there is nothing to compare it with.
   case result(arm: String, metric: Metric, estimate: Estimate)
 
+  /// The name of the experiment or label that a finding about a shortcut or a gap concerns; otherwise `nil`.
+  package var experiment: String? {
+    switch self {
+    case .shortcut(let shortcut): shortcut.experiment
+    case .generalizationGap(let gap): gap.experiment
+    case .confounded(let experiment, _): experiment
+    case .incomplete, .noModels, .chance, .comparison, .result: nil
+    }
+  }
+
   /// Whether the best arm is nearer to perfection than to chance, and the test set still cannot rule out that it
   /// guesses.
   package var needsMoreTestImages: Bool {

@@ -66,7 +66,7 @@ package struct StudyReport: Sendable {
   /// The experiment or the label that the leading finding is about.
   var main: ExperimentAnalysis {
     let labels = analysis.tasks[0].experiments
-    return labels.first { !$0.shortcuts.isEmpty } ?? labels[0]
+    return labels.first { $0.name == conclusions[0].findings[0].experiment } ?? labels[0]
   }
 
   /// The chosen model of each experiment and label that has one.

@@ -140,15 +140,6 @@ package struct GroupComparison: Codable, Sendable, Equatable {
     try container.encode(shapiroA, forKey: .shapiroA)
     try container.encode(shapiroB, forKey: .shapiroB)
   }
-
-  /// Number of matched pairs, or the size of the smaller group.
-  package var sampleSize: Int { pairs ?? min(countA, countB) }
-
-  /// The smallest p-value that the test can reach with this sample size; `nil` if it is negligible.
-  package var smallestPossibleP: Double? {
-    guard let pairs else { return Statistics.smallestPossibleP((countA, countB), isMatched: false) }
-    return Statistics.smallestPossibleP((pairs, pairs), isMatched: true)
-  }
 }
 
 /// The smallest p-value that the signed-rank test (matched) or the Mann-Whitney test can reach with these sample sizes.

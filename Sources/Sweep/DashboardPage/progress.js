@@ -61,7 +61,7 @@ const drawVerdict = () => {
     row.append(...cells.map((cell) => createElement(index ? "td" : "th", "", cell)));
     return row;
   }));
-  setText(byID("verdict-caption"), table.caption);
+  byID("verdict-caption").replaceChildren(markingCode("span", table.caption));
 };
 
 const drawProgress = () => {

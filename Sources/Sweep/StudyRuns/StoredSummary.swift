@@ -9,12 +9,14 @@ import TrialResults
 /// The part of `summary.json` that commands read, so that they need not analyze the results again.
 struct StoredSummary: Decodable {
   let firstScreen: FirstScreen
+  let otherFindings: [String]
   let choices: [ModelChoice]
   let rankings: [RankingTable]
   private let resultsDigest: String
 
   init(_ report: StudyReport) {
     firstScreen = report.firstScreen
+    otherFindings = report.otherFindings
     choices = report.choices
     rankings = report.rankings
     resultsDigest = ""

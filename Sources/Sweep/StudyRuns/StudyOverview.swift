@@ -42,6 +42,7 @@ package struct StudyOverview: WatchedStatus {
       let screen = summary.contents.firstScreen
       lines += summary.contents.rankings.flatMap(\.lines)
       if status.hasVerdict {
+        lines += TerminalText.lines(summary.contents.otherFindings)
         lines += [""] + screen.lines(directory: directory, studyFile: nil, names: summary.names) + [""]
       } else {
         lines += TerminalText.lines(

@@ -29,9 +29,6 @@ package struct ColumnAnalysis: Sendable {
 
     /// The accuracy by the name of the arm, for the arms that were tested on such images.
     package let accuracies: [String: Double]
-
-    /// Whether the cell has enough patients to be the worst group.
-    package var isLarge: Bool { patientCount >= Metric.Quantity.minPatientsPerSubgroup }
   }
 
   package let column: ScreenedColumn

@@ -14,9 +14,10 @@ extension StudyReport {
       Block.table(table(of: $0.meanComparisons, caption: "Means over the labels of \($0.name)."))
     }
     let choice = "The choice of the model. An arm replaces the default arm only if its verdict here is “better”."
+    let plots = analysis.experiments.filter { $0.source.labelCount == 1 }.compactMap(\.forestPlot).map(Block.figure)
     return Section(
       id: "comparisons", title: "Comparisons and the chosen model", style: .expandedInPrint,
-      blocks: stacked { [table(of: $0.comparisons, caption: "All comparisons. \(rules)")] } + means
+      blocks: stacked { [table(of: $0.comparisons, caption: "All comparisons. \(rules)")] } + means + plots
         + stacked { [table(of: $0.challenges, caption: choice)] }
         + stacked { [ModelTable($0)?.table].compactMap(\.self) })
   }

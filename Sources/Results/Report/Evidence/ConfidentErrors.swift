@@ -40,7 +40,7 @@ extension [Misclassification] {
     }
     return Table(
       caption: "\(caption) Check the labels of these files.",
-      columns: [.text("file"), .text("label"), .text("predicted"), .number("probability")], rows: rows)
+      columns: [.text("file"), .text("class"), .text("predicted"), .number("probability")], rows: rows)
   }
 }
 

@@ -24,7 +24,7 @@ extension ExperimentAnalysis {
     return figure(
       "forest-plot", title: "Effects",
       caption: """
-        differences between arms and their references\(intervals). Filled: significant after correction.
+        differences between arms and their references\(intervals). Filled: the verdict is better or worse.
         """,
       panels: metrics.map { metric in panel(metric, compared.filter { $0.metric == metric }) },
       data: DataTable(
@@ -48,9 +48,9 @@ extension ExperimentAnalysis {
     let plot = Plot(
       height: 28 + rowHeight * Double(comparisons.count) + 42,
       left: max(Plot.labelMargin(comparisons.map(\.arm)), min(noteWidth + 26, 160)), top: 28)
-    // Lift is a ratio without an upper limit. Other differences are in -1...1, except extreme ones of the Brier score.
+    let span = metric.quantity.range.upperBound - metric.quantity.range.lowerBound
     let scale = Scale.linear(
-      comparisons.flatMap(\.effects) + [0], within: metric.quantity == .lift ? nil : -1...1, unit: metric.quantity.unit,
+      comparisons.flatMap(\.effects) + [0], within: span.isFinite ? -span...span : nil, unit: metric.quantity.unit,
       on: plot.xRange)
     let zero = scale.position(0)
     let texts = comparisons.map { "\($0.arm.legend.title): \($0.differenceText.text)" }

@@ -9,7 +9,8 @@ import TrialResults
 extension StudyReport {
   /// The tests for shortcuts: edited regions, screened columns, and the results by group and by site.
   var shortcutSection: Section {
-    let explanations = analysis.experiments.map(\.source.description.explanation).uniqued().prefix(analysis.tasks.count)
+    let explanations = analysis.tasks.filter { !$0.hasLabels }.map(\.experiments[0].source.description.explanation)
+      .uniqued()
     let example = analysis.experiments.flatMap(\.shortcuts).compactMap(\.column).first
     let disclaimer = example.map { Block.paragraph(RichText(markingCodeIn: ColumnScreening.disclaimer(example: $0))) }
     let groups = Block.details(
@@ -25,8 +26,9 @@ extension ExperimentAnalysis {
   fileprivate var relianceTable: Table {
     Table(
       caption: """
-        Accuracy on the internal test set if a region agrees with the class, and if it points to another class. An arm \
+        Accuracy on held-out images if a region agrees with the class, and if it points to another class. An arm \
         relies on the region if the drop is significantly more than \(NumberText.short(100 * Drop.tolerance)) points. \
+        \(source.labelCount > 1 ? "The intervals are corrected for the number of labels. " : "")\
         These figures do not estimate the accuracy on real images from other sources.
         """,
       columns: [
@@ -69,10 +71,11 @@ extension ExperimentAnalysis {
   }
 
   fileprivate var groupTable: Table {
+    let maxCount = 200
     let unit = chosenArm.unitNoun
     let names = [screening.group] + shortcuts.map(\.column)
     let rows = columns.filter { names.contains($0.column.name) }.flatMap { analysis in
-      analysis.cells.prefix(200).map { cell in
+      analysis.cells.prefix(maxCount).map { cell in
         [
           cell.value.written(withColumn: analysis.column.name), cell.className,
           "\(cell.imageCount)" + (cell.patientCount < cell.imageCount ? " (\(cell.patientCount.counted(unit)))" : ""),
@@ -83,7 +86,8 @@ extension ExperimentAnalysis {
     return Table(
       caption: """
         Accuracy on the internal test set by group and class. Groups with fewer than \
-        \(Quantity.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy.
+        \(Quantity.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy. The table \
+        ends after \(maxCount) rows per column; summary.json has all.
         """,
       columns: [.text("group"), .text("class")] + (["images"] + arms.map(\.name)).map { .number($0) },
       rows: rows.map { $0.map { RichText($0) } })

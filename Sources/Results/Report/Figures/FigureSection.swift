@@ -9,7 +9,7 @@ extension HeatmapFigures {
     // Dozens of labels would not fit on the page with all their figures.
     if experiment.source.labelCount == 1 {
       figures += try [
-        errors(), experiment.distributions, experiment.forestPlot, gallery(), experiment.crossAttribution,
+        errors(), experiment.distributions, gallery(), experiment.crossAttribution,
         experiment.variantEffects,
         isMain && experiment.sweepsWeight ? nil : experiment.paretoFront, experiment.mitigationWeights,
         experiment.learningRates,
@@ -23,12 +23,13 @@ extension HeatmapFigures {
 extension ExperimentAnalysis {
   /// A figure of the experiment; `nil` without panels. Its name is unique within the experiment.
   func figure(
-    _ name: String, title: String, caption: String, legend: [ArmAnalysis] = [], panels: [Panel], data: DataTable
+    _ name: String, title: String, caption: String, legend: [ArmAnalysis] = [], panels: [Panel],
+    rowLength: Int? = nil, data: DataTable
   ) -> Figure? {
     guard !panels.isEmpty else { return nil }
     return Figure(
       name: "\(self.name)-\(name)", title: title, caption: RichText("Experiment \(self.name): \(caption)"),
-      legend: legend, panels: panels, data: data)
+      legend: legend, panels: panels, rowLength: rowLength, data: data)
   }
 }
 
@@ -37,7 +38,7 @@ extension Figure {
   func introduced(by words: String, name: String? = nil) -> Figure {
     Figure(
       name: name ?? self.name, title: title, caption: RichText("\(words): ") + caption, legend: legend, panels: panels,
-      data: data)
+      rowLength: rowLength, data: data)
   }
 
   /// Returns the figure as one about the internal test set of an experiment.

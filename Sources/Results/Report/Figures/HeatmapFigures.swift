@@ -57,8 +57,9 @@ struct HeatmapFigures {
     let source = experiment.source
     let hasRegions = first.map(\.pixels) == regions.map(\.pixels)
     let format = hasRegions ? first[0].format.markingRegion : first[0].format
-    // A row of the page has one image with its heatmaps, or two if there is one arm.
-    let width = (1110 / Double(shown.count == 1 ? 4 : min(shown.count + 1, 5))).rounded(.down) - 20
+    // A row has one image with its heatmaps. Two short rows fit side by side.
+    let rowLength = 1 + shown.count
+    let width = (1110 / Double(rowLength == 2 ? 4 : min(rowLength, 6))).rounded(.down) - 20
     let panels = try first.enumerated().flatMap { index, image in
       let mask = hasRegions ? RegionMap.likeliestRegion(in: regions[index].heatmap).map { $0 ? 255 : 0 } : image.mask
       func panel(_ title: String, map: [Float]?, label: String) throws -> Panel {
@@ -72,21 +73,22 @@ struct HeatmapFigures {
       }
       return try [panel(className(of: image), map: nil, label: "")] + heatmaps
     }
-    let model = source.foldCount == nil ? "median model" : "model of the same fold"
+    let model = source.foldCount == nil ? "its median model" : "the model that is tested on these images"
     let pseudoMasks =
       """
       Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web \
       8080.
       """
     let sentences = [
-      "the first test images of the classes, with the HiResCAM heatmap of each arm’s \(model) for its predicted class.",
+      "the first test images of each class\(source.hasMasks ? " that have a mask" : "").",
+      "Each arm shows the HiResCAM heatmap of \(model), for the class that this model predicts.",
       "Yellow is highest. Click to enlarge.",
       source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
       shown.map(\.arm).poolingNote,
     ]
     return experiment.figure(
       "maps", title: "Heatmaps", caption: sentences.compactMap(\.self).joined(separator: " "), panels: panels,
-      data: Self.data(shown.flatMap(\.maps)))
+      rowLength: rowLength, data: Self.data(shown.flatMap(\.maps)))
   }
 
   func errors() throws -> Figure? {

@@ -51,7 +51,7 @@ package struct ModelExamples: Sendable {
         regions += all.filter { $0.example.role == .region }
         swaps += all.filter { $0.example.swap != nil }
       }
-      if experiment.arms.count(where: { !$0.alwaysAdjustsForGroups }) == 1 {
+      if experiment.arms.count == 1 {
         maps += errors(of: arms[0].modelsByFold, in: models)
       }
     }

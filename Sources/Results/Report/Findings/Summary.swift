@@ -9,6 +9,7 @@ struct Summary: Encodable {
   let question: String?
   let finding: String
   let firstScreen: FirstScreen
+  let otherFindings: [String]
 
   /// The conclusion of each experiment, beginning with the one that `finding` words.
   let conclusions: [Conclusion]
@@ -112,6 +113,7 @@ struct Summary: Encodable {
     seed = study.seed
     finding = report.finding
     firstScreen = report.firstScreen
+    otherFindings = report.otherFindings
     choices = report.choices
     models = analysis.experiments.compactMap(ModelTable.init)
     conclusions = report.conclusions

@@ -67,14 +67,19 @@ package struct FirstScreen: Codable, Sendable, Equatable {
 }
 
 extension StudyReport {
+  /// The findings of all experiments except the first, and the result of a replication.
+  package var otherFindings: [String] {
+    let others = zip(analysis.tasks, conclusions).dropFirst().map {
+      $0.sentences(about: $1).joined(separator: " ").attributed(to: [$0.name])
+    }
+    return others + [replicationSummary].compactMap(\.self)
+  }
+
   /// Returns the lines with which a study ends: the results of its searches and of further experiments, and then the
   /// `FirstScreen`, which thus stays in view.
   package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
     guard !isInterim else { return TerminalText.lines([finding]) }
-    let others = zip(analysis.tasks, conclusions).dropFirst().map {
-      $0.sentences(about: $1).joined(separator: " ").attributed(to: [$0.name])
-    }
-    let start = rankings.map(\.lines) + [TerminalText.lines(others + [replicationSummary].compactMap(\.self))]
+    let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]
     return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile, names: names)])
   }
 }

@@ -32,7 +32,7 @@ package struct ResultTable: Codable, Sendable, Equatable {
 
   var table: Table {
     Table(
-      caption: RichText(caption), columns: rows[0].map { .text($0) },
+      caption: RichText(markingCodeIn: caption), columns: rows[0].map { .text($0) },
       rows: rows.dropFirst().map { $0.map(RichText.markingVerdict) })
   }
 }

@@ -92,7 +92,7 @@ extension StudyReport {
       \(AssociationTest.level) for all together. For each associated column, the predictions for test images with and \
       without a value were compared within the true classes (Mantel and Haenszel, 1959), by an exact test over the \
       \(unit)s (Birch, 1964) and by a cluster-robust t test, with Bonferroni’s correction for the two tests, the \
-      values, the columns and the arms.
+      values, the columns, the arms and any labels.
       """
   }
 }

@@ -232,6 +232,10 @@ struct Figure {
   let caption: RichText
   var legend: [ArmAnalysis] = []
   let panels: [Panel]
+
+  /// The number of panels that belong in one row, whatever the width of the page; `nil` if they may wrap anywhere.
+  var rowLength: Int?
+
   let data: DataTable
 }
 

@@ -237,6 +237,13 @@ struct HTMLWriter {
   private mutating func write(_ figure: Figure) -> Markup {
     figureCount += 1
     let number = figureCount
+    // The style sheet enlarges the panel that a click has given the focus, which needs no script. The Tab key skips it.
+    let panels = figure.panels.map { $0.svg($0.isZoomable ? [("tabindex", "-1")] : []) }
+    let rows = figure.rowLength.map { length in
+      stride(from: 0, to: panels.count, by: length).map { start in
+        element("div", ["class": "row"]) { Array(panels[start...].prefix(length)) }
+      }
+    }
     return element("figure", ["id": figure.name]) {
       if !figure.legend.isEmpty {
         element("ul", ["class": "legend"]) {
@@ -244,8 +251,7 @@ struct HTMLWriter {
         }
       }
       element("div", ["class": "panels", "tabindex": "0", "role": "group", "aria-label": "Figure \(number)"]) {
-        // The style sheet enlarges the panel that has the focus, which needs no script.
-        figure.panels.map { $0.svg($0.isZoomable ? [("tabindex", "0")] : []) }
+        rows ?? panels
       }
       element("figcaption") {
         element("b") { "Figure \(number). " }

@@ -162,8 +162,8 @@ extension Figure {
     var lineHeight = 0.0
     var width = legend.width
     var placed: [Markup] = []
-    for panel in panels {
-      if x > 0, x + panel.width > Self.maxWidth {
+    for (index, panel) in panels.enumerated() {
+      if x > 0, rowLength.map(index.isMultiple) ?? (x + panel.width > Self.maxWidth) {
         x = 0
         y = y + lineHeight + Self.gap
         lineHeight = 0

@@ -134,12 +134,16 @@ enum StyleSheet {
     .outcome.worse { background: #b3261e; }
     .plot { flex: none; max-width: 100%; height: auto; }
     .plot.wide { max-width: none; }
-    .plot[tabindex] { cursor: zoom-in; }
-    .plot[tabindex]:focus {
-      position: fixed; inset: 0; z-index: 1; width: 100vw; height: 100vh; outline: 0; background: var(--background);
+    .panels .row { display: flex; gap: 0 10px; max-width: 100%; align-items: flex-start; break-inside: avoid; }
+    .panels .row .plot { flex: 0 1 auto; min-width: 0; max-width: none; }
+    @media screen {
+      .plot[tabindex] { cursor: zoom-in; }
+      .plot[tabindex]:focus {
+        position: fixed; inset: 0; z-index: 1; width: 100vw; height: 100vh; outline: 0; background: var(--background);
+      }
+      body:has(.plot:focus) main { pointer-events: none; }
+      html:has(.plot:focus) { cursor: zoom-out; }
     }
-    body:has(.plot:focus) main { pointer-events: none; }
-    html:has(.plot:focus) { cursor: zoom-out; }
 
     """
 
@@ -157,7 +161,7 @@ enum StyleSheet {
       td .muted, #verdict td { white-space: normal; }
       #verdict table { font-size: 0.875rem; }
       #comparisons table { font-size: 0.75rem; }
-      #comparisons th, #comparisons td { white-space: normal; overflow-wrap: anywhere; }
+      #comparisons th, #comparisons td { white-space: normal; }
       #verdict th, #verdict td { padding-right: 8px; }
     }
     @page { size: A4; margin: 14mm 13mm; }

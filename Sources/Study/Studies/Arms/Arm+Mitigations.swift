@@ -34,9 +34,6 @@ extension Arm {
   /// Whether a mitigation retrains the last layer on counterexamples (bias-conflicting samples).
   package var retrainsLastLayer: Bool { mitigations.contains { $0.requirement == .counterexamples } }
 
-  /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
-  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.offsetsLogits) }
-
   /// Whether every configuration has the recommended mitigation, or only the one for a frozen network. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isAlwaysRecommended: Bool {

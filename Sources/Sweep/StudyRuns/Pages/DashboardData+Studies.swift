@@ -130,7 +130,7 @@ extension DashboardConclusion {
     self.init(
       finding: screen.finding.first ?? "", sentences: Array(screen.finding.dropFirst()),
       table: DashboardTable(screen.table), warnings: screen.warnings,
-      nextStep: "\(screen.nextStep) `\(screen.command())`",
+      nextStep: "\(screen.nextStep) `\(screen.command(directory: report.deletingLastPathComponent().path))`",
       report: try String(contentsOf: report, encoding: .utf8))
   }
 }
