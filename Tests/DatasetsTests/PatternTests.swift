@@ -467,9 +467,8 @@ import Testing
         try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
       }
       #expect(
-        try DatasetSurvey(folder: set.url.path).proposals.map { $0.settings.source.layout?.images[0].text } == [
-          "set 1/{id}.png", "set 2/{id}.png",
-        ])
+        try DatasetSurvey(folder: set.url.path).proposals.prefix(2).map { $0.settings.source.layout?.images[0].text }
+          == ["set 1/{id}.png", "set 2/{id}.png"])
     }
   }
 

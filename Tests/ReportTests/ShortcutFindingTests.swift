@@ -261,7 +261,7 @@ import TrialResults
     var record = DatasetRecord(experiment: "photos", warnings: [DatasetWarning("One"), DatasetWarning("Two")])
     record.unusableFiles = UnusableFiles(files, usableCount: 95)
     let summary = "Left out 5 of 100 images that cannot be used: 5 with a damaged or unreadable file"
-    #expect(study.study.lines(for: [record].warnings, in: nil).first?.hasPrefix(summary) == true)
+    #expect(study.study.lines(forNotes: [record].warnings, in: nil).first?.hasPrefix(summary) == true)
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: [record],
       versions: SyntheticStudy.versions)

@@ -135,7 +135,7 @@ enum StyleSheet {
     .plot { flex: none; max-width: 100%; height: auto; }
     .plot.wide { max-width: none; }
     .panels .row { display: flex; gap: 0 10px; max-width: 100%; align-items: flex-start; break-inside: avoid; }
-    .panels .row .plot { flex: 0 1 auto; min-width: 0; max-width: none; }
+    .panels .row .plot { flex: 0 1 auto; min-width: 110px; max-width: none; }
     @media screen {
       .plot[tabindex] { cursor: zoom-in; }
       .plot[tabindex]:focus {
@@ -161,7 +161,7 @@ enum StyleSheet {
       td .muted, #verdict td { white-space: normal; }
       #verdict table { font-size: 0.875rem; }
       #comparisons table { font-size: 0.75rem; }
-      #comparisons th, #comparisons td { white-space: normal; }
+      #comparisons th, #comparisons td { white-space: normal; overflow-wrap: anywhere; }
       #verdict th, #verdict td { padding-right: 8px; }
     }
     @page { size: A4; margin: 14mm 13mm; }
@@ -191,6 +191,8 @@ enum StyleSheet {
       .plot.narrow { max-width: calc(33.3% - 6px); }
       .plot.column { max-width: calc(20% - 9px); }
       .plot.wide { max-width: 100%; }
+      .panels .row { flex-wrap: wrap; }
+      .panels .row .plot { flex-basis: 130px; }
       .table { break-inside: avoid; }
       .table.long { break-inside: auto; }
       thead { display: table-header-group; }
