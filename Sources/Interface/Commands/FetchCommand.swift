@@ -22,7 +22,8 @@ struct FetchCommand: ParsableCommand {
       preprocessing. 'heatsweep run' automatically downloads the weights of a study. timm/NAME.TAG contains \
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
       mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
-      forbids downloads. For models that are not built in, run the script heatsweep-export-model.
+      forbids downloads. A gated model needs the token in HF_TOKEN, or that of 'hf auth login'. \
+      For models that are not built in, run the script heatsweep-export-model.
 
       Examples: heatsweep fetch fashion-mnist
                 heatsweep fetch timm/resnet18.a1_in1k

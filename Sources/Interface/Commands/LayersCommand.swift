@@ -5,6 +5,7 @@ import Files
 import Foundation
 import ModelExchange
 import Networks
+import Studies
 import Terminal
 
 struct LayersCommand: ParsableCommand {
@@ -45,7 +46,9 @@ struct LayersCommand: ParsableCommand {
 
   private func loadNetwork() throws -> Network {
     let input = size ?? Self.defaultSize
-    if let architecture = Architecture(named: model) {
+    let here = URL(filePath: FileManager.default.currentDirectoryPath)
+    let pretrained = PathKind(of: model) == .file ? nil : PretrainedModel(model)
+    if let architecture = try pretrained?.architecture(relativeTo: here) ?? Architecture(named: model) {
       return try architecture.network(
         imageHeight: input.rows, imageWidth: input.columns, imageChannels: channels, classCount: classes)
     }

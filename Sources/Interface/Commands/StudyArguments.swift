@@ -40,7 +40,7 @@ struct FolderOptions: ParsableArguments {
       """
       The network, with pretrained weights if there are any (default: 'best', an alias of \
       dinov2_small). 'small' is resnet18, which takes a third of the time; 'compact' trains a small network from \
-      random weights.
+      random weights. Also a name on the Hugging Face Hub, such as facebook/dinov2-base, or the path of its folder.
       """))
   var model: String?
 
@@ -56,7 +56,7 @@ struct FolderOptions: ParsableArguments {
       throw ValidationError("--counterexamples: \(counterexamples) does not exist")
     }
     if let epochs { try requireOption("--epochs", epochs, in: 1...10_000) }
-    guard let model, StudyDraft.architecture(named: model) == nil else { return }
+    guard let model, StudyDraft.architecture(named: model) == nil, PretrainedModel(model) == nil else { return }
     let names = StudyDraft.modelAliases.keys.sorted() + Architecture.all.map(\.name)
     throw ValidationError(
       "--model: expected \(names.joined(separator: ", ")), found '\(model)'"

@@ -4,6 +4,9 @@ import Foundation
 /// The reason why a download failed, such as `Couldn't resolve host name`.
 package struct DownloadError: Error, CustomStringConvertible, Equatable {
   package let description: String
+
+  /// Whether the server has answered with the HTTP status 401 or 403.
+  package var isRefusal = false
 }
 
 /// Downloads a file with libcurl, which follows redirects and uses the proxy that the environment names.
@@ -16,6 +19,10 @@ package final class FileDownload {
     "/etc/ssl/cert.pem",
   ]
 
+  /// A bearer token, which is sent only if the server refuses the request without it. libcurl keeps it from the other
+  /// hosts to which a request is redirected.
+  package var token: String?
+
   private let source: String
   private let reportProgress: (_ bytes: Int) -> Void
 
@@ -27,6 +34,15 @@ package final class FileDownload {
 
   /// Downloads the file. If an error is thrown, there is no file at `target`.
   package func write(to target: URL) throws(DownloadError) {
+    do throws(DownloadError) {
+      try write(to: target, token: nil)
+    } catch {
+      guard error.isRefusal, let token else { throw error }
+      try write(to: target, token: token)
+    }
+  }
+
+  private func write(to target: URL, token: String?) throws(DownloadError) {
     guard let handle = curl_easy_init() else { throw DownloadError(description: "libcurl cannot be initialized") }
     defer { curl_easy_cleanup(handle) }
     // `e` keeps the file from child processes.
@@ -34,12 +50,14 @@ package final class FileDownload {
       throw DownloadError(description: "\(target.path): \(String(cString: strerror(errno)))")
     }
     configure(handle)
+    if let token { heatsweep_curl_set_bearer_token(handle, token) }
     heatsweep_curl_set_output(handle, file)
     var code = withExtendedLifetime(self) { curl_easy_perform(handle) }
     if fclose(file) != 0, code == CURLE_OK { code = CURLE_WRITE_ERROR }
     guard code != CURLE_OK else { return }
     unlink(target.path)
-    throw DownloadError(description: reason(for: code, of: handle))
+    let status = heatsweep_curl_get_number(handle, CURLINFO_RESPONSE_CODE)
+    throw DownloadError(description: reason(for: code, of: handle), isRefusal: [401, 403].contains(status))
   }
 
   /// Describes a failure, with the settings of the environment that may have caused it.

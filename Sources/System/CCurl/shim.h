@@ -14,6 +14,12 @@ static inline CURLcode heatsweep_curl_set_text(CURL *handle, CURLoption option, 
   return curl_easy_setopt(handle, option, text);
 }
 
+// The token is copied.
+static inline CURLcode heatsweep_curl_set_bearer_token(CURL *handle, const char *token) {
+  curl_easy_setopt(handle, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+  return curl_easy_setopt(handle, CURLOPT_XOAUTH2_BEARER, token);
+}
+
 static inline CURLcode heatsweep_curl_set_output(CURL *handle, FILE *file) {
   return curl_easy_setopt(handle, CURLOPT_WRITEDATA, file);
 }

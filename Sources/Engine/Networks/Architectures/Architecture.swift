@@ -22,6 +22,9 @@ package struct Architecture: Sendable {
   /// The sides of images should be multiples of this number of pixels.
   package var sizeUnit = 32
 
+  /// The sizes of a transformer, of which several may have the same name; `nil` for other networks.
+  var configuration: TransformerConfiguration?
+
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
   /// Adds the head of a transformer; `nil` if `addLayers` adds the only possible head.
@@ -75,6 +78,7 @@ extension Architecture {
 
   private struct NetworkKey: Hashable {
     let name: String
+    let configuration: TransformerConfiguration?
     let imageSizes: [Int]
     let classCount: Int
     let globalPool: GlobalPool
@@ -87,9 +91,11 @@ extension Architecture {
     imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int, globalPool: GlobalPool = .tokenAndAverage
   ) throws -> Network {
     let sizes = [imageHeight, imageWidth, requiredChannels ?? imageChannels]
-    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount, globalPool: globalPool)
+    let key = NetworkKey(
+      name: name, configuration: configuration, imageSizes: sizes, classCount: classCount, globalPool: globalPool)
     if let network = Self.networks.withLock({ $0[key] }) { return network }
     var network = Network(name: name, inputShape: Shape(sizes))
+    network.isWholeModel = true
     try addLayers(&network, classCount)
     try addPooledHead?(&network, globalPool, classCount)
     Self.networks.withLock { [network] in $0[key] = network }

@@ -2,26 +2,67 @@ import Autodiff
 import Kernels
 
 extension Architecture {
-  /// Layers are named as in the library transformers. Remaining pixels at the border are cropped.
   static let dinov2Small = Architecture(
     name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
-    reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
-      + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
-    sizeUnit: 14, addLayers: { network, _ in try network.addDINOv2Small() },
-    addPooledHead: { try $0.addHead(reading: $1, classCount: $2) })
+    configuration: .dinov2Small, pretrainedWeights: "facebook/dinov2-small")
+
+  /// Creates a vision transformer whose layers are named as in the library transformers. The position embedding is
+  /// resized to the images, and pixels that fill no whole patch are cropped.
+  package init(name: String, summary: String, configuration: TransformerConfiguration, pretrainedWeights: String?) {
+    self.init(
+      name: name, summary: summary, reference: configuration.kind.reference, pretrainedWeights: pretrainedWeights,
+      sizeUnit: configuration.patchSize, configuration: configuration,
+      addLayers: { network, _ in try network.addTransformer(configuration) },
+      addPooledHead: { try $0.addHead(reading: $1, patchSize: configuration.patchSize, classCount: $2) })
+  }
+}
+
+extension TransformerConfiguration.Kind {
+  /// The name of the architecture with its citation.
+  package var title: String { self == .vit ? "ViT (Dosovitskiy et al., 2021)" : "DINOv2 (Oquab et al., 2023)" }
+
+  /// The publication: authors (year). Title. Journal.
+  package var reference: String {
+    switch self {
+    case .dinov2:
+      """
+      Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning robust visual \
+      features without supervision. arXiv:2304.07193.
+      """
+    case .vit:
+      """
+      Dosovitskiy, A., Beyer, L., Kolesnikov, A., Weissenborn, D., Zhai, X., et al. (2021). An image is worth 16x16 \
+      words: Transformers for image recognition at scale. ICLR.
+      """
+    }
+  }
+
+  /// The names of the layers in a block. ViT has no layer scale, so that its sums get the names of their branches.
+  fileprivate var layerNames: (norms: [String], hidden: String, activation: String, output: String, sums: [String]) {
+    switch self {
+    case .dinov2: (["norm1", "norm2"], "mlp.fc1", "mlp.activation", "mlp.fc2", ["layer_scale1", "layer_scale2"])
+    case .vit:
+      (
+        ["layernorm_before", "layernorm_after"], "intermediate.dense", "intermediate.activation", "output.dense",
+        ["attention", "output"]
+      )
+    }
+  }
 }
 
 extension Network {
-  private static let patchSize = 14
-
-  fileprivate mutating func addDINOv2Small() throws {
-    let patchSize = Self.patchSize
-    let width = 384
-    // The rows and columns of the position embedding, for images of 518 x 518 pixels.
-    let embeddedPatches = 37
+  fileprivate mutating func addTransformer(_ configuration: TransformerConfiguration) throws {
+    guard configuration.hasValidSizes else { throw NetworkError("\(name): the sizes of the transformer are invalid") }
+    let patchSize = configuration.patchSize
+    let width = configuration.width
+    let names = configuration.kind.layerNames
+    let normalization = LayerNormalization(epsilon: configuration.epsilon)
+    // The rows and columns of the position embedding.
+    let embeddedPatches = configuration.imageSize / patchSize
     let rows = imageHeight / patchSize
     let columns = imageWidth / patchSize
-    let heads = width / 64
+    let heads = configuration.headCount
+    let headWidth = width / heads
     let tokens = 1 + rows * columns
     let projection = Convolution(filters: width, window: Window(patchSize, stride: patchSize), hasBias: true)
     try add("embeddings.patch_embeddings.projection", projection)
@@ -46,51 +87,52 @@ extension Network {
       "embeddings.class", Arithmetic.add, [try addParameter("cls_token", count: 1), classPosition])
     var x = try add("embeddings.tokens", Concatenation(axis: 0), [classToken, patchTokens])
 
-    /// Adds the last layer's output to x, after a learned scale for each channel.
-    func addResidual(_ scaleName: String) throws {
-      let scale = ConstantParameter(name: "lambda1", shape: [1, width], isTrainable: true, storedSizes: [width])
-      try add(scaleName, Arithmetic(.multiply, constant: scale))
-      x = try add("\(scaleName).sum", Arithmetic.add, [layers.count - 1, x])
+    /// Adds the last layer's output to x. DINOv2 first multiplies each channel by a learned scale.
+    func addResidual(_ name: String) throws {
+      if configuration.kind == .dinov2 {
+        let scale = ConstantParameter(name: "lambda1", shape: [1, width], isTrainable: true, storedSizes: [width])
+        try add(name, Arithmetic(.multiply, constant: scale))
+      }
+      x = try add("\(name).sum", Arithmetic.add, [layers.count - 1, x])
     }
 
-    for index in 0..<12 {
+    for index in 0..<configuration.depth {
       let layer = "encoder.layer.\(index)"
-      let normalized = try add("\(layer).norm1", LayerNormalization(epsilon: 1e-6), [x])
+      let normalized = try add("\(layer).\(names.norms[0])", normalization, [x])
 
-      /// Adds a projection of the tokens: heads x tokens x 64.
+      /// Adds a projection of the tokens: heads x tokens x `headWidth`.
       func addProjection(_ name: String) throws -> Int {
-        try add("\(layer).attention.attention.\(name)", Dense(width), [normalized])
-        let view = StridedView(sizes: [heads, tokens, 64], strides: [64, width, 1])
+        try add("\(layer).attention.attention.\(name)", Dense(width, hasBias: configuration.hasQKVBias), [normalized])
+        let view = StridedView(sizes: [heads, tokens, headWidth], strides: [headWidth, width, 1])
         return try add("\(layer).attention.\(name)_heads", Rearrangement(view, shape: view.sizes))
       }
 
       let query = try addProjection("query")
       let key = try addProjection("key")
       let value = try addProjection("value")
-      // The factor is 1 / sqrt(64).
-      let scores = MatrixMultiplication(transposesRight: true, scale: 1 / 8)
+      let scores = MatrixMultiplication(transposesRight: true, scale: 1 / Float(headWidth).squareRoot())
       try add("\(layer).attention.scores", scores, [query, key])
       let weights = try add("\(layer).attention.weights", Softmax())
       try add("\(layer).attention.means", MatrixMultiplication(), [weights, value])
-      let view = StridedView(sizes: [tokens, heads, 64], strides: [64, tokens * 64, 1])
+      let view = StridedView(sizes: [tokens, heads, headWidth], strides: [headWidth, tokens * headWidth, 1])
       try add("\(layer).attention.tokens", Rearrangement(view, shape: [tokens, width]))
       try add("\(layer).attention.output.dense", Dense(width))
-      try addResidual("\(layer).layer_scale1")
-      try add("\(layer).norm2", LayerNormalization(epsilon: 1e-6), [x])
-      try add("\(layer).mlp.fc1", Dense(4 * width))
-      try add("\(layer).mlp.activation", Activation(.gelu))
-      try add("\(layer).mlp.fc2", Dense(width))
-      try addResidual("\(layer).layer_scale2")
+      try addResidual("\(layer).\(names.sums[0])")
+      try add("\(layer).\(names.norms[1])", normalization, [x])
+      try add("\(layer).\(names.hidden)", Dense(configuration.mlpWidth))
+      try add("\(layer).\(names.activation)", Activation(configuration.activation))
+      try add("\(layer).\(names.output)", Dense(width))
+      try addResidual("\(layer).\(names.sums[1])")
     }
-    try add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
+    try add("layernorm", normalization, [x])
   }
 
   /// Adds a classifier to tokens, of which the first one is the class token.
-  fileprivate mutating func addHead(reading pool: GlobalPool, classCount: Int) throws {
+  fileprivate mutating func addHead(reading pool: GlobalPool, patchSize: Int, classCount: Int) throws {
     let output = layers.count - 1
     let width = layers[output].shape[1]
     if pool != .token {
-      let shape = [imageHeight / Self.patchSize, imageWidth / Self.patchSize, width]
+      let shape = [imageHeight / patchSize, imageWidth / patchSize, width]
       _ = try addSlice("patches", of: output, from: 1, shape: shape)
       try add("pooler", AveragePool.global)
       try add("mean", Reshaping([width]))

@@ -20,6 +20,9 @@ package struct Network: Sendable {
 
   private var chosenAttributionLayers: [String]?
 
+  /// Whether an `Architecture` has made the network. A file of its weights must then have no further ones.
+  var isWholeModel = false
+
   /// The settings that determine the computation besides the layers.
   struct Settings: Codable, Sendable {
     var inputNormalization: InputNormalization?

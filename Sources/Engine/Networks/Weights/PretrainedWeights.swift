@@ -40,7 +40,7 @@ package struct PretrainedWeights: Sendable {
     }
     let names = Set(expectedTensors.map { prefix + $0.name })
     // Other networks can be a part of the model that the file belongs to.
-    if Architecture(named: network.name) != nil, let other = Self.otherParameter(in: storedNames, than: names) {
+    if network.isWholeModel, let other = Self.otherParameter(in: storedNames, than: names) {
       throw WeightsError(
         """
         \(name): these weights are for a different architecture: \(network.name) has no parameter "\(other)"; export \

@@ -9,25 +9,44 @@ import Terminal
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
 /// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
 package enum WeightsDownload {
-  /// Downloads the weights that a study file names, except for local files and earlier downloads.
+  private static let loginAdvice =
+    "check the name. If the model is gated, accept its terms on its page, and set HF_TOKEN or run `hf auth login`"
+
+  /// Downloads the models and weights that a study file names, except for local files and earlier downloads.
   static func fetchMissing(for file: StudyFile) throws {
-    let names = file.unresolved.experiments.flatMap(\.alternatives).compactMap { $0.weights?.path }
-    try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: file.directory.appending(path: $0).path) })
+    let arms = file.unresolved.experiments.flatMap(\.alternatives)
+    let transformers = arms.compactMap { if case .unreadTransformer(let name) = $0.model { name } else { nil } }
+    try fetchMissing(models: transformers, relativeTo: file.directory)
+    try fetchMissing(arms.compactMap { $0.weights?.path }.filter { !exists($0, relativeTo: file.directory) })
+  }
+
+  /// Downloads some `PretrainedModel`s, except for folders and earlier downloads. Other names are ignored.
+  static func fetchMissing(models names: [String], relativeTo directory: URL) throws {
+    for name in names.uniqued() where !exists(name, relativeTo: directory) {
+      try fetchMissing([name], asTransformer: PretrainedModel(name)?.builtInArchitecture == nil)
+    }
+  }
+
+  private static func exists(_ path: String, relativeTo directory: URL) -> Bool {
+    FileManager.default.fileExists(atPath: directory.appending(path: path).path)
   }
 
   /// Downloads the named weights unless they are stored already. Names that are not repository IDs are ignored.
-  static func fetchMissing(_ names: [String]) throws {
+  /// - Parameter asTransformer: see `HubWeights.fetch`.
+  static func fetchMissing(_ names: [String], asTransformer: Bool = false) throws {
     for name in Set(names).sorted() {
       guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
       do {
-        try fetch(weights)
+        try download(weights, asTransformer: asTransformer)
         Logger.console.info("stored the pretrained weights \(name) in \(weights.directory.path)")
+      } catch let error as NetworkError {
+        throw HeatsweepError("\(error)")
       } catch {
         throw HeatsweepError(
           """
           \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the folder \
           whose path it prints, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
-          random weights, add '--model compact' for a folder of images, or remove `weights` from the study
+          random weights, add '--model compact' for a folder of images, or set `weights: none` in the study
           """)
       }
     }
@@ -55,20 +74,22 @@ package enum WeightsDownload {
   }
 
   /// Copies the files that Hugging Face's cache on this machine has, and downloads the others.
-  private static func download(_ weights: HubWeights) throws {
+  private static func download(_ weights: HubWeights, asTransformer: Bool = false) throws {
     let environment = ProcessInfo.processInfo.environment
-    let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
+    let isOffline = environment.isOn("HF_HUB_OFFLINE")
     let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     let cache = HubCache(environment: environment)
     let cachedFolder = cache.snapshot(of: weights)
-    try weights.fetch { file, target in
+    try weights.fetch(asTransformer: asTransformer) { file, target in
       if let cached = cachedFolder?.appending(path: file), FileManager.default.fileExists(atPath: cached.path) {
         try copyContents(of: cached, to: target)
       } else if isOffline {
         throw HeatsweepError(
           "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
       } else {
-        try downloadShowingProgress("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
+        try downloadShowingProgress(
+          "\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target,
+          token: HubCache.token(environment: environment), adviceIfRefused: loginAdvice)
       }
     }
   }
@@ -80,13 +101,18 @@ package enum WeightsDownload {
 }
 
 /// Downloads a file, and shows the progress on standard error.
-func downloadShowingProgress(_ address: String, to target: URL) throws {
+/// - Parameter token: see `FileDownload.token`.
+func downloadShowingProgress(_ address: String, to target: URL, token: String? = nil, adviceIfRefused: String? = nil)
+  throws
+{
   let progress = ProgressLine()
   defer { progress.update(nil) }
   let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
+  download.token = token
   do throws(DownloadError) {
     try download.write(to: target)
   } catch {
-    throw HeatsweepError("cannot download \(address) (\(error)); check the name and the connection")
+    let advice = (error.isRefusal ? adviceIfRefused : nil) ?? "check the name and the connection"
+    throw HeatsweepError("cannot download \(address) (\(error)); \(advice)")
   }
 }

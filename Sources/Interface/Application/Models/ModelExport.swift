@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import Models
 import Networks
+import Studies
 import StudyRuns
 import Terminal
 import TrialResults
@@ -131,6 +132,8 @@ package struct ModelExport {
     var metadata = metadata.merging(normalization.metadata) { $1 }
     metadata.merge(pipeline.trainingImages.metadata) { $1 }
     metadata["model"] = network.name
+    let arm = members[0].trial.arm
+    if arm.model.hasGlobalPool, !arm.poolsRegions { metadata["global_pool"] = arm.globalPool.rawValue }
     metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
     metadata["preprocessing"] = normalization.expression(
       of: preprocessing.intensityExpression, channels: network.imageChannels,

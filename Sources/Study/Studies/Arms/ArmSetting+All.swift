@@ -17,12 +17,12 @@ extension ArmSetting {
     var setting = ArmSetting(
       "global_pool", \.globalPool, title: "input of the head",
       """
-      What the head of a built-in transformer reads: `avg` (the mean of the patches), `token` (the class token) or \
+      What the head of a transformer reads: `avg` (the mean of the patches), `token` (the class token) or \
       `token_avg` (both). The default is `token_avg` with `trainable_layers: head`, and otherwise `avg`, with which \
       the heatmap accounts for the whole prediction.
       """,
       columns: [.text("global_pool") { $0.globalPool.rawValue }], checkedBy: { _ = try $0.choice(GlobalPool.self) })
-    setting.appliesToModel = { $0.architecture?.hasGlobalPool == true }
+    setting.appliesToModel = { $0.hasGlobalPool }
     return setting
   }()
 
@@ -31,7 +31,8 @@ extension ArmSetting {
       "model", \.model,
       """
       A [network](networks.md): `compact` (default), `resnet18` and others by name, a pretrained one such as \
-      `timm/resnet18.a1_in1k`, `{onnx: network.onnx}`, or `{layers: [...]}`.
+      `timm/resnet18.a1_in1k` or [`facebook/dinov2-base`](pretrained.md#foundation-models), its folder, \
+      `{onnx: network.onnx}`, or `{layers: [...]}`.
       """,
       columns: [.text("model") { $0.model.name }], checkedBy: { _ = try ModelField($0) }),
     ArmSetting(

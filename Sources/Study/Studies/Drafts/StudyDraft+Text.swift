@@ -68,10 +68,12 @@ extension StudyDraft {
   private var modelEntries: [YAMLEntry] {
     // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
     guard let weights = architecture.pretrainedWeights else { return [] }
-    return [
-      .field("model", .text(architecture.name)),
-      .field("weights", .text(weights), comment: "pretrained"),
-      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
+    let network: [YAMLEntry] =
+      weights == options.model
+      ? [.field("model", .text(weights), comment: "pretrained")]
+      : [.field("model", .text(architecture.name)), .field("weights", .text(weights), comment: "pretrained")]
+    return network + [
+      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer")
     ]
   }
 

@@ -11,7 +11,7 @@ import Networks
 /// A draft is derived from the folder's listing. Its study file also depends on a `ConfounderCheckResult`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
-    /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.
+    /// The name of an architecture, one of `StudyDraft.modelAliases`, or a `PretrainedModel`; `nil` for `best`.
     package var model: String?
 
     /// The number of epochs; `nil` for the default, which depends on the model and the number of images.
@@ -94,8 +94,12 @@ package struct StudyDraft: Sendable {
     folder: URL, name: String? = nil, directory: URL, options: Options = Options(),
     pseudoMasks: PseudoMaskManifest? = nil
   ) throws {
-    guard let architecture = Self.architecture(named: options.model ?? "best") else {
-      throw HeatsweepError("--model: unknown model \(quoted(options.model ?? ""))")
+    let model = options.model ?? "best"
+    guard
+      let architecture = try PretrainedModel(model)?.architecture(relativeTo: directory)
+        ?? Self.architecture(named: model)
+    else {
+      throw HeatsweepError("--model: unknown model \(quoted(model))")
     }
     scan = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)

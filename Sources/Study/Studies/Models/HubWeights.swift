@@ -43,13 +43,18 @@ package struct HubWeights: Sendable {
   package static let weightsFileName = "model.safetensors"
 
   /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
-  /// - Parameter download: downloads the named file of the repository to `target`.
-  package func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
+  /// - Parameters:
+  ///   - asTransformer: whether the configuration has to describe the network. That is checked before the weights
+  ///     are downloaded.
+  ///   - download: downloads the named file of the repository to `target`.
+  package func fetch(asTransformer: Bool = false, download: (_ file: String, _ target: URL) throws -> Void) throws {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: staging) }
     // The small file is downloaded first, to find wrong names early.
-    try download(WeightsConfiguration.timmFileName, staging.appending(path: WeightsConfiguration.timmFileName))
+    let configuration = staging.appending(path: WeightsConfiguration.timmFileName)
+    try download(configuration.lastPathComponent, configuration)
+    if asTransformer { _ = try TransformerConfiguration(contentsOf: configuration, name: repository) }
     let weights = staging.appending(path: Self.weightsFileName)
     // The `transformers` library declares the preprocessing in an optional file. Without it, studies get a warning.
     let optional = WeightsConfiguration.transformersFileName

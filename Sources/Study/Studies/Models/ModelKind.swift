@@ -13,15 +13,23 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// The path of an ONNX file that has not been read, since the study file was parsed without reading other files.
   case file(String)
 
+  /// A vision transformer from the Hugging Face Hub or from a folder, by the last part of that name.
+  case transformer(name: String, TransformerConfiguration)
+
+  /// The name on the Hub or the folder of a transformer whose configuration has not been read.
+  case unreadTransformer(String)
+
   /// Five convolutions, whose feature maps are as large as in VGG16's five blocks; trained from scratch.
   package static let compact = ModelKind.named("compact")
 
   /// The citations of the papers that introduced the built-in architectures.
-  package static let references = Architecture.all.compactMap(\.reference)
+  package static let references =
+    Architecture.all.compactMap(\.reference) + TransformerConfiguration.Kind.allCases.map(\.reference)
 
   package var name: String {
     switch self {
-    case .named(let name): name
+    case .named(let name), .transformer(let name, _): name
+    case .unreadTransformer(let path): URL(filePath: path).lastPathComponent
     case .described(let description): description.name
     case .file(let path): URL(filePath: path).deletingPathExtension().lastPathComponent
     }
@@ -33,13 +41,26 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// Whether this is the name of an architecture that the program does not have.
   package var isUnknown: Bool { if case .named = self { architecture == nil } else { false } }
 
-  /// Whether the layers are known: `false` for an ONNX file that has not been read.
-  var isResolved: Bool { if case .file = self { false } else { true } }
+  /// Whether the layers are known: `false` if they are in a file that has not been read.
+  var isResolved: Bool {
+    switch self {
+    case .named, .described, .transformer: true
+    case .file, .unreadTransformer: false
+    }
+  }
 
-  /// The built-in architecture; `nil` for networks from files, and for unknown names.
+  /// The architecture; `nil` for ONNX files and lists of layers, and for unknown names.
   var architecture: Architecture? {
-    guard case .named(let name) = self else { return nil }
-    return Architecture(named: name)
+    switch self {
+    case .named(let name): Architecture(named: name)
+    case .transformer(let name, let configuration): Architecture(name: name, configuration: configuration)
+    case .described, .file, .unreadTransformer: nil
+    }
+  }
+
+  /// Whether the head depends on a `GlobalPool`.
+  package var hasGlobalPool: Bool {
+    if case .unreadTransformer = self { true } else { architecture?.hasGlobalPool == true }
   }
 
   /// Returns the network for images of a format, with one logit per class.
@@ -51,7 +72,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     let classCount = format.classes.count
     var network: Network
     switch self {
-    case .named:
+    case .named, .transformer:
       guard let architecture else { throw NetworkError("unknown model \(name)") }
       network = try architecture.network(
         imageHeight: format.height, imageWidth: format.width, imageChannels: format.channels, classCount: classCount,
@@ -59,7 +80,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .described(let description):
       network = try description.network(for: [format.height, format.width, description.channels])
         .replacingClassifier(classCount: classCount)
-    case .file(let path): throw NetworkError("\(path): the file has not been read")
+    case .file(let path), .unreadTransformer(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
     // Store the default layers too, so that forward passes do not have to search for them.

@@ -15,9 +15,23 @@ struct WeightsConfiguration {
   }
 
   private struct TransformersFile: Decodable {
-    let imageMean: [Double]
-    let imageStd: [Double]
+    let imageMean: Numbers
+    let imageStd: Numbers
     let doNormalize: Bool?
+    let doRescale: Bool?
+    let rescaleFactor: Double?
+
+    /// The value of white before the normalization. It is rounded, so that the usual factor of 1 / 255 gives 1.
+    var white: Double { Double(Float(255 * (doRescale == false ? 1 : rescaleFactor ?? 1 / 255))) }
+  }
+
+  /// A list of numbers, or a single one.
+  private struct Numbers: Decodable {
+    let values: [Double]
+
+    init(from decoder: any Decoder) throws {
+      values = try (try? [Double(from: decoder)]) ?? [Double](from: decoder)
+    }
   }
 
   static let timmFileName = "config.json"
@@ -43,10 +57,9 @@ struct WeightsConfiguration {
     } else if let file = decode(TransformersFile.self, from: Self.transformersFileName) {
       architecture = nil
       // Files often list a mean and a standard deviation although they switch the normalization off.
-      normalization =
-        file.doNormalize == false
-        ? InputNormalization(mean: [0], standardDeviation: [1])
-        : InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
+      let (mean, deviation) = file.doNormalize == false ? ([0], [1]) : (file.imageMean.values, file.imageStd.values)
+      normalization = InputNormalization(
+        mean: mean.map { $0 / file.white }, standardDeviation: deviation.map { $0 / file.white })
     } else {
       return nil
     }

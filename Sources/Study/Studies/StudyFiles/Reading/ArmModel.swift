@@ -67,7 +67,7 @@ struct ArmModel {
       layers.isEmpty || network == nil ? [] : (try? kind.network(for: format, globalPool: pool))?.attributionLayers
     targetLayers = layers == defaultLayers ? [] : layers
     self.kind = kind
-    globalPool = kind.architecture?.hasGlobalPool == true ? pool : .tokenAndAverage
+    globalPool = kind.hasGlobalPool ? pool : .tokenAndAverage
     self.network = network
     self.weights = weights
     let isDefault = normalization == .inception && thirdParty == nil && Self.lacksNormalization(weights, of: network)
@@ -91,6 +91,14 @@ struct ArmModel {
   private static func readModel(
     _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL?
   ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
+    if let field = fields["model"], let directory, case .pretrained(let model) = try ModelField(field) {
+      // These errors have nothing to do with the size of the images, unlike those below.
+      do {
+        _ = try model.architecture(relativeTo: directory)
+      } catch {
+        throw field.error("\(error)")
+      }
+    }
     do {
       let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }
       let kind = model?.kind ?? .compact

@@ -10,8 +10,7 @@ enum ModelField {
   case builtIn(name: String)
   case onnxFile(path: String)
 
-  /// The name of weights on the Hugging Face Hub, which stands for them and for their built-in architecture.
-  case pretrained(architecture: String)
+  case pretrained(PretrainedModel)
 
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
@@ -27,12 +26,10 @@ enum ModelField {
 
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
-      if let architecture = field.node.text.flatMap(HubWeights.init(repository:))?.builtInArchitecture {
-        self = .pretrained(architecture: architecture.name)
-        return
-      }
       if let advice = field.node.text.flatMap(Self.advice(forName:)) { throw field.error(advice) }
-      self = .builtIn(name: try field.choice(among: Architecture.all.map(\.name)))
+      self =
+        try field.node.text.flatMap(PretrainedModel.init).map(ModelField.pretrained)
+        ?? .builtIn(name: field.choice(among: Architecture.all.map(\.name)))
       return
     }
     let fields = try field.fields(known: ["onnx", "layers"])
@@ -53,7 +50,8 @@ enum ModelField {
   private static func advice(forName name: String) -> String? {
     if name.hasSuffix(".onnx") { return "write `{onnx: \(DocumentField.truncated(name))}` for a model in a file" }
     if let advice = ImportedNetwork.exportAdvice(for: name) { return advice }
-    guard let weights = HubWeights(repository: name) else { return nil }
+    guard name.hasPrefix("timm/"), let weights = HubWeights(repository: name), weights.builtInArchitecture == nil
+    else { return nil }
     return """
       \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME FILE.onnx` \
       and set `model: {onnx: FILE.onnx}`
@@ -64,7 +62,12 @@ enum ModelField {
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
   func model(for format: ImageFormat, directory: URL?) throws -> (kind: ModelKind, weights: WeightsFile?) {
     switch self {
-    case .builtIn(let name), .pretrained(let name): return (.named(name), nil)
+    case .builtIn(let name): return (.named(name), nil)
+    case .pretrained(let model):
+      if let architecture = model.builtInArchitecture { return (.named(architecture.name), nil) }
+      guard let directory else { return (.unreadTransformer(model.name), nil) }
+      let (name, configuration) = try model.transformer(relativeTo: directory)
+      return (.transformer(name: name, configuration), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
     case .onnxFile(let path):
       guard let directory else { return (.file(path), WeightsFile(path: path)) }
