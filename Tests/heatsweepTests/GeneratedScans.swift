@@ -120,8 +120,8 @@ extension StudySandbox {
     return run
   }
 
-  /// Trains the arms of a study with one experiment, `scans`, into `output`.
-  func runStudy(data: String, arms: String, settings: String) throws {
+  /// Trains the arms of a study with one experiment, `scans`.
+  func runStudy(data: String, arms: String, settings: String, into output: String = "output") throws {
     try GeneratedScans.writeWeights(to: root.appending(path: "start.safetensors"))
     try write(
       """
@@ -131,6 +131,6 @@ extension StudySandbox {
       experiments: [{name: scans, data: {\(data)}, arms: [\(arms)]}]
 
       """, to: "scans.yaml")
-    try succeed("run", "scans.yaml", "--workers", "1", "--output", "output")
+    try succeed("run", "scans.yaml", "--workers", "1", "--output", output)
   }
 }

@@ -270,6 +270,48 @@ extension EndToEndTests {
       #expect(output == "['learning_rate', 'optimizer', 'weight_decay'] True\nTrue\n4 True\nTrue ['size', 'marker']\n")
     }
 
+    @Test func `predictions are those of the command, with heatmaps as arrays`() throws {
+      try sandbox.writePhotos()
+      try sandbox.runOnPhotos(into: "trained")
+      try sandbox.succeed("predict", "trained", "photos/day", "--arm", "b", "--output", "command.csv")
+      let output = try runWithProgram(
+        """
+        import pandas
+        study = heatsweep.load("trained")
+        table, expected = study.predict("photos/day", arm="b"), pandas.read_csv("command.csv")
+        difference = (table.probability_day - expected.probability_day).abs().max()
+        print(list(table.file) == list(expected.file), difference < 1e-9)
+        table = study.best.predict(["photos/day/1.png", "photos/night/0.png"], heatmaps=True, method="input_gradient")
+        print([heatmap.shape for heatmap in table.input_gradient], str(study).splitlines()[0])
+        try:
+            study.predict("missing.png")
+        except heatsweep.Error as error:
+            print(str(error).startswith("missing.png"))
+        """)
+      #expect(output == "True True\n[(32, 32), (32, 32)] Study('trained'): complete, 4 of 4 trials done\nTrue\n")
+    }
+
+    @Test func `each label has its own best model, and its own column`() throws {
+      try sandbox.writePhotos()
+      let rows = (0..<24).map { "\($0.isMultiple(of: 2) ? "night" : "day")/\($0).png,\($0 % 2),\($0 / 12)\n" }
+      try sandbox.write("image,bright,late\n" + rows.joined(), to: "photos/labels.csv")
+      try sandbox.runStudy(
+        data: "table: photos/labels.csv, labels: [bright, late]", arms: "{name: a}",
+        settings: "model: {layers: [conv 3x3x4, global average, dense 2]}\nepochs: 1\ntrials_per_arm: 1",
+        into: "labels")
+      let output = try runWithProgram(
+        """
+        study = heatsweep.load("labels")
+        try:
+            study.best
+        except ValueError as error:
+            print("best_by_label" in str(error), study.best_by_label["late"].experiment)
+        columns = study.predict("photos/day/1.png", heatmaps=True).columns
+        print({"probability_bright", "probability_late", "hirescam_bright", "hirescam_late"} <= set(columns))
+        """)
+      #expect(output == "True scans-late\nTrue\n")
+    }
+
     @Test func `study with cancelled trials raises an error that counts them`() throws {
       try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"), to: "small.yaml")
       let output = try runWithProgram(

@@ -28,7 +28,7 @@ Metadata-Version: 2.1
 Name: heatsweep
 Version: {version}
 Summary: Train image classifiers with attribution losses and compare them statistically
-Requires-Python: >=3.8
+Requires-Python: >=3.9
 Provides-Extra: pandas
 Requires-Dist: pandas; extra == "pandas"
 Description-Content-Type: text/markdown

@@ -17,6 +17,10 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   }
 
   package let experiment: String
+
+  /// The label that the experiment is about; `nil` unless its dataset has several.
+  package let label: String?
+
   package let arm: String
   package let reason: Reason
 
@@ -42,6 +46,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
       let configuration = leaderboard.ranking.best(where: { $0.name == name })
     else { return nil }
     self.experiment = experiment.name
+    label = experiment.source.label
     arm = name
     reason = winner == nil ? .default : .better
     isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: configuration.arm) > 1

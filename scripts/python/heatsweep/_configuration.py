@@ -5,6 +5,7 @@ import os
 import pathlib
 import typing
 
+from ._prediction import predict
 from ._program import command
 
 
@@ -12,6 +13,7 @@ from ._program import command
 class Configuration:
     """The model that `heatsweep predict` uses: the chosen arm, with the settings that did best on validation images.
 
+    label     the label that the model predicts, if the dataset has several; otherwise `None`
     reason    why the arm is chosen: it is the "default" arm, or significantly "better" than that
     settings  the values of the swept settings, by their names in the study file
     metric    the name of the validation metric, a column of `Study.curves`
@@ -22,6 +24,7 @@ class Configuration:
     """
 
     experiment: str
+    label: typing.Optional[str]
     arm: str
     reason: str
     settings: dict
@@ -37,8 +40,12 @@ class Configuration:
         experiment = choice["experiment"]
         trials = choice["trials"]
         options = ["--trial", trials[0]] if len(trials) == 1 else ["--experiment", experiment, "--arm", choice["arm"]]
-        fields = {name: choice.get(name) for name in ["arm", "settings", "metric", "value", "loss", "trials"]}
+        fields = {name: choice.get(name) for name in ["label", "arm", "settings", "metric", "value", "loss", "trials"]}
         return cls(experiment=experiment, reason=choice["reason"], options=options, directory=directory, **fields)
+
+    def predict(self, images, heatmaps=False, **options):
+        """Does what `Study.predict` does, with this model."""
+        return predict(self.directory, images, heatmaps, self.options, options)
 
     def export(self, path):
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 
@@ -49,3 +50,26 @@ def program():
     if path is None:
         raise FileNotFoundError("heatsweep is not on the PATH; install it with scripts/install, or install the wheel")
     return os.fspath(path)
+
+
+def option_arguments(options):
+    """Keyword arguments as options of the program. A list repeats an option."""
+    sbatch = options.pop("sbatch", None)
+    for name, value in options.items():
+        option = "--" + name.replace("_", "-")
+        if value is True:
+            yield option
+        elif isinstance(value, (list, tuple)):
+            yield from (f"{option}={item}" for item in value)
+        elif value is not None and value is not False:
+            yield f"{option}={value}"
+    if sbatch:
+        yield from ["--", *(shlex.split(sbatch) if isinstance(sbatch, str) else sbatch)]
+
+
+def pandas():
+    try:
+        import pandas
+    except ImportError:
+        raise ImportError("heatsweep needs pandas to read tables; install it with: pip install pandas") from None
+    return pandas

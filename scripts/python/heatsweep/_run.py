@@ -2,14 +2,13 @@
 
 import os
 import pathlib
-import shlex
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 
-from ._program import EXIT_CODES, Error, program, state_after, status
+from ._program import EXIT_CODES, Error, option_arguments, program, state_after, status
 from ._study import Study
 
 
@@ -46,7 +45,7 @@ class Run:
         self.directory = pathlib.Path(study if output is None else output).absolute()
         path = os.fspath(study)
         arguments = [program(), "run", f"./{path}" if path.startswith("-") else path]
-        arguments += _arguments({**options, "output": output})
+        arguments += option_arguments({**options, "output": output})
         self._slurm_answer = None
         # A file instead of a pipe, which would block the study when it is full.
         self._log = tempfile.TemporaryFile()
@@ -132,17 +131,3 @@ class Run:
         if found:
             return error.strip()
         return "\n".join([f"{self.directory}: {self.state}", *messages.splitlines()[-5:]])
-
-
-def _arguments(options):
-    sbatch = options.pop("sbatch", None)
-    for name, value in options.items():
-        option = "--" + name.replace("_", "-")
-        if value is True:
-            yield option
-        elif isinstance(value, (list, tuple)):
-            yield from (f"{option}={item}" for item in value)
-        elif value is not None and value is not False:
-            yield f"{option}={value}"
-    if sbatch:
-        yield from ["--", *(shlex.split(sbatch) if isinstance(sbatch, str) else sbatch)]

@@ -3,9 +3,11 @@
 import json
 import os
 import pathlib
+import textwrap
 
 from ._configuration import Configuration
-from ._program import Error, command, status
+from ._prediction import predict
+from ._program import Error, command, pandas, status
 
 
 def load(directory):
@@ -32,6 +34,18 @@ class Study:
         if not any((self.directory / name).exists() for name in ("results.csv", "study.sqlite")):
             raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
 
+    def __repr__(self):
+        """The state and the number of trials and, once the study has ended, its finding."""
+        try:
+            answer = status(self.directory)
+        except (Error, FileNotFoundError):
+            return f"Study({os.fspath(self.directory)!r})"
+        trials = answer["trials"]
+        lines = [f"Study({os.fspath(self.directory)!r}): {answer['state']}, {trials['done']} of {trials['planned']} trials done"]
+        lines += textwrap.wrap(answer.get("verdict", ""), 100)
+        chosen = [f"{choice['arm']} ({choice['experiment']})" for choice in answer["choices"]]
+        return "\n".join(lines + (textwrap.wrap(f"predict uses: {', '.join(chosen)}", 100) if chosen else []))
+
     @property
     def state(self):
         return status(self.directory)["state"]
@@ -40,9 +54,21 @@ class Study:
     def best(self):
         """The chosen model of the experiment that the verdict is about.
 
-        `None` if there is no model yet.
+        `None` if there is no model yet. Raises `ValueError` if there are several labels, each of which has its own.
         """
-        return next(iter(self.best_by_experiment.values()), None)
+        chosen = list(self.best_by_experiment.values())
+        labels = [best.label for best in chosen if best.label is not None]
+        if chosen and chosen[0].label is not None and len(labels) > 1:
+            raise ValueError(f"each label has its own model; choose one, as in best_by_label[{labels[0]!r}]")
+        return chosen[0] if chosen else None
+
+    @property
+    def best_by_label(self):
+        """The chosen model of each label. Raises `ValueError` if several experiments have the same label."""
+        chosen = [best for best in self.best_by_experiment.values() if best.label is not None]
+        if len({best.label for best in chosen}) < len(chosen):
+            raise ValueError("several experiments have the same labels; use best_by_experiment")
+        return {best.label: best for best in chosen}
 
     @property
     def best_by_experiment(self):
@@ -67,7 +93,7 @@ class Study:
     def curves(self):
         """The epochs that are finished by now."""
         if not (self.directory / "curves.csv").exists() and self.state in ("running", "queued"):
-            return _pandas().DataFrame(columns=["trial_id", "experiment", "arm", "epoch"])
+            return pandas().DataFrame(columns=["trial_id", "experiment", "arm", "epoch"])
         return self._table("curves.csv")
 
     @property
@@ -88,7 +114,17 @@ class Study:
                 row[metric] = item[metric]["value"]
                 row |= {f"{metric}_{end}": item[metric].get("interval", {}).get(end) for end in ("lower", "upper")}
             rows.append(row)
-        return _pandas().DataFrame(rows)
+        return pandas().DataFrame(rows)
+
+    def predict(self, images, heatmaps=False, **options):
+        """Classifies new images as `heatsweep predict` does, and returns a data frame with a row per image.
+
+        images    the path of an image, a folder or a CSV table, or a list of such paths
+        heatmaps  whether to add a column per attribution method, such as "hirescam". Each cell is an array from 0 to
+                  1 with the size of the network's input, or `None` if the heatmap has no positive value
+        options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam"
+        """
+        return predict(self.directory, images, heatmaps, [], options)
 
     def export(self, path):
         """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""
@@ -118,13 +154,5 @@ class Study:
         # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
         names = [
             "trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "class", "predicted"]
-        return _pandas().read_csv(
+        return pandas().read_csv(
             self._file(name), dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])
-
-
-def _pandas():
-    try:
-        import pandas
-    except ImportError:
-        raise ImportError("heatsweep needs pandas to read tables; install it with: pip install pandas") from None
-    return pandas
