@@ -37,7 +37,7 @@ import TrialTestKit
   @Test func `photographs with patients get the swap test and the background exchange`() throws {
     let experiment = try study().experiments[0]
     #expect(experiment.source.format.positiveClass == 0)
-    #expect(experiment.arms[0].patientInput == .logits && experiment.arms[0].recommendation == .backgroundExchange)
+    #expect(experiment.arms[0].patientInput == .logits && experiment.arms[0].recommendation == [.backgroundExchange])
     #expect(experiment.evaluates(.swapAccuracy))
   }
 

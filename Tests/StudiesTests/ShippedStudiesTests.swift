@@ -73,7 +73,7 @@ import TrialTestKit
       let study = try StudyFile.parse(text: text, name: "study.yaml")
       for arm in study.experiments.flatMap(\.arms) {
         let type = arm.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
-        #expect(arm.name.hasPrefix(type) || (arm.recommendation != nil && arm.name == "recommended"), "\(study.name)")
+        #expect(arm.name.hasPrefix(type) || (!arm.recommendation.isEmpty && arm.name == "recommended"), "\(study.name)")
       }
     }
   }
@@ -161,7 +161,7 @@ import TrialTestKit
         arm.name = "baseline"
         arm.classificationLoss = .crossEntropy
         arm.mitigation = nil
-        arm.recommendation = nil
+        arm.recommendation = []
         #expect(arm == experiment.arms[0])
         #expect(arm.trainableLayers == .all)
       }
@@ -174,7 +174,7 @@ import TrialTestKit
         #expect(arm.isMatched(with: experiment.arms[0]))
         arm.name = "baseline"
         arm.mitigation = nil
-        arm.recommendation = nil
+        arm.recommendation = []
         #expect(arm == experiment.arms[0])
       }
     }

@@ -244,6 +244,9 @@ import TrialTestKit
       "model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\noptimizer: adamw\n")
     #expect(type(in: frozen) == .regionEnsemble)
     #expect(try type(in: study("")) == .backgroundExchange)
-    #expect(frozen.experiments[0].arms.map(\.recommendation) == [nil, .regionEnsemble])
+    #expect(frozen.experiments[0].arms.map(\.recommendation) == [[], [.regionEnsemble]])
+    let fineTuned = try study("model: timm/resnet18.a1_in1k\n").experiments[0].arms[1]
+    #expect(fineTuned.mitigations.map(\.type) == [.secondPass, .camVariance] && fineTuned.isAlwaysRecommended)
+    #expect(fineTuned.mitigations[1].weight == 16)
   }
 }

@@ -123,7 +123,8 @@ extension Experiment {
       },
       "patient_input": format.patients.isRequired
         ? alternatives.map(\.patientInput.rawValue).uniqued().list("or") : nil,
-      "recommended": alternatives.compactMap(\.recommendation?.name).uniqued().list("or"),
+      "recommended": alternatives.filter { !$0.recommendation.isEmpty }
+        .map { $0.recommendation.map(\.name).joined(separator: " with ") }.uniqued().list("or"),
     ]
     return texts.compactMap { topic, text in text.flatMap { $0.isEmpty ? nil : DatasetAccount.Row(topic, $0) } }
   }

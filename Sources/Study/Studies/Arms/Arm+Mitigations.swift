@@ -37,9 +37,8 @@ extension Arm {
   /// Whether every configuration has the recommended mitigation, or only the one for a frozen network. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isAlwaysRecommended: Bool {
-    let forFrozen = MitigationKind.recommended(masksMarkObjects: true, isPretrained: true, isBackboneFrozen: true)
-    return alternatives.allSatisfy { arm in
-      let hasRecommended = arm.recommendation != nil || arm.mitigations.map(\.type) == [forFrozen]
+    alternatives.allSatisfy { arm in
+      let hasRecommended = !arm.recommendation.isEmpty || arm.mitigations.map(\.type) == [.recommendedForFrozenNetworks]
       return hasRecommended && !arm.offsetsLogits
     }
   }

@@ -72,9 +72,10 @@ extension Arm {
 
   /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X, which is known once the images are read.
   private func duplicateRecommendationError(on source: ImageSource) -> String? {
-    let count = mitigations.count { $0.type == recommendation }
-    guard source.format.isResolved, let recommendation, count > 1 else { return nil }
-    return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
+    let repeated = recommendation.first { kind in mitigations.count { $0.type == kind } > 1 }
+    guard source.format.isResolved, let repeated else { return nil }
+    let verb = recommendation.count > 1 ? "includes" : "means"
+    return "mitigation: `recommended` \(verb) `\(repeated.name)`, which is also listed; remove one"
   }
 
   /// Rejects a batch that is larger than the training set of any fold.

@@ -28,8 +28,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The stages of the search before it was last refined; empty if it never was.
   package var earlierStages: [SearchStage] = []
 
-  /// The mitigation that `recommended` resolves to; `nil` unless the arm has it, by either name.
-  package var recommendation: MitigationKind?
+  /// The mitigations that `recommended` resolves to; empty unless the arm has them all, by that name or by their own.
+  package var recommendation: [MitigationKind] = []
 
   // MARK: Model
 

@@ -44,8 +44,7 @@ extension StudyDraft {
 
   /// The meaning of `mitigation: recommended` for the masks of the folder.
   private var recommended: MitigationKind {
-    .recommended(
-      masksMarkObjects: regionSource == .objectMasks, isPretrained: isPretrained, isBackboneFrozen: isPretrained)
+    regionSource == .objectMasks ? .recommendedForFrozenNetworks : .backgroundExchange
   }
 
   private func mitigatedArms(after check: ConfounderCheckResult) -> [YAMLEntry] {

@@ -66,8 +66,8 @@ struct ArmReader {
   private func readMitigations(into arm: inout Arm) throws {
     let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
     let recommended = recommendedMitigation(for: arm)
-    arm.mitigations = requested.map { $0.settings ?? MitigationSettings(recommended) }
-    if arm.mitigations.contains(MitigationSettings(recommended)) { arm.recommendation = recommended }
+    arm.mitigations = requested.flatMap { $0.settings.map { [$0] } ?? recommended }
+    if recommended.allSatisfy(arm.mitigations.contains) { arm.recommendation = recommended.map(\.type) }
     // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
     for index in arm.mitigations.indices where arm.mitigations[index].targetLayers == model.network?.attributionLayers {
       arm.mitigations[index].targetLayers = []
@@ -75,11 +75,11 @@ struct ArmReader {
   }
 
   /// Returns the meaning of `mitigation: recommended`. Without masks, a transformer's attention can mark the objects.
-  private func recommendedMitigation(for arm: Arm) -> MitigationKind {
+  private func recommendedMitigation(for arm: Arm) -> [MitigationSettings] {
     let source = experiment.source
     let hasAttention = arm.isPretrained && model.network?.hasAttentionOverFeatureMap == true
     let masksMarkObjects = source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : hasAttention
-    return .recommended(
+    return MitigationSettings.recommended(
       masksMarkObjects: masksMarkObjects, isPretrained: arm.isPretrained, isBackboneFrozen: arm.trainsPretrainedHead)
   }
 

@@ -28,7 +28,7 @@ extension Arm {
     var arm = self
     arm.name = baseName
     arm.sweep = nil
-    arm.recommendation = nil
+    arm.recommendation = []
     if weights?.isResolved == true { arm.weights?.path = "" }
     arm.targetLayers.sort()
     arm.augmentation.flips.sort { $0.rawValue < $1.rawValue }
