@@ -6,6 +6,7 @@ import Images
 import Kernels
 import Models
 import Networks
+import Statistics
 import Studies
 import StudyTestKit
 import TestKit
@@ -34,6 +35,26 @@ import TrialTestKit
     let fractions: [[Region: Double]?]
 
     let hasMarker: Bool
+  }
+
+  /// The truth comes from the model itself: the mark raises the log-odds of one class, and lowers those of another.
+  @Test func `occlusion of an ensemble is on a mark only for the class that the mark supports`() throws {
+    let models = [3, 4].map {
+      TrainedModel(Self.network, Self.network.initialParameters(seed: $0, lastLayer: .heUniform))
+    }
+    let first = Self.images.test.subset([0])
+    let mark = (54..<59).flatMap { row in (26..<33).map { 135 * row + $0 } }
+    let images = [[], mark].map { bright in
+      first.replacingImage(pixels: (0..<105 * 135).map { bright.contains($0) ? 1 : -0.5 }, mask: first.mask(of: 0))
+    }
+    let decisions = Decision.means(of: try models.map { try $0.decisions(for: ImageBatch(images)) })
+    let gains = zip(logOdds(logits: decisions[1].logits), logOdds(logits: decisions[0].logits)).map { $0 - $1 }
+    let order = gains.indices.sorted { gains[$0] > gains[$1] }
+    let request = HeatmapRequest(.hierarchicalOcclusion, classes: [order[0], order[3]])
+    let maps = try models.heatmaps([request], for: ImageBatch([images[1], images[1]]))[0]
+    let supported = try #require(maps[0]).pixels
+    #expect(mark.map { supported[$0] }.max() == supported.max())
+    #expect(mark.allSatisfy { maps[1]?.pixels[$0] ?? 0 < 0.75 })
   }
 
   /// The evaluation of one image, in double precision.

@@ -49,7 +49,13 @@ struct PredictCommand: ParsableCommand {
     completion: .directory)
   var heatmaps: String?
 
-  @Option(help: .value("method", "Attribution method of the heatmaps; repeatable (default: hirescam)."))
+  @Option(
+    help: .value(
+      "method",
+      """
+      Attribution method of the heatmaps; repeatable (default: hirescam and, if the cells of the target layer see the \
+      whole image, hierarchical_occlusion).
+      """))
   var method: [AttributionMethodKind] = []
 
   @Option(

@@ -69,6 +69,9 @@ package struct StudyReport: Sendable {
     return labels.first { $0.name == conclusions[0].findings[0].experiment } ?? labels[0]
   }
 
+  /// The name of the experiment or the label whose heatmaps are at the top of the page.
+  package var mainExperimentName: String { main.name }
+
   /// The chosen model of each experiment and label that has one.
   package var choices: [ModelChoice] { analysis.experiments.compactMap(\.choice) }
 

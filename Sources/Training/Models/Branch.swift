@@ -37,6 +37,7 @@ package struct Branch: Codable, Sendable {
   /// Returns a heatmap for each class in each request, at its position in the image; `nil` for a map without a positive
   /// value.
   func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
+    guard !requests.isEmpty else { return [] }
     let input = applyingSteps(to: batch)
     let parameters = network.parameters
     let outputs = network.network.forwardFromFeatures(

@@ -124,9 +124,12 @@ package struct Pipeline: Codable, Sendable {
     return pipelines.indices.map { Decisions(images: byImage[$0], patients: byPatient[$0], oodLevels: oodLevels[$0]) }
   }
 
-  /// Returns a heatmap for each class in each request, averaged over the models.
-  package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
-    try checkingDevice { [[UpsampledMap?]](meanOf: try models.map { try $0.heatmaps(requests, for: batch) }) }
+  /// Returns a heatmap of the ensemble for each class in each request.
+  /// - Parameter willExplain: receives the index of each image that a `ModelAgnosticMethod` begins, which takes long.
+  package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch, willExplain: (Int) -> Void = { _ in })
+    throws -> [[UpsampledMap?]]
+  {
+    try checkingDevice { try models.heatmaps(requests, for: batch, willExplain: willExplain) }
   }
 
   /// Returns the mean of the regions that the models find in each image; `nil` if they look for none.

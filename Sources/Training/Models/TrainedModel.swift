@@ -102,10 +102,9 @@ package struct TrainedModel: Codable, Sendable {
     branches.allSatisfy { $0.patientClassifier?.knowsView(among: views) ?? true }
   }
 
-  /// Returns a heatmap for each class in each request, averaged over the branches; `nil` for a map without a positive
-  /// value.
+  /// Returns a heatmap for each class in each request; `nil` for a map without a positive value.
   package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
-    [[UpsampledMap?]](meanOf: try branches.map { try $0.heatmaps(requests, for: batch) })
+    try [self].heatmaps(requests, for: batch)
   }
 
   /// Returns the region that the model finds in each image; `nil` if it looks for none.
@@ -148,14 +147,5 @@ package struct TrainedModel: Codable, Sendable {
     let hasBranches = !branches.isEmpty && branches.allSatisfy { $0.isValid(classCount: classCount) }
     return hasBranches && takesImages && oodDetector?.fits(firstNetwork.network) != false
       && [rule, patientRule].allSatisfy { $0?.isValid(classCount: classCount) != false }
-  }
-}
-
-extension [[UpsampledMap?]] {
-  /// Creates for each request and image the mean of the maps of several branches or models.
-  init(meanOf all: [[[UpsampledMap?]]]) {
-    self = all[0].indices.map { request in
-      all[0][request].indices.map { image in UpsampledMap(meanOf: all.map { $0[request][image] }) }
-    }
   }
 }

@@ -69,4 +69,5 @@ package let attributionMethods: [any AttributionMethod.Type] = [
   IntegratedGradients.self,
   Occlusion.self,
   AttentionRollout.self,
+  HierarchicalOcclusion.self,
 ]

@@ -7,6 +7,7 @@ package struct AttributionMethodKind: RawRepresentable, Codable, Sendable, Hasha
   package static let hirescam = Self(HiResCAM.self)
   package static let gradcam = Self(GradCAM.self)
   package static let inputGradient = Self(InputGradient.self)
+  package static let hierarchicalOcclusion = Self(HierarchicalOcclusion.self)
   package static let allCases = attributionMethods.map { Self($0) }
   package static let forAllNetworks = allCases.filter { $0.type.requirement == nil }
 

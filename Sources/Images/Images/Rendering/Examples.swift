@@ -27,6 +27,9 @@ package struct ExampleMap: Sendable, Equatable {
   /// The attribution map upsampled to height x width, with negative values set to 0.
   package var map: [Float]
 
+  /// The same by hierarchical occlusion; `nil` unless it was computed.
+  package var occlusionMap: [Float]?
+
   /// The rank of the heatmap among the model's heatmaps; `nil` for the example of a class, which is the same image for
   /// all arms.
   package var rank: Rank?

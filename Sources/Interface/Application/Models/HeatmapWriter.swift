@@ -15,12 +15,12 @@ package struct HeatmapWriter {
   private let explainedClass: String?
 
   /// - Parameters:
-  ///   - methods: the attribution methods; an empty array selects HiResCAM.
+  ///   - methods: the attribution methods; an empty array selects the default for each model.
   ///   - explainedClass: the class whose logit the heatmaps explain; `nil` for the predicted class. Methods that
   ///     explain the true class then use the true class, if it is known.
   package init(directory: URL, methods: [AttributionMethodKind], explainedClass: String?) {
     self.directory = directory
-    self.methods = methods.isEmpty ? [.hirescam] : methods.uniqued()
+    self.methods = methods.uniqued()
     self.explainedClass = explainedClass
   }
 
@@ -31,24 +31,41 @@ package struct HeatmapWriter {
       directory: directory.appending(path: Self.fileName(label)), methods: methods, explainedClass: label)
   }
 
+  /// Returns the methods that the user has named. The default is HiResCAM and, if that can miss a mark, occlusion.
+  private func methods(for pipeline: Pipeline) -> [AttributionMethodKind] {
+    guard methods.isEmpty else { return methods }
+    return pipeline.models.hasGlobalReceptiveField ? [.hirescam, .hierarchicalOcclusion] : [.hirescam]
+  }
+
+  /// Returns a line that names the faster method if the default is slow for a model; otherwise `nil`.
+  func speedHint(for pipeline: Pipeline) -> String? {
+    guard methods.isEmpty, let slow = methods(for: pipeline).first(where: \.isSlow) else { return nil }
+    return """
+      each image also gets a map by \(slow.title), since HiResCAM can miss a small mark in this network; `--method \
+      hirescam` is about 20 times faster
+      """
+  }
+
   /// Throws `HeatsweepError` if a model does not support a method, or lacks the class.
   func validate(for pipeline: Pipeline) throws {
-    if let reason = pipeline.reasonForRejecting(methods) { throw HeatsweepError("--method: \(reason)") }
+    if let reason = pipeline.reasonForRejecting(methods(for: pipeline)) { throw HeatsweepError("--method: \(reason)") }
     if let explainedClass, !pipeline.classes.contains(explainedClass) {
       throw HeatsweepError("--class \(explainedClass): expected one of \(pipeline.classes.joined(separator: ", "))")
     }
   }
 
   /// Returns the paths and metrics of the heatmaps, by image and method.
+  /// - Parameter willExplain: see `Pipeline.heatmaps`.
   func writeHeatmaps(
-    of batch: ImageBatch, named names: [String], by pipeline: Pipeline, predicted: [Int], trueClasses: [Int]?
+    of batch: ImageBatch, named names: [String], by pipeline: Pipeline, predicted: [Int], trueClasses: [Int]?,
+    willExplain: (Int) -> Void
   ) throws -> [[PredictionTable.Heatmap]] {
     let explainedIndex = explainedClass.flatMap(pipeline.classes.firstIndex)
-    let requests = methods.map { method in
+    let requests = methods(for: pipeline).map { method in
       let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
       return HeatmapRequest(method, classes: defaultClasses.map { defaultClass in explainedIndex ?? defaultClass })
     }
-    let mapsByMethod = try pipeline.heatmaps(requests, for: batch)
+    let mapsByMethod = try pipeline.heatmaps(requests, for: batch, willExplain: willExplain)
     return try batch.images().enumerated().map { index, image in
       try zip(requests, mapsByMethod).map { request, maps in
         let method = request.method.rawValue

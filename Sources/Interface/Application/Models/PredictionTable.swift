@@ -131,12 +131,19 @@ package struct PredictionTable {
       Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("region_area", \.regionArea),
       Column("region", \.regionImage),
     ]
-    // All rows have the heatmaps of the same methods, in the same order.
+    columns += furtherHeatmapColumns
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
       columns += metrics.map { name in Column("\(method)_\(name)") { $0.heatmaps[index].metrics[name] } }
     }
     return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
+  }
+
+  /// A column with the files of each method after the first. All rows have the same methods, in the same order.
+  private var furtherHeatmapColumns: [Column<Row>] {
+    (rows.first?.heatmaps ?? []).enumerated().dropFirst().map { index, heatmap in
+      Column(heatmap.method) { $0.heatmaps[index].overlay ?? "" }
+    }
   }
 
   /// The table of the images and, if patients have several, the table of the patients.
@@ -148,7 +155,7 @@ package struct PredictionTable {
     }
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let patients = rows.compactMap(\.patient).uniqued().compactMap { byPatient[$0] }
-    var tables = [Column.cells(Self.imageColumns, of: rows)]
+    var tables = [Column.cells(Self.imageColumns + furtherHeatmapColumns, of: rows)]
     if !patients.isEmpty, patients.count < rows.count { tables.append(Column.cells(Self.patientColumns, of: patients)) }
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
   }

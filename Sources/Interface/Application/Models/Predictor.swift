@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Foundation
 import Images
@@ -6,6 +7,7 @@ import Models
 import Statistics
 import Studies
 import StudyRuns
+import Terminal
 import TrialResults
 
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
@@ -71,7 +73,11 @@ package struct Predictor {
     let groups = test.hasPatients ? test.imagesByPatient : (0..<test.count).map { [$0] }
     let images = test.subset(groups.filter { $0[0] < count }.joined().sorted())
     var table = predictor.emptyTable
-    table.rows = try predictor.classify(images, trueClasses: usable.count == 1 ? images.classIndices : nil).rows
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    table.rows = try predictor.classify(images, trueClasses: usable.count == 1 ? images.classIndices : nil) {
+      progress.update("Classifying images: \(Int($0 * Double(images.count))) of \(images.count)")
+    }.rows
     return table
   }
 
@@ -101,24 +107,27 @@ package struct Predictor {
 
   private func logModelNotes() {
     Logger.console.log(level: .warning, lines: pipeline.warnings)
-    if outputs.count == 1, let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
-      Logger.console.info("\(positive) is predicted above a probability of \(String(format: "%.3g", threshold))")
-    }
+    Logger.console.log(level: .info, lines: outputs.flatMap(\.pipeline.decisionRules))
+    if let hint = outputs[0].writer?.speedHint(for: pipeline) { Logger.console.info("\(hint)") }
   }
 
   /// - Parameters:
   ///   - trueClasses: the class index of each image; `nil` if they are unknown.
   ///   - progress: receives the fraction completed.
   private func classify(
-    _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void = { _ in }
+    _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void
   ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
     var rows: [PredictionTable.Row] = []
     let all = try Pipeline.decisions(of: outputs.map(\.pipeline), for: images) { batch, range, decisions in
       let names = range.map { images.names.isEmpty ? "test-\($0)" : images.names[$0] }
-      let byOutput = try zip(outputs, decisions).map { output, decisions in
+      let byOutput = try outputs.enumerated().map { number, output in
         try Self.rows(
-          of: output.pipeline, output.writer, for: batch, named: names, decisions,
-          trueClasses: trueClasses.map { Array($0[range]) })
+          of: output.pipeline, output.writer, for: batch, named: names, decisions[number],
+          trueClasses: trueClasses.map { Array($0[range]) }
+        ) { index in
+          let explainedCount = Double(number * range.count + index) / Double(outputs.count)
+          progress((Double(range.lowerBound) + explainedCount) / Double(images.count))
+        }
       }
       let labels = outputs.compactMap(\.pipeline.preprocessing.label)
       rows +=
@@ -141,11 +150,12 @@ package struct Predictor {
 
   private static func rows(
     of pipeline: Pipeline, _ heatmapWriter: HeatmapWriter?, for batch: ImageBatch, named names: [String],
-    _ decisions: [Decision], trueClasses: [Int]?
+    _ decisions: [Decision], trueClasses: [Int]?, willExplain: (Int) -> Void
   ) throws -> [PredictionTable.Row] {
     let predictedMasks = try pipeline.regions(in: batch)
     let heatmaps = try heatmapWriter?.writeHeatmaps(
-      of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses)
+      of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses,
+      willExplain: willExplain)
     return try names.enumerated().map { index, name in
       var row = PredictionTable.Row(file: name, decisions[index], classes: pipeline.classes)
       row.trueClass = trueClasses.map { pipeline.classes[$0[index]] }
@@ -158,5 +168,27 @@ package struct Predictor {
       }
       return row
     }
+  }
+}
+
+extension Pipeline {
+  /// Sentences that say how probabilities become a class: for images and, if their rule differs, for patients.
+  fileprivate var decisionRules: [String] {
+    func sentence(_ point: OperatingPoint) -> String {
+      let cutoffs = point.cutoffs.map { String(format: "%.3g", $0) }
+      let positive = preprocessing.format.positiveClass
+      guard classes.count > 2 else {
+        return "\(classes[positive]) is predicted above a probability of \(cutoffs[positive])"
+      }
+      guard Set(cutoffs).count > 1 else { return "the most probable class is predicted" }
+      let thresholds = zip(classes, cutoffs).map { "\($0) \($1)" }.shortList(maxCount: 20)
+      return "the class with the largest ratio of probability to threshold is predicted; thresholds: \(thresholds)"
+    }
+
+    let ofImages = sentence(operatingPoint)
+    let ofPatients = sentence(OperatingPoint(meanOf: models.map { ($0.patientRule ?? $0.rule).operatingPoint }))
+    // The table of several labels has no predictions for patients.
+    guard ofPatients != ofImages, preprocessing.label == nil else { return [ofImages] }
+    return [ofImages, "for a patient with several images, \(ofPatients)"]
   }
 }

@@ -1,8 +1,11 @@
 import Dashboard
 import Datasets
+import Kernels
 import Logging
+import Processes
 import Report
 import StudyRuns
+import Terminal
 import ZeroMQ
 
 extension StudySession {
@@ -12,6 +15,7 @@ extension StudySession {
     // The machine of the coordinator need not have a GPU, even if the workers must.
     let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
     results.runPendingExternalTests(datasets: studyRun.datasets, device: request, makeEvaluator: launch.makeEvaluator)
+    results.completeHeatmaps(datasets: studyRun.datasets, device: request)
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
@@ -22,6 +26,25 @@ extension StudySession {
 }
 
 extension StudyDirectory {
+  /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.
+  fileprivate func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest) {
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    do {
+      let models = try modelsLackingOcclusionMaps()
+      guard !models.isEmpty else { return }
+      Threads.setCount(AvailableCores.count)
+      try device.infer {
+        for (index, (record, model)) in models.enumerated() {
+          progress.update("Computing heatmaps by occlusion: model \(index + 1) of \(models.count)")
+          try addOcclusionMaps(of: model, to: record, datasets: datasets)
+        }
+      }
+    } catch {
+      Logger.console.warning("the report has no heatmaps by occlusion: \(error)")
+    }
+  }
+
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.

@@ -38,13 +38,10 @@ struct HeatmapFigures {
     experiment.source.className(example.className)
   }
 
-  /// The maximum number of images. With more, the figure would not fit on a screen.
-  private static let maxImageCount = 4
-
   /// The examples of each arm. An arm that was not tested on the images of the first one is left out.
   private var examplesByArm: [(arm: ArmAnalysis, maps: [ExampleMap])] {
     let byArm = experiment.arms.map { arm in
-      (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(Self.maxImageCount)))
+      (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(TrialExamples.minCommonCount)))
     }
     guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return [] }
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
@@ -58,8 +55,9 @@ struct HeatmapFigures {
     let hasRegions = first.map(\.pixels) == regions.map(\.pixels)
     let format = hasRegions ? first[0].format.markingRegion : first[0].format
     // A row has one image with its heatmaps. Two short rows fit side by side.
-    let rowLength = 1 + shown.count
-    let width = (1110 / Double(rowLength == 2 ? 4 : min(rowLength, 6))).rounded(.down) - 20
+    let hasOcclusion = shown.allSatisfy { $0.maps.allSatisfy { $0.occlusionMap != nil } }
+    let rowLength = 1 + shown.count * (hasOcclusion ? 2 : 1)
+    let width = (1110 / Double(rowLength == 2 ? 4 : min(rowLength, 7))).rounded(.down) - 20
     let panels = try first.enumerated().flatMap { index, image in
       let mask = hasRegions ? RegionMap.likeliestRegion(in: regions[index].heatmap).map { $0 ? 255 : 0 } : image.mask
       func panel(_ title: String, map: [Float]?, label: String) throws -> Panel {
@@ -67,9 +65,18 @@ struct HeatmapFigures {
           image.pixels, format, mask: mask, map: map, label: label, description: "test image \(image.image)")
         return ImageGrid(title: title, format: format, items: [item], columns: 1, imageWidth: width).panel
       }
-      let heatmaps = try shown.map { arm, maps in
-        let fraction = maps[index].fractionInside.map { "\(NumberText.percent($0)) \(source.targetLocation)" }
-        return try panel(arm.name, map: maps[index].map, label: fraction ?? (maps[index].isEmpty ? "empty" : ""))
+      let heatmaps = try shown.flatMap { arm, maps in
+        let example = maps[index]
+        let percentage = example.fractionInside.map { NumberText.percent($0) }
+        guard hasOcclusion, let map = example.occlusionMap else {
+          let label = percentage.map { "\($0) \(source.targetLocation)" } ?? (example.isEmpty ? "empty" : "")
+          return [try panel(arm.name, map: example.map, label: label)]
+        }
+        let note = percentage ?? (example.isEmpty ? "empty" : nil)
+        return try [
+          panel(arm.name, map: example.map, label: "HiResCAM" + (note.map { ": \($0)" } ?? "")),
+          panel(arm.name, map: map, label: map.contains { $0 > 0 } ? "occlusion" : "occlusion: empty"),
+        ]
       }
       return try [panel(className(of: image), map: nil, label: "")] + heatmaps
     }
@@ -79,9 +86,15 @@ struct HeatmapFigures {
       Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web \
       8080.
       """
+    let occlusion = """
+      HiResCAM can miss a small mark in this network, whose cells see the whole image. The map beside it, by \
+      hierarchical occlusion, shows where hiding a part of the image changes the prediction most.
+      """
     let sentences = [
       "the first test images of each class\(source.hasMasks ? " that have a mask" : "").",
       "Each arm shows the HiResCAM heatmap of \(model), for the class that this model predicts.",
+      hasOcclusion ? occlusion : nil,
+      hasOcclusion && source.hasMasks ? "A percentage is the fraction of HiResCAM \(source.targetLocation)." : nil,
       "Yellow is highest. Click to enlarge.",
       source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
       shown.map(\.arm).poolingNote,

@@ -23,16 +23,8 @@ package struct ModelExamples: Sendable {
 
   /// - Parameter models: the directory with a folder for each trained trial.
   package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
-    // A directory may have been copied without its models.
-    let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
-      let leaderboard = study.leaderboard(of: records, in: experiment)
-      let arms = experiment.arms.map { arm in
-        let winners = leaderboard.winner(of: arm)?.members.map(\.trial.id)
-        return saved.included(experiment: experiment.name, arm: arm.name).filter {
-          winners?.contains($0.trial.id) ?? true
-        }
-      }
+      let arms = Self.candidates(in: experiment, records: records, study: study, models: models)
       let chosen = Self.modelsOfOneFold(arms)
       if chosen.isEmpty, records.contains(where: { $0.isIncluded && $0.trial.experiment.name == experiment.name }) {
         warnings.append(
@@ -62,6 +54,27 @@ package struct ModelExamples: Sendable {
         } catch {
           warnings.append("no images of the regions that \(record.trial.id) finds: \(error)")
         }
+      }
+    }
+  }
+
+  /// Returns the model of each arm whose heatmaps a report shows.
+  package static func shownModels(in experiment: Experiment, records: [TrialRecord], study: Study, models: URL)
+    -> [TrialRecord]
+  {
+    modelsOfOneFold(candidates(in: experiment, records: records, study: study, models: models))
+  }
+
+  /// Returns the models of each arm's winner that have examples. A directory may have been copied without them.
+  private static func candidates(in experiment: Experiment, records: [TrialRecord], study: Study, models: URL)
+    -> [[TrialRecord]]
+  {
+    let leaderboard = study.leaderboard(of: records, in: experiment)
+    return experiment.arms.map { arm in
+      let winners = leaderboard.winner(of: arm)?.members.map(\.trial.id)
+      return records.included(experiment: experiment.name, arm: arm.name).filter {
+        winners?.contains($0.trial.id) != false
+          && FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path)
       }
     }
   }
@@ -97,7 +110,7 @@ package struct ModelExamples: Sendable {
 }
 
 extension TrialRecord {
-  fileprivate func examplesFile(in models: URL) -> URL {
+  package func examplesFile(in models: URL) -> URL {
     models.appending(path: trial.id).appending(path: TrialExamples.fileName)
   }
 
@@ -123,7 +136,9 @@ extension TrialExamples {
     of result: TrialResult, format: ImageFormat, origin: (experiment: String, arm: String, trialID: String),
     className: (Int) -> String
   ) -> [ExampleMap] {
-    let heatmaps = examples.filter { ![.region, .swap].contains($0.role) && $0.image < result.trueClasses.count }
+    let heatmaps = examples.filter {
+      ![.occlusion, .region, .swap].contains($0.role) && $0.image < result.trueClasses.count
+    }
     return heatmaps.map { example in
       var map = ExampleMap(
         experiment: origin.experiment, arm: origin.arm, trialID: origin.trialID,
@@ -131,6 +146,7 @@ extension TrialExamples {
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       map.hasMask = example.hasMask
+      map.occlusionMap = examples.first { $0.role == .occlusion && $0.image == example.image }?.heatmap
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []
         let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }

@@ -15,6 +15,10 @@ package struct TrialExamples: Sendable, Equatable {
     /// One of the first test images of its class, which all models of a fold have in common.
     case common
 
+    /// One of the common images again, with its map by hierarchical occlusion. Only the models that a report shows
+    /// have these, which are added when the study has ended.
+    case occlusion
+
     /// The image with the largest, the median or the smallest fraction of its heatmap inside the mask.
     case best, median, worst
 
@@ -74,15 +78,16 @@ package struct TrialExamples: Sendable, Equatable {
   /// The maximum number of classes that get an example which all models have in common.
   private static let maxCommonCount = 8
 
-  /// The minimum number of examples that all models have in common. With few classes, each class has several.
-  private static let minCommonCount = 4
+  /// The minimum number of examples that all models have in common, which a report shows side by side. With few
+  /// classes, each class has several.
+  package static let minCommonCount = 4
 
   package static let maxErrorCount = 8
 
   /// The number of objects of the swap test that are shown, each in three backgrounds.
   package static let swappedObjectCount = 2
 
-  private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount + 3 * swappedObjectCount
+  private static let maxCount = maxCommonCount + 3 + maxErrorCount + 2 * minCommonCount + 3 * swappedObjectCount
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
@@ -108,6 +113,17 @@ package struct TrialExamples: Sendable, Equatable {
       return Example(
         role: .region, image: image, pixels: images.bytes(of: image), mask: mask, hasMask: images.hasMask[image],
         heatmap: map.probabilities)
+    }
+  }
+
+  /// Adds a map by occlusion for each of the common images that a report shows.
+  /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
+  package mutating func appendOcclusionMaps(_ heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+    let shown = examples.filter { $0.role == .common }.prefix(Self.minCommonCount)
+    examples += zip(shown, try heatmaps(shown.map(\.image))).map { example, heatmap in
+      Example(
+        role: .occlusion, image: example.image, pixels: example.pixels, mask: example.mask, hasMask: example.hasMask,
+        heatmap: heatmap ?? example.heatmap.map { _ in 0 })
     }
   }
 
