@@ -466,9 +466,11 @@ import Testing
         }
         try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
       }
+      let layouts = try DatasetSurvey(folder: set.url.path).proposals.compactMap(\.settings.source.layout)
       #expect(
-        try DatasetSurvey(folder: set.url.path).proposals.prefix(2).map { $0.settings.source.layout?.images[0].text }
-          == ["set 1/{id}.png", "set 2/{id}.png"])
+        layouts.map { $0.hasClassFolders ? "folders" : $0.images[0].text } == [
+          "set 1/{id}.png", "set 2/{id}.png", "folders",
+        ])
     }
   }
 

@@ -100,6 +100,19 @@ extension PreparedDataset {
     }
   }
 
+  /// The table's folder is beside the folders of its images, or beside their parent, which has an unlisted folder.
+  @Test(arguments: [false, true]) func `unlisted images are counted outside the table's folder`(hasParent: Bool) throws
+  {
+    let paths = Self.numbers.map { (hasParent ? "images/batch\($0 / 40)" : "batch\($0 % 2)") + "/\(7000 + $0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try FileManager.default.createDirectory(at: folder.url.appending(path: "t"), withIntermediateDirectories: true)
+      let rows = (0..<80).map { "\(folder.url.path)/\(paths[$0]),\($0 / 40)" }
+      try folder.write("image,label", rows, to: "t/t.csv")
+      let warnings = try folder.prepare("table: t/t.csv\nroot: t").seriousWarnings
+      #expect(warnings.contains("no row in the table: 40, such as `batch\(hasParent ? 2 : 0)/7080.png`"), "\(warnings)")
+    }
+  }
+
   @Test func `row that a joined table lacks has neither a site nor a box`() throws {
     try withTable("label") {
       "\($0 % 2)"

@@ -34,8 +34,7 @@ extension DatasetSettings {
       let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
       var all = try listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule)
       if countsUnlisted, layout.isTableOnly {
-        let unlisted = all.unlistedImages(in: layout.rootFolder.url.path)
-        all.notes.add(.omission, "Left out images that have no row in the table", files: unlisted)
+        all.countUnlistedImages(in: layout.rootFolder.url.path)
       }
       return try labeledFiles(all, of: listing)
     case .archive(let path, let names): return try labeledArrays(NumPyLister.entries(archive: path, names: names))
@@ -144,24 +143,35 @@ extension DatasetSettings {
 }
 
 extension DatasetManifest {
-  /// Returns the images that are neither listed nor masks, below the innermost folder that has all listed ones.
-  /// - Parameter root: the folder of the dataset, outside of which nothing is searched.
-  fileprivate func unlistedImages(in root: String) -> [String] {
+  /// Adds a note about the images that are neither listed nor masks, below the innermost folder that has all listed
+  /// ones. If that folder is above the dataset, it may be as large as `/`, so that only their own are searched.
+  /// - Parameter root: the folder of the dataset.
+  fileprivate mutating func countUnlistedImages(in root: String) {
     let masks = entries.flatMap { if case .pixels(let mask) = $0.mask { mask.files } else { [URL]() } }
     let images = entries.flatMap(\.pixels.files).map(\.path)
-    let listed = Set(images + masks.map(\.path))
-    let folders = Set(images.map(\.parentFolder.withTrailingSlash))
+    let folders = Set(images.map(\.parentFolder.withTrailingSlash)).sorted()
     var common = (folders.first ?? "").withoutTrailingSlash
     while !common.isEmpty, !folders.allSatisfy({ $0.hasPrefix(common.withTrailingSlash) }) {
       common = common.parentFolder
     }
-    guard folders.count == 1 || common.withTrailingSlash.hasPrefix(root.withTrailingSlash),
-      let tree = try? FileTree(below: URL(filePath: common), skipsUnreadable: true)
-    else { return [] }
-    let all = tree.inputFiles.filter(ImageFileName.isVisibleImage)
-    let unlisted = all.filter { !listed.contains("\(common)/\($0)") }
-    guard !unlisted.isEmpty else { return [] }
-    let foundMasks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: common))).paths
-    return unlisted.filter { !foundMasks.contains($0) }
+    let prefix = common.withTrailingSlash
+    let isAboveRoot = root.withoutTrailingSlash.parentFolder.withTrailingSlash.hasPrefix(prefix)
+    var all: [String] = []
+    do {
+      for folder in isAboveRoot ? folders : [prefix] {
+        let files = try FileTree(below: URL(filePath: folder), skipsUnreadable: true).inputFiles
+        all += files.filter(ImageFileName.isVisibleImage).map { folder.dropFirst(prefix.count) + $0 }
+      }
+    } catch {
+      notes.append(ManifestNote("Images that have no row in the table were not counted: \(error)", kind: .warning))
+      return
+    }
+    let listed = Set(images + masks.map(\.path))
+    all = all.uniqued()
+    let unlisted = all.filter { !listed.contains(prefix + $0) }
+    guard !unlisted.isEmpty else { return }
+    let foundMasks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: prefix))).paths
+    let files = unlisted.filter { !foundMasks.contains($0) }
+    notes.add(.omission, "Left out images that have no row in the table", files: files)
   }
 }
