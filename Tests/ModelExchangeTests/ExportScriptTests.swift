@@ -65,6 +65,28 @@ final class ExportScriptTests {
     #expect(names.contains("0.weight") && names.contains("8.bias") && !names.contains { $0.contains("module") })
   }
 
+  /// The model is in a folder with the layout of Hugging Face's cache, so that nothing is downloaded.
+  @Test(.enabled(if: Python.withModules("timm", "huggingface_hub") != nil, "requires timm"))
+  func `model of the Hub without a classifier gets one, with a note`() throws {
+    let export = try run(
+      "-c",
+      """
+      import os, pathlib, runpy, sys
+      os.environ.update(HF_HUB_CACHE="hub", HF_HUB_OFFLINE="1")
+      import timm
+      repository, revision = pathlib.Path("hub/models--lab--net"), 40 * "a"
+      model = timm.create_model("resnet10t", num_classes=0)
+      timm.models._hub.save_for_hf(model, repository / "snapshots" / revision, safe_serialization=True)
+      (repository / "refs").mkdir()
+      (repository / "refs/main").write_text(revision)
+      sys.argv = [sys.argv[1], "hf_hub:lab/net", "net.onnx", "--size", "32"]
+      runpy.run_path(sys.argv[0])
+      """, repositoryRoot.appending(path: "scripts/export-model").path)
+    try #require(export.status == 0 && export.errors.contains("has no classifier"), "\(export.errors)")
+    let network = try ImportedNetwork(onnx: data("net.onnx"), name: "net", inputShape: [32, 32, 3]).network
+    #expect(network.layers.last?.shape.sizes == [2])
+  }
+
   @Test(arguments: [
     (
       ["nowhere:model", "model.onnx"],

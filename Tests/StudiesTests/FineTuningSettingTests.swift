@@ -44,7 +44,7 @@ import Testing
 
   @Test func `pooling of a network without tokens is refused`() {
     let error = #expect(throws: (any Error).self) { try study("model: resnet18, global_pool: avg") }
-    #expect(error.map { "\($0)" }?.contains("none has a built-in transformer") == true)
+    #expect(error.map { "\($0)" }?.contains("none has a transformer") == true)
   }
 
   @Test(arguments: [

@@ -50,8 +50,8 @@ import TrialTestKit
     #expect(try load(file.path).experiments[0].arms[0].inputNormalization?.mean == [0.25])
   }
 
-  @Test func `configuration that switches the normalization off gives images from 0 to 1`() throws {
-    let json = #"{"do_normalize": false, "image_mean": [0.5], "image_std": [0.5]}"#
+  @Test(arguments: [#"{"do_normalize": false, "image_mean": [0.5], "image_std": [0.5]}"#, #"{"do_normalize": false}"#])
+  func `configuration that switches the normalization off gives images from 0 to 1`(json: String) throws {
     try Data(json.utf8).write(to: directory.appending(path: "preprocessor_config.json"))
     let normalization = try load(file.path).experiments[0].arms[0].inputNormalization
     #expect(normalization?.mean == [0] && normalization?.standardDeviation == [1])
@@ -181,7 +181,8 @@ import TrialTestKit
     #expect(failure("trained.safetensors")?.hasPrefix(start + "invalid safetensors file") == true)
     try FileManager.default.removeItem(at: file)
     try FileManager.default.createDirectory(at: file, withIntermediateDirectories: true)
-    #expect(failure("trained.safetensors") == "the folder DIRECTORY/trained.safetensors has no file model.safetensors")
+    let problem = "the folder DIRECTORY/trained.safetensors has no file model.safetensors"
+    #expect(failure("trained.safetensors") == "\(problem); \(HubWeights.conversionAdvice)")
   }
 
   @Test func `convolutions are pretrained and the head is random`() throws {

@@ -5,8 +5,11 @@ import Foundation
 package struct DownloadError: Error, CustomStringConvertible, Equatable {
   package let description: String
 
-  /// Whether the server has answered with the HTTP status 401 or 403.
-  package var isRefusal = false
+  /// The HTTP status of the server's answer; 0 if there was none.
+  package var status = 0
+
+  /// Whether the server asks for a login, or denies access.
+  package var isRefusal: Bool { [401, 403].contains(status) }
 }
 
 /// Downloads a file with libcurl, which follows redirects and uses the proxy that the environment names.
@@ -57,7 +60,7 @@ package final class FileDownload {
     guard code != CURLE_OK else { return }
     unlink(target.path)
     let status = heatsweep_curl_get_number(handle, CURLINFO_RESPONSE_CODE)
-    throw DownloadError(description: reason(for: code, of: handle), isRefusal: [401, 403].contains(status))
+    throw DownloadError(description: reason(for: code, of: handle), status: Int(status))
   }
 
   /// Describes a failure, with the settings of the environment that may have caused it.

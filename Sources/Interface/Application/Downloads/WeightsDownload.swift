@@ -9,19 +9,16 @@ import Terminal
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
 /// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
 package enum WeightsDownload {
-  private static let loginAdvice =
-    "check the name. If the model is gated, accept its terms on its page, and set HF_TOKEN or run `hf auth login`"
-
   /// Downloads the models and weights that a study file names, except for local files and earlier downloads.
   static func fetchMissing(for file: StudyFile) throws {
     let arms = file.unresolved.experiments.flatMap(\.alternatives)
     let transformers = arms.compactMap { if case .unreadTransformer(let name) = $0.model { name } else { nil } }
-    try fetchMissing(models: transformers, relativeTo: file.directory)
+    try fetchMissingModels(transformers, relativeTo: file.directory)
     try fetchMissing(arms.compactMap { $0.weights?.path }.filter { !exists($0, relativeTo: file.directory) })
   }
 
   /// Downloads some `PretrainedModel`s, except for folders and earlier downloads. Other names are ignored.
-  static func fetchMissing(models names: [String], relativeTo directory: URL) throws {
+  static func fetchMissingModels(_ names: [String], relativeTo directory: URL) throws {
     for name in names.uniqued() where !exists(name, relativeTo: directory) {
       try fetchMissing([name], asTransformer: PretrainedModel(name)?.builtInArchitecture == nil)
     }
@@ -42,11 +39,12 @@ package enum WeightsDownload {
       } catch let error as NetworkError {
         throw HeatsweepError("\(error)")
       } catch {
+        let setting = asTransformer ? "model: compact" : "weights: none"
         throw HeatsweepError(
           """
           \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the folder \
           whose path it prints, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
-          random weights, add '--model compact' for a folder of images, or set `weights: none` in the study
+          random weights, add '--model compact' for a folder of images, or set `\(setting)` in the study
           """)
       }
     }
@@ -61,8 +59,8 @@ package enum WeightsDownload {
       } else {
         try download(weights)
       }
-    } catch let error as WeightsError {
-      throw HeatsweepError(error.description)
+    } catch let error where error is WeightsError || error is HubWeights.MissingFile {
+      throw HeatsweepError("\(error)")
     }
   }
 
@@ -70,26 +68,45 @@ package enum WeightsDownload {
   private static func importWeights(_ weights: HubWeights, from folder: URL) throws {
     let source = HubCache(directory: folder).snapshot(of: weights) ?? folder
     let weightsFile = source.appending(path: HubWeights.weightsFileName)
-    try weights.fetch { file, target in try copyContents(of: weightsFile.sibling(named: file), to: target) }
+    try weights.fetch { name, target in
+      let file = try weightsFile.sibling(named: name)
+      guard FileManager.default.fileExists(atPath: file.path) else {
+        throw HubWeights.MissingFile("\(file.path): no such file")
+      }
+      try copyContents(of: file, to: target)
+    }
+  }
+
+  /// Downloads a file of the Hub. An error says what to do about it.
+  private static func download(_ address: String, to target: URL, token: String?) throws {
+    do throws(DownloadError) {
+      try downloadShowingProgress(address, to: target, token: token)
+    } catch {
+      let problem = "cannot download \(address) (\(error)); "
+      let advice =
+        if error.isRefusal {
+          "check the name. If the model is gated, accept its terms on its page, and set HF_TOKEN or run `hf auth login`"
+        } else if error.status == 404, target.lastPathComponent == HubWeights.weightsFileName {
+          HubWeights.conversionAdvice
+        } else {
+          "check the name and the connection"
+        }
+      throw error.status == 404 ? HubWeights.MissingFile(problem + advice) : HeatsweepError(problem + advice)
+    }
   }
 
   /// Copies the files that Hugging Face's cache on this machine has, and downloads the others.
   private static func download(_ weights: HubWeights, asTransformer: Bool = false) throws {
-    let environment = ProcessInfo.processInfo.environment
-    let isOffline = environment.isOn("HF_HUB_OFFLINE")
-    let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
-    let cache = HubCache(environment: environment)
-    let cachedFolder = cache.snapshot(of: weights)
+    let hub = HubEnvironment(ProcessInfo.processInfo.environment)
+    let cachedFolder = hub.cache.snapshot(of: weights)
     try weights.fetch(asTransformer: asTransformer) { file, target in
       if let cached = cachedFolder?.appending(path: file), FileManager.default.fileExists(atPath: cached.path) {
         try copyContents(of: cached, to: target)
-      } else if isOffline {
-        throw HeatsweepError(
-          "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
+      } else if hub.isOffline {
+        throw HubWeights.MissingFile(
+          "\(hub.cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
       } else {
-        try downloadShowingProgress(
-          "\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target,
-          token: HubCache.token(environment: environment), adviceIfRefused: loginAdvice)
+        try download("\(hub.endpoint)/\(weights.repository)/resolve/main/\(file)", to: target, token: hub.token)
       }
     }
   }
@@ -102,17 +119,10 @@ package enum WeightsDownload {
 
 /// Downloads a file, and shows the progress on standard error.
 /// - Parameter token: see `FileDownload.token`.
-func downloadShowingProgress(_ address: String, to target: URL, token: String? = nil, adviceIfRefused: String? = nil)
-  throws
-{
+func downloadShowingProgress(_ address: String, to target: URL, token: String? = nil) throws(DownloadError) {
   let progress = ProgressLine()
   defer { progress.update(nil) }
   let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
   download.token = token
-  do throws(DownloadError) {
-    try download.write(to: target)
-  } catch {
-    let advice = (error.isRefusal ? adviceIfRefused : nil) ?? "check the name and the connection"
-    throw HeatsweepError("cannot download \(address) (\(error)); \(advice)")
-  }
+  try download.write(to: target)
 }

@@ -69,7 +69,7 @@ struct FolderStudy {
   }
 
   private func writeDraft(name: String, to path: String, datasets: DatasetStore) throws {
-    try WeightsDownload.fetchMissing(models: [options.model].compactMap(\.self), relativeTo: directory)
+    try WeightsDownload.fetchMissingModels([options.model].compactMap(\.self), relativeTo: directory)
     let draft = try ProgressLine.showing("Looking for images") {
       try StudyDraft(folder: folder, name: name, directory: directory, options: options, pseudoMasks: pseudoMasks)
     }
@@ -78,8 +78,8 @@ struct FolderStudy {
     var check = StudyDraft.ConfounderCheckResult.nothingFound
     if draft.needsConfounderCheck {
       // This fails fast when offline, before the preprocessing takes minutes.
-      try WeightsDownload.fetchMissing(
-        models: [draft.architecture.pretrainedWeights].compactMap(\.self), relativeTo: directory)
+      try WeightsDownload.fetchMissingModels(
+        [draft.architecture.pretrainedWeights].compactMap(\.self), relativeTo: directory)
       do {
         check = try ConfounderCheck.run(for: draft, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
       } catch {

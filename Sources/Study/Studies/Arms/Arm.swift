@@ -45,7 +45,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// range from -1 to 1.
   package var inputNormalization: InputNormalization?
 
-  /// What the head reads, if the model is a built-in transformer.
+  /// What the head reads, if the model is a transformer other than an ONNX file.
   package var globalPool = GlobalPool.tokenAndAverage
 
   package var trainableLayers: TrainableLayers

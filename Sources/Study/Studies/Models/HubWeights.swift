@@ -42,11 +42,26 @@ package struct HubWeights: Sendable {
 
   package static let weightsFileName = "model.safetensors"
 
+  /// What to do with a model that lacks that file.
+  package static let conversionAdvice = """
+    convert weights in another format with heatsweep-pth-to-safetensors, or export the model with heatsweep-export-model
+    """
+
+  /// The error for a file that a repository, or a copy of it, does not have. Unlike other errors, it is no reason to
+  /// stop if the file is optional.
+  package struct MissingFile: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) {
+      self.description = description
+    }
+  }
+
   /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
   /// - Parameters:
   ///   - asTransformer: whether the configuration has to describe the network. That is checked before the weights
   ///     are downloaded.
-  ///   - download: downloads the named file of the repository to `target`.
+  ///   - download: downloads the named file of the repository to `target`, or throws `MissingFile`.
   package func fetch(asTransformer: Bool = false, download: (_ file: String, _ target: URL) throws -> Void) throws {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
@@ -58,7 +73,9 @@ package struct HubWeights: Sendable {
     let weights = staging.appending(path: Self.weightsFileName)
     // The `transformers` library declares the preprocessing in an optional file. Without it, studies get a warning.
     let optional = WeightsConfiguration.transformersFileName
-    if WeightsConfiguration(beside: weights) == nil { try? download(optional, staging.appending(path: optional)) }
+    do {
+      if WeightsConfiguration(beside: weights) == nil { try download(optional, staging.appending(path: optional)) }
+    } catch is MissingFile {}
     try download(Self.weightsFileName, weights)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Parsing the header rejects an invalid file.

@@ -15,8 +15,8 @@ struct WeightsConfiguration {
   }
 
   private struct TransformersFile: Decodable {
-    let imageMean: Numbers
-    let imageStd: Numbers
+    let imageMean: Numbers?
+    let imageStd: Numbers?
     let doNormalize: Bool?
     let doRescale: Bool?
     let rescaleFactor: Double?
@@ -57,7 +57,10 @@ struct WeightsConfiguration {
     } else if let file = decode(TransformersFile.self, from: Self.transformersFileName) {
       architecture = nil
       // Files often list a mean and a standard deviation although they switch the normalization off.
-      let (mean, deviation) = file.doNormalize == false ? ([0], [1]) : (file.imageMean.values, file.imageStd.values)
+      let isNormalized = file.doNormalize != false
+      guard let mean = isNormalized ? file.imageMean?.values : [0],
+        let deviation = isNormalized ? file.imageStd?.values : [1]
+      else { return nil }
       normalization = InputNormalization(
         mean: mean.map { $0 / file.white }, standardDeviation: deviation.map { $0 / file.white })
     } else {

@@ -63,7 +63,7 @@ extension DocumentField {
       guard kind == .directory else { return url }
       let file = url.appending(path: HubWeights.weightsFileName)
       guard FileManager.default.fileExists(atPath: file.path) else {
-        throw error("the folder \(url.path) has no file \(HubWeights.weightsFileName)")
+        throw error("the folder \(url.path) has no file \(HubWeights.weightsFileName); \(HubWeights.conversionAdvice)")
       }
       return file
     }

@@ -24,7 +24,7 @@ struct FieldUsage {
       throw field.error("applies to no arm, since none is pruned; remove it, or set `pruner: asha`")
     }
     guard name != ArmSetting.globalPool.name else {
-      throw field.error("applies to no arm, since none has a built-in transformer such as `dinov2_small`; remove it")
+      throw field.error("applies to no arm, since none has a transformer such as `facebook/dinov2-small`; remove it")
     }
     throw field.error(
       """
