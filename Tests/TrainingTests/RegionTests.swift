@@ -247,6 +247,6 @@ import TrialTestKit
     #expect(frozen.experiments[0].arms.map(\.recommendation) == [[], [.regionEnsemble]])
     let fineTuned = try study("model: timm/resnet18.a1_in1k\n").experiments[0].arms[1]
     #expect(fineTuned.mitigations.map(\.type) == [.secondPass, .camVariance] && fineTuned.isAlwaysRecommended)
-    #expect(fineTuned.mitigations[1].weight == 16)
+    #expect(fineTuned.mitigations[1].weight == 16 && fineTuned.mitigationWeight == 16)
   }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import Networks
+import StudyRuns
 import TestKit
 import Testing
 
@@ -17,6 +18,8 @@ extension EndToEndTests {
               _, owner, model, _, _, name = self.path.split("/")
               if is_hub and owner == "gated" and token != "Bearer hf_secret":
                   return self.send_error(401)
+              if (owner, name) in [("busy", "preprocessor_config.json"), ("pickled", "model.safetensors")]:
+                  return self.send_error(503 if owner == "busy" else 404)
               if is_hub and name == "model.safetensors":
                   self.send_response(302)
                   self.send_header("Location", f"http://localhost:{storage.server_port}{self.path}")
@@ -78,8 +81,24 @@ extension EndToEndTests {
       try sandbox.succeed("export", "output", "--arm", "probe", "--output", "probe.safetensors")
       let file = try Safetensors(contentsOf: sandbox.root.appending(path: "probe.safetensors"))
       #expect(file.metadata["global_pool"] == "token")
+      try GeneratedScans().write(40..<48, to: sandbox.root.appending(path: "new"))
+      try sandbox.succeed("export", "output", "--arm", "probe", "--output", "probe.onnx")
+      try sandbox.succeed("test", "probe.onnx", "new/images.csv", "--swap-test", "never")
+      let audit = sandbox.text("heatsweep-audit-probe-images/report.html")
+      #expect(audit.components(separatedBy: ">occlusion<").count - 1 >= 4)
       try writeStudy(model: "./missing")
       try expectSingleLineError(try sandbox.start(["check", "scans.yaml"]), ["model: no folder at"])
+    }
+
+    @Test func `errors of a single arm are shown with occlusion, which is computed once`() throws {
+      try FileManager.default.copyItem(
+        at: Self.models.appending(path: "tiny-vit"), to: sandbox.root.appending(path: "vit"))
+      try GeneratedScans(contrast: 0).write(0..<40, to: sandbox.root.appending(path: "noise"))
+      try sandbox.runStudy(
+        data: "table: noise/images.csv, size: [32, 32], split: {folds: 3}", arms: "{name: probe}",
+        settings: "model: ./vit\ntrainable_layers: head\ntrials_per_arm: 1")
+      #expect(sandbox.text("output/report.html").components(separatedBy: ">occlusion").count - 1 == 4 + 8)
+      #expect(try StudyDirectory(sandbox.output).pendingOcclusions().isEmpty)
     }
 
     @Test(.enabled(if: Python.withModules("ssl") != nil, "needs Python"))
@@ -101,6 +120,9 @@ extension EndToEndTests {
       try #require(try study.waitForExit() == 0, "\(study.errors)")
       #expect(sandbox.text("output/report.html").contains("means 0.1, 0.2, 0.3 and the standard deviations 0.5"))
       #expect(try run("fetch", "open/tiny-vit").waitForExit() == 0)
+      // A model that is stored without its normalization would later be trained with a wrong one.
+      try expectSingleLineError(try run("fetch", "busy/tiny-vit"), ["cannot download", "preprocessor_config.json"])
+      try expectSingleLineError(try run("fetch", "pickled/tiny-vit"), ["heatsweep-pth-to-safetensors"])
       try writeStudy(model: "open/swin")
       try expectSingleLineError(try run("check", "scans.yaml"), ["open/swin", "heatsweep-export-model"])
 

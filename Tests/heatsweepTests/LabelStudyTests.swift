@@ -25,6 +25,14 @@ extension EndToEndTests {
       try PNGWriter.encode(pixels, width: side, height: side, as: .gray).write(to: file)
     }
 
+    /// Writes random weights, which stand for pretrained ones, and returns the fields of a study that uses them.
+    private func writeSmallNetwork() throws -> String {
+      let layers = ["conv 3x3x8", "pool", "conv 3x3x16", "pool", "global average", "dense 2"]
+      try Network.sequential("layers", inputShape: [64, 64, 1], layers: layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "linear.safetensors"))
+      return "model: {layers: \(layers)}\nweights: linear.safetensors"
+    }
+
     /// A `spot` is visible. The boxes of `ghost` contain nothing, and `vague` has none.
     private func writeFindings(count: Int, to folder: String) throws {
       var random = RandomGenerator(seed: UInt64(count))
@@ -44,15 +52,12 @@ extension EndToEndTests {
     @Test func `all labels are trained, tested, exported and predicted at once`() throws {
       try writeFindings(count: 120, to: "scans")
       try writeFindings(count: 30, to: "new")
-      let layers = ["conv 3x3x8", "pool", "conv 3x3x16", "pool", "global average", "dense 2"]
-      try Network.sequential("layers", inputShape: [64, 64, 1], layers: layers).initialParameters(seed: 3)
-        .safetensors().write(to: sandbox.root.appending(path: "linear.safetensors"))
       // By default, the exchange would also change the brightness, which is all that shows a spot.
       let mitigations = ["variance", "region_ensemble", "{type: background_exchange, fill: exchange}"]
       let arms = mitigations.enumerated().map { "{name: arm\($0), mitigation: \($1)}" }
       try sandbox.runStudy(
         data: "\(Self.data), labels: all", arms: "{name: baseline}, " + arms.joined(separator: ", "),
-        settings: Self.probe.replacing("start.", with: "linear.") + "\nmodel: {layers: \(layers)}")
+        settings: "\(try writeSmallNetwork())\ntrainable_layers: head\ntrials_per_arm: 1")
       let report = try StudyDirectory(sandbox.output).report()
       let summary = try sandbox.summary()
       let names = ["ghost", "spot", "vague"]
@@ -102,6 +107,45 @@ extension EndToEndTests {
       let table = try sandbox.summary().firstScreen.table
       #expect(table.caption.contains("“sorted”"))
       #expect(table.rows[1...3].map { Int($0[1]) } == names.map { name in rows.count { $1 == name } })
+    }
+
+    /// Each label is a square, anywhere in its own band of rows. Half of the squares have a box.
+    @Test func `recommended fine-tuning learns several labels from some boxes, with augmentation`() throws {
+      var random = RandomGenerator(seed: 1)
+      var lines = ["image,split,label,box"]
+      for number in 0..<200 {
+        var pixels = (0..<4096).map { _ in UInt8(100 + random.uniform(below: 56)) }
+        var cells: [String] = []
+        for (bit, label, top, offset) in [(1, "bright", 16, 100), (2, "dark", 40, -100)] where number & bit != 0 {
+          let left = 16 + random.uniform(below: 28)
+          for pixel in pixels.indices where (top..<top + 16) ~= pixel / 64 && (left..<left + 16) ~= pixel % 64 {
+            pixels[pixel] = UInt8(Int(pixels[pixel]) + offset)
+          }
+          cells.append("\(label),\(number & 4 == 0 ? "" : "\(left) \(top) \(left + 16) \(top + 16)")")
+        }
+        try write(pixels, to: "scans/\(number).png")
+        let split = number < 120 ? "training" : number < 140 ? "validation" : "test"
+        lines += (cells.isEmpty ? [","] : cells).map { "\(number).png,\(split),\($0)" }
+      }
+      try sandbox.write(lines.joined(separator: "\n"), to: "scans/labels.csv")
+      try sandbox.runStudy(
+        data: "table: scans/labels.csv, labels: all", arms: "{name: recommended, mitigation: recommended}",
+        settings: """
+          \(try writeSmallNetwork())
+          trainable_layers: conv2
+          learning_rate: 1e-2
+          epochs: 6
+          augmentation: {flip: horizontal, shift: 0.05}
+          trials_per_arm: 1
+          """)
+      #expect(sandbox.text("output/report.html").contains("The recommended mitigation was second pass with"))
+      let aurocs = try sandbox.summary().labels.filter { $0.label != nil }.map(\.auroc.value)
+      #expect(aurocs.count == 2 && aurocs.allSatisfy { $0 > 0.8 }, "\(aurocs)")
+
+      let methods = ["--method", "hirescam", "--method", "hierarchical_occlusion"]
+      try sandbox.succeed(["predict", "output", "scans/3.png", "--output", "p.csv", "--heatmaps", "maps"] + methods)
+      let row = try sandbox.rows("p.csv")[0]
+      #expect(row["heatmap_dark"] != nil && row["hierarchical_occlusion_dark"]?.hasSuffix("occlusion.png") == true)
     }
 
     @Test func `frame is the group of the label that it reveals, and no label is tested on patients of another`() throws

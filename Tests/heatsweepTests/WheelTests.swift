@@ -281,7 +281,7 @@ extension EndToEndTests {
         table, expected = study.predict("photos/day", arm="b"), pandas.read_csv("command.csv")
         difference = (table.probability_day - expected.probability_day).abs().max()
         print(list(table.file) == list(expected.file), difference < 1e-9)
-        table = study.best.predict(["photos/day/1.png", "photos/night/0.png"], heatmaps=True, method="input_gradient")
+        table = study.best.predict(["photos/day/1.png", "photos/night/0.png"], method="input_gradient")
         print([heatmap.shape for heatmap in table.input_gradient], str(study).splitlines()[0])
         try:
             study.predict("missing.png")

@@ -7,38 +7,42 @@ import Report
 import Studies
 import TrialResults
 
-/// The maps by occlusion at the top of a report. They take 24 passes per image, and so are computed only for the
-/// models that the report shows, which are known when all trials have ended.
+/// The maps by occlusion in a report. They take 25 passes per image, and so are computed only for the models and
+/// images that the report shows, which are known when all trials have ended.
 extension StudyDirectory {
-  /// Returns the shown models that lack these maps; none if trials are pending, or if HiResCAM suffices for all.
-  package func modelsLackingOcclusionMaps() throws -> [(record: TrialRecord, model: TrainedModel)] {
+  /// The test images for which a trial's model has no map by occlusion yet.
+  package typealias PendingOcclusion = (record: TrialRecord, model: TrainedModel, images: [Int])
+
+  /// Returns the maps that the report lacks; none if trials are pending, or if HiResCAM suffices for all shown models.
+  package func pendingOcclusions() throws -> [PendingOcclusion] {
     guard !records.contains(where: { $0.state == .pending }) else { return [] }
     let name = study.experiments.count > 1 ? report().mainExperimentName : study.experiments[0].name
-    let shown = study.experiments.filter { $0.name == name }.flatMap {
-      ModelExamples.shownModels(in: $0, records: records, study: study, models: OutputEntry.models.url(in: url))
+    let examples = ModelExamples(
+      records: records.filter { $0.trial.experiment.name == name }, study: study,
+      models: OutputEntry.models.url(in: url))
+    let maps = Dictionary(grouping: examples.mapsForOcclusion(in: name), by: \.trialID)
+    guard maps.values.joined().contains(where: { $0.occlusionMap == nil }) else { return [] }
+    let shown: [PendingOcclusion] = try records.compactMap { record in
+      try maps[record.trial.id].map {
+        (record, try model(of: record), $0.filter { $0.occlusionMap == nil }.map(\.image))
+      }
     }
-    let lacking = try shown.filter { try !examples(of: $0).examples.contains { $0.role == .occlusion } }
-    guard !lacking.isEmpty else { return [] }
-    let models = try shown.map { (record: $0, model: try model(of: $0)) }
-    guard models.map(\.model).hasGlobalReceptiveField else { return [] }
-    return models.filter { pair in lacking.contains { $0.trial.id == pair.record.trial.id } }
+    return shown.map(\.model).hasGlobalReceptiveField ? shown.filter { !$0.images.isEmpty } : []
   }
 
-  /// Computes the maps of a trial's model, and adds them to its examples.
-  package func addOcclusionMaps(of model: TrainedModel, to record: TrialRecord, datasets: DatasetStore) throws {
+  /// Computes the maps, and adds them to the trial's examples.
+  package func addOcclusionMaps(_ pending: PendingOcclusion, datasets: DatasetStore) throws {
+    let (record, model, images) = pending
     guard let predictions = record.result?.predictions else { return }
+    let file = record.examplesFile(in: OutputEntry.models.url(in: url))
     let test = try ImageSets(ImageSets.Source(of: record.trial), from: datasets).test
-    var examples = try examples(of: record)
-    try examples.appendOcclusionMaps { indices in
+    var examples = try TrialExamples(contentsOf: file, of: record.trial)
+    try examples.appendOcclusionMaps(of: images) { indices in
       guard indices.allSatisfy({ $0 < min(test.count, predictions.count) }) else { return [] }
       let request = HeatmapRequest(.hierarchicalOcclusion, classes: indices.map { predictions[$0] })
       let pipeline = Pipeline(preprocessing: record.trial.experiment.source.preprocessing, models: [model])
       return try pipeline.heatmaps([request], for: ImageBatch(test, indices))[0].map { $0?.pixels }
     }
-    try examples.write(to: record.examplesFile(in: OutputEntry.models.url(in: url)), format: test.format)
-  }
-
-  private func examples(of record: TrialRecord) throws -> TrialExamples {
-    try TrialExamples(contentsOf: record.examplesFile(in: OutputEntry.models.url(in: url)), of: record.trial)
+    try examples.write(to: file, format: test.format)
   }
 }

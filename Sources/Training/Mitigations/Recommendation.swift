@@ -14,7 +14,7 @@ extension MitigationSettings {
     // The crop removes a small mark, and the loss removes the background that is left within the crop. The default
     // weight of `cam_variance` suits linear probes.
     var loss = Self(.camVariance)
-    loss.weight = MitigationKind.variance.defaultWeight
+    loss.weight = 16
     return [Self(.secondPass), loss]
   }
 }

@@ -27,28 +27,24 @@ extension [TrainedModel] {
     var means = [[UpsampledMap?]](meanOf: byModel)[...]
     return try requests.map { request in
       guard let method = request.method.method as? any ModelAgnosticMethod else { return means.removeFirst() }
+      let images = try batch.images()
       let upsampling = BilinearUpsampling(method.mapGeometry(in: self[0].firstNetwork.network))
       return try request.classes.enumerated().map { index, classIndex in
         willExplain(index)
-        return UpsampledMap(try map(by: method, ofImage: index, in: batch, class: classIndex), upsampling: upsampling)
+        return UpsampledMap(try map(by: method, of: images[index], class: classIndex), upsampling: upsampling)
       }
     }
   }
 
-  private func map(by method: any ModelAgnosticMethod, ofImage index: Int, in batch: ImageBatch, class classIndex: Int)
-    throws -> [Float]
+  /// - Parameter image: a dataset of one image.
+  private func map(by method: any ModelAgnosticMethod, of image: ImageDataset, class classIndex: Int) throws -> [Float]
   {
-    func scores(in batch: ImageBatch) throws -> [Float] {
-      Decision.means(of: try map { try $0.decisions(for: batch) }).map { Float(logOdds(logits: $0.logits)[classIndex]) }
-    }
-
-    let image = try batch.images()[index]
     let format = image.format
-    return try method.map(
-      of: image.pixels(of: 0, channels: format.channels), shape: [format.height, format.width, format.channels],
-      score: scores(in: batch)[index]
-    ) { edited in
-      try scores(in: ImageBatch(edited.map { image.replacingImage(pixels: $0, mask: image.mask(of: 0)) }))
+    let shape: Shape = [format.height, format.width, format.channels]
+    return try method.map(of: image.pixels(of: 0, channels: format.channels), shape: shape) { edited in
+      let batch = ImageBatch(edited.map { image.replacingImage(pixels: $0, mask: image.mask(of: 0)) })
+      let decisions = Decision.means(of: try map { try $0.decisions(for: batch) })
+      return decisions.map { Float(logOdds(logits: $0.logits)[classIndex]) }
     }
   }
 }

@@ -24,16 +24,27 @@ import Testing
     }
 
     var passCount = 0
-    let map = HierarchicalOcclusion().map(of: pixels, shape: [height, width, channels], score: score(pixels)) {
+    let map = HierarchicalOcclusion().map(of: pixels, shape: [height, width, channels]) {
       passCount += $0.count
       return $0.map(score)
     }
-    #expect(map.firstIndex(of: try #require(map.max())) == 16 * row + column && passCount == 24)
+    #expect(map.firstIndex(of: try #require(map.max())) == 16 * row + column && passCount == 25)
+  }
+
+  /// The model measures the brightness of an object that fills 2 x 2 windows of the first grid.
+  @Test(arguments: [0, 8, 16]) func `uniform object is found although it fills whole windows`(start: Int) throws {
+    let object = (start..<start + 16).flatMap { row in (8..<24).map { 32 * row + $0 } }
+    let pixels: [Float] = (0..<32 * 32).map { object.contains($0) ? 1 : -1 }
+    let map = HierarchicalOcclusion().map(of: pixels, shape: [32, 32, 1]) { images in
+      images.map { image in object.reduce(0) { $0 + image[$1] } }
+    }
+    let evidence = map.indices.filter { map[$0] > 0 }
+    #expect(evidence.count >= 32 && evidence.allSatisfy { object.contains(64 * ($0 / 16) + 2 * ($0 % 16)) })
   }
 
   @Test func `image with fewer pixels than the map has cells gets a map`() {
     let pixels: [Float] = (0..<35).map { Float($0) / 35 }
-    let map = HierarchicalOcclusion().map(of: pixels, shape: [5, 7, 1], score: 1) { $0.map { $0[34] } }
+    let map = HierarchicalOcclusion().map(of: pixels, shape: [5, 7, 1]) { $0.map { $0[34] } }
     #expect(map.count == 256 && map.allSatisfy(\.isFinite))
   }
 }

@@ -15,9 +15,11 @@ def predict(model, images, heatmaps, selection, options):
     paths = [images] if isinstance(images, (str, os.PathLike)) else list(images)
     if not paths or not all(isinstance(path, (str, os.PathLike)) for path in paths):
         raise TypeError("images: expected the path of an image, a folder or a table, or a list of such paths")
+    if "output" in options or not isinstance(heatmaps, bool):
+        raise TypeError("predict returns the table and the heatmaps, and writes no files; to get heatmaps, pass heatmaps=True")
     with tempfile.TemporaryDirectory() as folder:
         table = pathlib.Path(folder, "predictions.json")
-        options = {**options, "output": table, "heatmaps": folder if heatmaps else None}
+        options = {**options, "output": table, "heatmaps": folder if heatmaps or "method" in options else None}
         _run([program(), "predict", *selection, *option_arguments(options), "--", *map(os.fspath, [model, *paths])])
         return pandas().DataFrame([_flattened(row) for row in json.loads(table.read_text(encoding="utf-8"))])
 

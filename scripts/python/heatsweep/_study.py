@@ -54,12 +54,11 @@ class Study:
     def best(self):
         """The chosen model of the experiment that the verdict is about.
 
-        `None` if there is no model yet. Raises `ValueError` if there are several labels, each of which has its own.
+        `None` if there is no model yet. Raises `ValueError` for a dataset with `labels`, each of which has its own.
         """
         chosen = list(self.best_by_experiment.values())
-        labels = [best.label for best in chosen if best.label is not None]
-        if chosen and chosen[0].label is not None and len(labels) > 1:
-            raise ValueError(f"each label has its own model; choose one, as in best_by_label[{labels[0]!r}]")
+        if chosen and chosen[0].label is not None:
+            raise ValueError(f"each label has its own model; choose one, as in best_by_label[{chosen[0].label!r}]")
         return chosen[0] if chosen else None
 
     @property

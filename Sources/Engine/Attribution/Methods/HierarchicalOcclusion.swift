@@ -1,35 +1,7 @@
-import Autodiff
 import Kernels
 import Networks
 
-/// An attribution method that needs only the outputs of a model for edited images. It therefore explains the whole
-/// model, including any crop and all members of an ensemble, and not each of its networks.
-package protocol ModelAgnosticMethod: AttributionMethod {
-  /// Returns the map of one image, with the cells of `mapGeometry(in:)` row by row.
-  /// - Parameters:
-  ///   - pixels: the image, from -1 to 1.
-  ///   - shape: height x width x channels.
-  ///   - score: the model's output for the class in this image.
-  ///   - scores: returns that output for each of some edited images.
-  func map(of pixels: [Float], shape: Shape, score: Float, scores: ([[Float]]) throws -> [Float]) rethrows -> [Float]
-}
-
-extension ModelAgnosticMethod {
-  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
-    let shape = Shape(Array(images.shape.sizes.dropFirst()))
-    let logits = explainer.classLogits(images, classes: classes)
-    let values = classes.indices.flatMap { index in
-      map(of: images.sliced(index..<index + 1, axis: 0).array, shape: shape, score: logits[index]) { edited in
-        let batch = Tensor(Shape([edited.count] + shape.sizes), Array(edited.joined()))
-        return explainer.classLogits(batch, classes: edited.map { _ in classes[index] })
-      }
-    }
-    let geometry = mapGeometry(in: explainer.network)
-    return Tensor([classes.count, geometry.rows.cellCount, geometry.columns.cellCount], values)
-  }
-}
-
-/// Occlusion on a coarse grid, which is refined where the prediction changes most. It takes 24 passes per image.
+/// Occlusion on a coarse grid, which is refined where the prediction changes most. It takes 25 passes per image.
 package struct HierarchicalOcclusion: ModelAgnosticMethod {
   package static let name = "hierarchical_occlusion"
   package static let title = "hierarchical occlusion"
@@ -37,7 +9,7 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
   package static let definition = """
     the decrease of the class’s log-odds if a window is hidden, summed over the windows that contain the pixel: those \
     of a 4 x 4 grid and, twice, the quarters of the undivided window with the largest decrease; a window gets the \
-    median color of its cell of that grid
+    median color of the 3 x 3 cells of that grid around it
     """
 
   package static let reference = """
@@ -59,15 +31,16 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
   /// The number of windows that are divided. These settings were chosen by the pointing game in `evidence.md`.
   private static let divisionCount = 2
 
-  /// A square of cells.
+  /// A square of cells, which may extend beyond the image.
   private struct Square {
     let row: Int
     let column: Int
     let side: Int
 
-    /// The square of the first grid that contains this one.
-    var surroundings: Square {
-      Square(row: row - row % firstSide, column: column - column % firstSide, side: firstSide)
+    /// The square of the first grid that contains this one, together with its eight neighbors.
+    var neighborhood: Square {
+      Square(
+        row: row - row % firstSide - firstSide, column: column - column % firstSide - firstSide, side: 3 * firstSide)
     }
 
     /// Returns the smaller squares that cover this one.
@@ -79,7 +52,7 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
     /// Returns the indices of the square's pixels in an image, or of its cells in the map.
     func indices(height: Int, width: Int) -> [Int] {
       func range(from cell: Int, of length: Int) -> Range<Int> {
-        cell * length / cellCount..<(cell + side) * length / cellCount
+        max(cell, 0) * length / cellCount..<min(cell + side, cellCount) * length / cellCount
       }
 
       return range(from: row, of: height).flatMap { row in range(from: column, of: width).map { row * width + $0 } }
@@ -92,9 +65,8 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
     network.imageGeometry.resized(rows: Self.cellCount, columns: Self.cellCount)
   }
 
-  package func map(of pixels: [Float], shape: Shape, score: Float, scores: ([[Float]]) throws -> [Float]) rethrows
-    -> [Float]
-  {
+  package func map(of pixels: [Float], shape: Shape, scores: ([[Float]]) throws -> [Float]) rethrows -> [Float] {
+    let score = try scores([pixels])[0]
     var map = [Float](repeating: 0, count: Self.cellCount * Self.cellCount)
     var undivided: [(square: Square, decrease: Float)] = []
     var squares = Square(row: 0, column: 0, side: Self.cellCount).divided(side: Self.firstSide)
@@ -113,12 +85,12 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
     return map
   }
 
-  /// Returns the image with the median color of a square's surroundings in that square. Unlike black, this adds no
-  /// mark of its own to a bright image, and unlike the mean, it keeps no trace of a small mark.
+  /// Returns the image in which a square has the median color of its neighborhood. Unlike black, this adds no mark of
+  /// its own to a bright image. Unlike the square's own mean, it keeps no trace of a mark or of a uniform object.
   private func hiding(_ square: Square, in pixels: [Float], shape: Shape) -> [Float] {
     let channels = shape[2]
     let indices = square.indices(height: shape[0], width: shape[1])
-    let around = square.surroundings.indices(height: shape[0], width: shape[1])
+    let around = square.neighborhood.indices(height: shape[0], width: shape[1])
     var hidden = pixels
     for channel in 0..<channels where !indices.isEmpty {
       let median = around.map { pixels[$0 * channels + channel] }.sorted()[around.count / 2]

@@ -34,7 +34,7 @@ package struct KubernetesStudy {
     let datasets = try CacheSettings.lastUsed(in: directory).makeDatasetStore()
     try withLocks {
       let results = try StudyDirectory.readShowingProgress(at: directory)
-      results.runPendingExternalTests(datasets: datasets)
+      results.finish(datasets: datasets)
       try results.writeReportShowingProgress()
     }
   }

@@ -41,8 +41,8 @@ package struct HeatmapWriter {
   func speedHint(for pipeline: Pipeline) -> String? {
     guard methods.isEmpty, let slow = methods(for: pipeline).first(where: \.isSlow) else { return nil }
     return """
-      each image also gets a map by \(slow.title), since HiResCAM can miss a small mark in this network; `--method \
-      hirescam` is about 20 times faster
+      each image also gets a map by \(slow.title), since HiResCAM can miss a small mark in this network. That runs the \
+      model many times per image; `--method hirescam` runs it once
       """
   }
 

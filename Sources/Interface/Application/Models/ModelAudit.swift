@@ -1,3 +1,4 @@
+import Attribution
 import Conclusions
 import DatasetSources
 import Datasets
@@ -99,7 +100,8 @@ package struct ModelAudit {
     result.trueClasses = images.classIndices
     result.predictions = decisions.images.map(\.classIndex)
     result.logits = ClassLogits(of: decisions.images)
-    var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
+    progress.update("Computing heatmaps")
+    var examples = try self.examples(of: result)
     progress.update("Checking the input size and normalization")
     let inferenceFinding = try checkInferenceSettings()
     if let swapObstacle {
@@ -123,13 +125,24 @@ package struct ModelAudit {
       patients.map { decisions.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
   }
 
-  /// Returns the HiResCAM heatmap of each image at `indices`; all are `nil` if the network has no feature map.
-  private func heatmaps(of indices: [Int], predictions: [Int]) throws -> [[Float]?] {
-    guard pipeline.reasonForRejecting([.hirescam]) == nil else { return indices.map { _ in nil } }
-    return try ImageBatch.ranges(indices.count).flatMap { range in
-      let request = HeatmapRequest(.hirescam, classes: indices[range].map { predictions[$0] })
-      return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
+  /// Returns the examples with their HiResCAM heatmaps and, if that can miss a mark, with maps by occlusion.
+  private func examples(of result: TrialResult) throws -> TrialExamples {
+    /// Returns the heatmap of each image at `indices`; all are `nil` if the network does not support the method.
+    func heatmaps(of indices: [Int], by method: AttributionMethodKind) throws -> [[Float]?] {
+      guard pipeline.reasonForRejecting([method]) == nil else { return indices.map { _ in nil } }
+      return try ImageBatch.ranges(indices.count).flatMap { range in
+        let request = HeatmapRequest(method, classes: indices[range].map { result.predictions[$0] })
+        return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
+      }
     }
+
+    var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, by: .hirescam) }
+    if pipeline.models.hasGlobalReceptiveField {
+      try examples.appendOcclusionMaps(of: examples.examples.map(\.image)) {
+        try heatmaps(of: $0, by: .hierarchicalOcclusion)
+      }
+    }
+    return examples
   }
 
   /// Checks whether a third-party network is more accurate with another input size or normalization than assumed.

@@ -118,8 +118,12 @@ package struct PredictionTable {
     columns += classes.map { name in Column("probability_\(name)") { $0.probabilities[name] ?? 0 } }
     if hasLabels {
       columns += [Column("out_of_distribution", \.isOutOfDistribution), Column("patient", \.patient)]
-      columns += classes.map { name in
-        Column("heatmap_\(name)") { row in row.heatmaps.first { $0.explained == name }.map { $0.overlay ?? "" } }
+      for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).uniqued().enumerated() {
+        columns += classes.map { name in
+          Column("\(index == 0 ? "heatmap" : method)_\(name)") { row in
+            row.heatmaps.first { $0.method == method && $0.explained == name }.map { $0.overlay ?? "" }
+          }
+        }
       }
       return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
     }

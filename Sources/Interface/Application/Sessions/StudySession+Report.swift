@@ -14,8 +14,7 @@ extension StudySession {
     let results = try StudyDirectory.readShowingProgress(at: directory)
     // The machine of the coordinator need not have a GPU, even if the workers must.
     let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
-    results.runPendingExternalTests(datasets: studyRun.datasets, device: request, makeEvaluator: launch.makeEvaluator)
-    results.completeHeatmaps(datasets: studyRun.datasets, device: request)
+    results.finish(datasets: studyRun.datasets, device: request, makeEvaluator: launch.makeEvaluator)
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
@@ -26,18 +25,28 @@ extension StudySession {
 }
 
 extension StudyDirectory {
+  /// Computes what the last report needs besides the trials: the pending external tests, and the maps by occlusion.
+  /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
+  func finish(
+    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(),
+    makeEvaluator: () -> DistributedEvaluator? = { nil }
+  ) {
+    runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator)
+    completeHeatmaps(datasets: datasets, device: device)
+  }
+
   /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.
-  fileprivate func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest) {
+  private func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     do {
-      let models = try modelsLackingOcclusionMaps()
+      let models = try pendingOcclusions()
       guard !models.isEmpty else { return }
       Threads.setCount(AvailableCores.count)
       try device.infer {
-        for (index, (record, model)) in models.enumerated() {
+        for (index, pending) in models.enumerated() {
           progress.update("Computing heatmaps by occlusion: model \(index + 1) of \(models.count)")
-          try addOcclusionMaps(of: model, to: record, datasets: datasets)
+          try addOcclusionMaps(pending, datasets: datasets)
         }
       }
     } catch {
@@ -47,10 +56,8 @@ extension StudyDirectory {
 
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
-  /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
-  func runPendingExternalTests(
-    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(),
-    makeEvaluator: () -> DistributedEvaluator? = { nil }
+  private func runPendingExternalTests(
+    datasets: DatasetStore, device: DeviceRequest, makeEvaluator: () -> DistributedEvaluator?
   ) {
     for dataset in pendingExternalTests {
       do {

@@ -123,8 +123,7 @@ extension Experiment {
       },
       "patient_input": format.patients.isRequired
         ? alternatives.map(\.patientInput.rawValue).uniqued().list("or") : nil,
-      "recommended": alternatives.filter { !$0.recommendation.isEmpty }
-        .map { $0.recommendation.map(\.name).joined(separator: " with ") }.uniqued().list("or"),
+      "recommended": alternatives.recommendations(by: \.name).list("or"),
     ]
     return texts.compactMap { topic, text in text.flatMap { $0.isEmpty ? nil : DatasetAccount.Row(topic, $0) } }
   }

@@ -135,7 +135,7 @@ package struct AuditReport {
       name: "maps", title: "Heatmaps",
       caption: """
         the first images of each class, each beside the HiResCAM heatmap of the predicted class. Yellow: the parts \
-        that the prediction depends on most.
+        that the prediction depends on most.\(maps.occlusionSuffix)
         """,
       panels: panels,
       data: DataTable(

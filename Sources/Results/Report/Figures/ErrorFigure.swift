@@ -13,7 +13,7 @@ extension Figure {
       caption: """
         the images that are classified wrongly with the highest probability, each beside its heatmap, below which \
         is the predicted class with its probability. Look for wrong labels among them. Yellow: the parts of the image \
-        that the prediction depends on most.
+        that the prediction depends on most.\(errors.occlusionSuffix)
         """,
       panels: panels,
       data: DataTable(

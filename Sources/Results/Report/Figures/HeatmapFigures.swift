@@ -86,14 +86,10 @@ struct HeatmapFigures {
       Outline: a pseudo-mask from the network’s attention. To correct such masks, run: heatsweep masks FOLDER --web \
       8080.
       """
-    let occlusion = """
-      HiResCAM can miss a small mark in this network, whose cells see the whole image. The map beside it, by \
-      hierarchical occlusion, shows where hiding a part of the image changes the prediction most.
-      """
     let sentences = [
       "the first test images of each class\(source.hasMasks ? " that have a mask" : "").",
       "Each arm shows the HiResCAM heatmap of \(model), for the class that this model predicts.",
-      hasOcclusion ? occlusion : nil,
+      hasOcclusion ? ExampleMap.occlusionNote : nil,
       hasOcclusion && source.hasMasks ? "A percentage is the fraction of HiResCAM \(source.targetLocation)." : nil,
       "Yellow is highest. Click to enlarge.",
       source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
@@ -178,7 +174,17 @@ struct HeatmapFigures {
   }
 }
 
+extension [ExampleMap] {
+  /// The end of a caption that explains the maps by occlusion; empty if there are none.
+  var occlusionSuffix: String { contains { $0.occlusionMap != nil } ? " \(ExampleMap.occlusionNote)" : "" }
+}
+
 extension ExampleMap {
+  fileprivate static let occlusionNote = """
+    HiResCAM can miss a small mark in this network, whose cells see the whole image. The map beside it, by \
+    hierarchical occlusion, shows where hiding a part of the image changes the prediction most.
+    """
+
   /// Whether the heatmap has no positive value.
   var isEmpty: Bool { !map.contains { $0 > 0 } }
 }

@@ -58,11 +58,12 @@ package struct ModelExamples: Sendable {
     }
   }
 
-  /// Returns the model of each arm whose heatmaps a report shows.
-  package static func shownModels(in experiment: Experiment, records: [TrialRecord], study: Study, models: URL)
-    -> [TrialRecord]
-  {
-    modelsOfOneFold(candidates(in: experiment, records: records, study: study, models: models))
+  /// Returns the maps of an experiment that a report shows beside a map by occlusion, if they have one: those of the
+  /// images that all arms have in common, and of the errors.
+  package func mapsForOcclusion(in experiment: String) -> [ExampleMap] {
+    let unranked = maps.filter { $0.experiment == experiment && $0.rank == nil }
+    let common = Dictionary(grouping: unranked.filter { $0.error == nil }, by: \.trialID)
+    return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.error != nil }
   }
 
   /// Returns the models of each arm's winner that have examples. A directory may have been copied without them.

@@ -116,8 +116,7 @@ extension StudyReport {
         """,
         if: experiment.learnsRegionsFromAttention)
     }
-    let recommended = study.experiments.flatMap(\.alternatives).filter { !$0.recommendation.isEmpty }
-      .map { $0.recommendation.map(\.title).joined(separator: " with ") }.uniqued()
+    let recommended = study.experiments.flatMap(\.alternatives).recommendations(by: \.title)
     if !recommended.isEmpty { sentences.append("The recommended mitigation was \(recommended.list("and")).") }
     return sentences
   }

@@ -78,10 +78,13 @@ extension ImageGrid {
   /// Creates the panel of an image beside its heatmap.
   /// - Parameter label: the prediction that the heatmap explains.
   init(heatmapOf example: ExampleMap, title: String, label: String) throws {
-    let items = try [
+    var items = try [
       Item(example.pixels, example.format, label: "original", description: title),
       Item(example.pixels, example.format, map: example.map, label: label, description: "predicted: \(label)"),
     ]
-    self.init(title: title, format: example.format, items: items)
+    if let map = example.occlusionMap {
+      items.append(try Item(example.pixels, example.format, map: map, label: "occlusion", description: "occlusion"))
+    }
+    self.init(title: title, format: example.format, items: items, columns: items.count)
   }
 }

@@ -15,8 +15,8 @@ package struct TrialExamples: Sendable, Equatable {
     /// One of the first test images of its class, which all models of a fold have in common.
     case common
 
-    /// One of the common images again, with its map by hierarchical occlusion. Only the models that a report shows
-    /// have these, which are added when the study has ended.
+    /// A common image or an error again, with its map by hierarchical occlusion. Only those that a report shows have
+    /// these, which are added when the study has ended.
     case occlusion
 
     /// The image with the largest, the median or the smallest fraction of its heatmap inside the mask.
@@ -87,7 +87,7 @@ package struct TrialExamples: Sendable, Equatable {
   /// The number of objects of the swap test that are shown, each in three backgrounds.
   package static let swappedObjectCount = 2
 
-  private static let maxCount = maxCommonCount + 3 + maxErrorCount + 2 * minCommonCount + 3 * swappedObjectCount
+  private static let maxCount = maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * swappedObjectCount
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
@@ -116,10 +116,10 @@ package struct TrialExamples: Sendable, Equatable {
     }
   }
 
-  /// Adds a map by occlusion for each of the common images that a report shows.
-  /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
-  package mutating func appendOcclusionMaps(_ heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
-    let shown = examples.filter { $0.role == .common }.prefix(Self.minCommonCount)
+  /// Adds a map by occlusion for each of some test images, which must be among the examples.
+  /// - Parameter heatmaps: returns the map of each of these images; `nil` for maps without a positive value.
+  package mutating func appendOcclusionMaps(of images: [Int], _ heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+    let shown = Set(images).sorted().compactMap { image in examples.first { $0.image == image } }
     examples += zip(shown, try heatmaps(shown.map(\.image))).map { example, heatmap in
       Example(
         role: .occlusion, image: example.image, pixels: example.pixels, mask: example.mask, hasMask: example.hasMask,

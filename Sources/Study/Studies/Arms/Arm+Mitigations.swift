@@ -23,8 +23,11 @@ extension Arm {
     mitigations.filter { !$0.type.effects.contains(.offsetsLogits) }
   }
 
-  /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
-  package var mitigationWeight: Double? { mitigations.first?.weight }
+  /// The `weight` (usually the factor of the loss term) of the first mitigation that has this field, or else the
+  /// default of the first one; `nil` without a mitigation.
+  package var mitigationWeight: Double? {
+    (mitigations.first { $0.type.fields.contains(.weight) } ?? mitigations.first)?.weight
+  }
 
   /// Returns whether every configuration learns from the groups of a dataset.
   package func alwaysUsesGroups(of format: ImageFormat) -> Bool {
@@ -50,4 +53,12 @@ extension MitigationSettings {
 
   /// Whether the mitigation trains several ensemble members, whose logits are averaged.
   var isEnsemble: Bool { type.effects.contains(.averagesParts) }
+}
+
+extension [Arm] {
+  /// Returns each meaning that `recommended` has in these arms, such as `second_pass with cam_variance`.
+  /// - Parameter name: returns the name or the title of a mitigation.
+  package func recommendations(by name: (MitigationKind) -> String) -> [String] {
+    filter { !$0.recommendation.isEmpty }.map { $0.recommendation.map(name).joined(separator: " with ") }.uniqued()
+  }
 }

@@ -5,7 +5,7 @@ extension MitigationSettings {
   static let columns: [SettingColumn] = [
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
     .number("mitigation.weight") { $0.mitigationWeight },
-    // `mitigation.weight` shows only the first mitigation's weight.
+    // `mitigation.weight` shows only one mitigation's weight.
     .list("mitigation.weights") { arm in arm.mitigations.count > 1 ? arm.mitigations.map { "\($0.weight)" } : [] },
     column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
