@@ -245,7 +245,7 @@ extension EndToEndTests {
 
       let files = FileManager.default
       let repository = sandbox.root.appending(path: "huggingface/hub/models--timm--tiny.test")
-      for folder in ["blobs", "refs", "snapshots/a1", "snapshots/b2"] {
+      for folder in ["blobs", "refs", "snapshots/a1", "snapshots/b2", ".no_exist/b2"] {
         try files.createDirectory(at: repository.appending(path: folder), withIntermediateDirectories: true)
       }
       try Data("b2".utf8).write(to: repository.appending(path: "refs/main"))
@@ -255,6 +255,9 @@ extension EndToEndTests {
         try files.createSymbolicLink(
           atPath: "\(repository.path)/snapshots/b2/\(name)", withDestinationPath: "../../blobs/\(name)")
       }
+      // The normalization may be in a file that has never been downloaded, unless the cache records that there is none.
+      try expectSingleLineError(try sandbox.start(arguments, environment: environment), ["preprocessor_config.json"])
+      try Data().write(to: repository.appending(path: ".no_exist/b2/preprocessor_config.json"))
       let run = try sandbox.start(arguments, environment: environment)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       try files.removeItem(at: repository)

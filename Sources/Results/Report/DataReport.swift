@@ -135,7 +135,8 @@ extension DataReport.Item {
           description: images.names.isEmpty ? "image \(index)" : images.names[index])
       }
       return ImageGrid(
-        title: images.format.classes[classIndex], format: images.format, items: items, columns: 3, imageWidth: 112
+        title: images.format.classes[classIndex], format: images.format, items: items, columns: 3,
+        imageWidth: ImageGrid.imageWidthForThreeColumns
       ).panel
     }
     guard !panels.isEmpty else { return nil }

@@ -92,7 +92,7 @@ import Testing
     (#"{"model_type": "vit", "hidden_act": "quick_gelu"}"#, "`hidden_act: quick_gelu`"),
     (#"{"model_type": "vit", "num_channels": 1}"#, "`num_channels`"),
     (#"{"model_type": "vit", "patch_size": [16, 8]}"#, "damaged"),
-    (#"{"architecture": "vit_large_patch16_224"}"#, "timm:hf_hub:"),
+    (#"{"architecture": "vit_large_patch16_224"}"#, " hf_hub:"),
   ])
   func `unsupported architecture or option names the export`(json: String, problem: String) {
     let error = #expect(throws: NetworkError.self) { try Self.architecture(json) }

@@ -121,7 +121,8 @@ class Study:
         images    the path of an image, a folder or a CSV table, or a list of such paths
         heatmaps  whether to add a column per attribution method, such as "hirescam". Each cell is an array from 0 to
                   1 with the size of the network's input, or `None` if the heatmap has no positive value
-        options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam"
+        options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam".
+                  A method implies heatmaps=True
         """
         return predict(self.directory, images, heatmaps, [], options)
 

@@ -86,7 +86,8 @@ package struct HierarchicalOcclusion: ModelAgnosticMethod {
   }
 
   /// Returns the image in which a square has the median color of its neighborhood. Unlike black, this adds no mark of
-  /// its own to a bright image. Unlike the square's own mean, it keeps no trace of a mark or of a uniform object.
+  /// its own to a bright image. Unlike the square's own mean, it keeps no trace of a mark or of an object that fills
+  /// less than half of the neighborhood.
   private func hiding(_ square: Square, in pixels: [Float], shape: Shape) -> [Float] {
     let channels = shape[2]
     let indices = square.indices(height: shape[0], width: shape[1])

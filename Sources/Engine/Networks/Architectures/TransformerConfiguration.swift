@@ -86,7 +86,7 @@ extension TransformerConfiguration {
       throw unsupported("\(Self.fileName) is damaged, or describes another architecture than `dinov2` and `vit`")
     }
     guard let type = file.modelType else {
-      throw unsupported("this is no model of the library transformers", source: "timm:hf_hub:OWNER/NAME")
+      throw unsupported("this is no model of the library transformers", source: "hf_hub:OWNER/NAME")
     }
     guard let kind = Kind(rawValue: type) else {
       throw unsupported("`model_type` is `\(type.prefix(40))`, and only `dinov2` and `vit` are built in")

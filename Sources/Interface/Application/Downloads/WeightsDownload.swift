@@ -36,7 +36,8 @@ package enum WeightsDownload {
       do {
         try download(weights, asTransformer: asTransformer)
         Logger.console.info("stored the pretrained weights \(name) in \(weights.directory.path)")
-      } catch let error as NetworkError {
+      } catch let error where error is NetworkError || error is HubWeights.MissingFile {
+        // Another machine would get the same error.
         throw HeatsweepError("\(error)")
       } catch {
         let setting = asTransformer ? "model: compact" : "weights: none"
@@ -103,8 +104,9 @@ package enum WeightsDownload {
       if let cached = cachedFolder?.appending(path: file), FileManager.default.fileExists(atPath: cached.path) {
         try copyContents(of: cached, to: target)
       } else if hub.isOffline {
-        throw HubWeights.MissingFile(
-          "\(hub.cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
+        let problem = "\(hub.cache.directory.path) has no \(file) of \(weights.repository)"
+        if hub.cache.recordsAbsence(of: file, in: weights) { throw HubWeights.MissingFile(problem) }
+        throw HeatsweepError("\(problem); to download it, unset HF_HUB_OFFLINE")
       } else {
         try download("\(hub.endpoint)/\(weights.repository)/resolve/main/\(file)", to: target, token: hub.token)
       }

@@ -126,7 +126,7 @@ package struct AuditReport {
   }
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
-    guard !maps.allSatisfy(\.isEmpty) else { return [] }
+    guard maps.contains(where: { !$0.isEmpty || $0.showsOcclusion }) else { return [] }
     let panels = try maps.map { example in
       let predicted = className(at: audit.result.predictions[example.image])
       return try ImageGrid(heatmapOf: example, title: className(example.className), label: predicted).panel

@@ -75,7 +75,7 @@ struct HeatmapFigures {
         let note = percentage ?? (example.isEmpty ? "empty" : nil)
         return try [
           panel(arm.name, map: example.map, label: "HiResCAM" + (note.map { ": \($0)" } ?? "")),
-          panel(arm.name, map: map, label: map.contains { $0 > 0 } ? "occlusion" : "occlusion: empty"),
+          panel(arm.name, map: map, label: example.occlusionLabel),
         ]
       }
       return try [panel(className(of: image), map: nil, label: "")] + heatmaps
@@ -116,7 +116,9 @@ struct HeatmapFigures {
         return item
       }
       let title = arm.legend.title.capitalizedStart
-      return ImageGrid(title: title, format: format, items: items, columns: 3, imageWidth: 112).panel
+      return ImageGrid(
+        title: title, format: format, items: items, columns: 3, imageWidth: ImageGrid.imageWidthForThreeColumns
+      ).panel
     }
     return experiment.figure(
       "gallery", title: "Best, median and worst heatmaps",
@@ -187,4 +189,10 @@ extension ExampleMap {
 
   /// Whether the heatmap has no positive value.
   var isEmpty: Bool { !map.contains { $0 > 0 } }
+
+  /// Whether there is a map by occlusion with a positive value.
+  var showsOcclusion: Bool { occlusionMap?.contains { $0 > 0 } ?? false }
+
+  /// The text below the map by occlusion.
+  var occlusionLabel: String { showsOcclusion ? "occlusion" : "occlusion: empty" }
 }

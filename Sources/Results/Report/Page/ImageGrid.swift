@@ -35,8 +35,11 @@ struct ImageGrid {
   var columns = 2
 
   /// Width of each image in pixels. The report's page fits four panels side by side if they have two images per row
-  /// and this default width, and three panels if they have three images per row and a width of 112.
+  /// and this default width.
   var imageWidth = 127.0
+
+  /// The width with which the report's page fits three panels side by side that have three images per row.
+  static let imageWidthForThreeColumns = 112.0
 
   private static let titleHeight = 26.0
   private static let gap = 6.0
@@ -83,8 +86,10 @@ extension ImageGrid {
       Item(example.pixels, example.format, map: example.map, label: label, description: "predicted: \(label)"),
     ]
     if let map = example.occlusionMap {
-      items.append(try Item(example.pixels, example.format, map: map, label: "occlusion", description: "occlusion"))
+      let label = example.occlusionLabel
+      items.append(try Item(example.pixels, example.format, map: map, label: label, description: label))
     }
     self.init(title: title, format: example.format, items: items, columns: items.count)
+    if columns == 3 { imageWidth = Self.imageWidthForThreeColumns }
   }
 }

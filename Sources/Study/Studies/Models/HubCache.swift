@@ -19,4 +19,13 @@ package struct HubCache {
     let matching = revisions.filter { main == nil || $0 == main?.trimmingCharacters(in: .whitespacesAndNewlines) }
     return matching.count == 1 ? snapshots.appending(path: matching[0]) : nil
   }
+
+  /// Returns whether the cache has recorded that the repository has no file of this name. Other files that the cache
+  /// lacks may just not have been downloaded.
+  package func recordsAbsence(of file: String, in weights: HubWeights) -> Bool {
+    guard let snapshot = snapshot(of: weights) else { return false }
+    let repository = snapshot.deletingLastPathComponent().deletingLastPathComponent()
+    let record = repository.appending(components: ".no_exist", snapshot.lastPathComponent, file)
+    return FileManager.default.fileExists(atPath: record.path)
+  }
 }
