@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Measures which mitigation removes a small mark or a large background, and which heatmap shows the mark.
 
-    marks.py NETWORK TASK... [--arm NAME=MITIGATION]... [--seeds N] [--point] [--figure FILE] [--heatsweep PROGRAM] [--directory DIRECTORY]
+    marks.py NETWORK TASK... [--arm NAME=MITIGATION]... [--seeds N] [--point] [--external] [--figure FILE] [--heatsweep PROGRAM]
+             [--directory DIRECTORY]
 
 A task is `birds`, or a medical dataset and a mark, such as `busi-letter`. The mark is on all ill training and validation images, and in the test on all
 others. `letter` is an L in a corner, `calipers` are two crosses on the edge of the mask, and `plain` is the same split without any mark.
-The results are in cluster/evidence.md. Needs git, NumPy, Pillow, pandas and openpyxl. The datasets serve for measurements, under the terms of their authors.
+The results are in cluster/evidence.md. Needs git, NumPy, Pillow, pandas, openpyxl and h5py. The datasets serve for measurements, under the terms of their authors.
 """
 
 import argparse
@@ -21,22 +22,29 @@ import photographs
 from fine_tuning import DINOV2, EVALUATION, print_means, read_rows, write_rows
 
 RESNET = "timm/resnet18.a1_in1k"
+FINE_TUNED_DINOV2 = {"model": DINOV2, "trainable_layers": "encoder.layer.11", "epochs": 4}
 
-# The fields of the study, the size of the medical images, and the size of the birds. All rates are the defaults.
+# The fields of the study, the size of the medical images, and the size of the birds. Rates that are not given are the defaults.
 NETWORKS = {
-    "dinov2": ({"model": DINOV2, "trainable_layers": "encoder.layer.11", "epochs": 4}, [112, 112], [112, 140]),
+    "dinov2": (FINE_TUNED_DINOV2, [112, 112], [112, 140]),
+    # With these rates, the letter decides nearly every prediction of the baseline.
+    "dinov2-high-rate": (FINE_TUNED_DINOV2 | {"learning_rate": 1e-4, "lr_multipliers": {"head": 10}}, [112, 112], [112, 140]),
     "resnet": ({"model": RESNET, "trainable_layers": "layer3", "epochs": 4}, [160, 160], [160, 192]),
     "dinov2-frozen": ({"model": DINOV2, "trainable_layers": "head"}, [112, 112], [112, 140]),
     "resnet-frozen": ({"model": RESNET, "trainable_layers": "head"}, [160, 160], [160, 192]),
 }
 ARMS = {"baseline": "none", "cam_variance": "cam_variance", "both": '["second_pass", "variance"]', "recommended": "recommended"}
-ILL = {"busi": "malignant", "shenzhen": "tuberculosis", "breast": "malignant", "isic": "melanoma"}
+ILL = {"busi": "malignant", "shenzhen": "tuberculosis", "breast": "malignant", "isic": "melanoma", "acdc": "DCM", "montgomery": "tuberculosis"}
+OTHER_HOSPITAL = {"busi": "breast", "shenzhen": "montgomery"}
 SIDE = 224
 LETTER = [(8, 6), (8, 26), (21, 26)]
 
 # The right and the lower edge of the corner in which a maximum counts as on the letter.
 LETTER_BOX = (28, 32)
 POINTED_METHODS = ["hirescam", "input_gradient", "hierarchical_occlusion"]
+
+# Makes `predict` classify each image by itself, also if the study has several images per patient.
+EACH_IMAGE = ["--patients", "none"]
 
 
 def draw_letter(image, mask):
@@ -56,7 +64,7 @@ MARKS = {"plain": lambda image, mask: None, "letter": draw_letter, "calipers": d
 
 
 def patients(dataset, mark, directory):
-    """Writes the images of a task unless they exist, and returns their table. Two fifths of the patients are tested."""
+    """Writes the images of a task unless they exist, and returns their table. Two fifths of the patients are tested, and a seventh validate."""
     folder = directory / f"{dataset}-{mark}"
     if (folder / "images.csv").exists():
         return str(folder / "images.csv")
@@ -64,12 +72,11 @@ def patients(dataset, mark, directory):
     rows = read_rows(directory / dataset / "images.csv")
     names = np.random.default_rng(0).permutation(list(dict.fromkeys(row["patient"] for row in rows)))
     tested = set(names[len(names) * 3 // 5 :])
-    others = [index for index, row in enumerate(rows) if row["patient"] not in tested]
-    validated = set(np.random.default_rng(0).choice(others, min(56, len(others) // 4), replace=False))
+    validated = set(names[: len(names) // 7])
     for part in ["images", "masks"]:
         (folder / part).mkdir(parents=True, exist_ok=True)
-    for index, row in enumerate(rows):
-        row["split"] = "test" if row["patient"] in tested else "validation" if index in validated else "training"
+    for row in rows:
+        row["split"] = "test" if row["patient"] in tested else "validation" if row["patient"] in validated else "training"
         row["label"] = int(row["label"] == ILL[dataset])
         image = Image.open(directory / dataset / row["image"]).convert("RGB").resize((SIDE, SIDE), Image.BILINEAR)
         mask = Image.open(directory / dataset / row["mask"]).point(lambda value: 255 * (value > 0)).resize((SIDE, SIDE), Image.NEAREST)
@@ -101,6 +108,12 @@ def study(network, task, arms, seeds, directory):
     }
 
 
+def test_at_other_hospital(program, output, task, directory):
+    table = Path(patients(OTHER_HOSPITAL[task.split("-")[0]], "plain", directory))
+    rows = [{name: row[name] for name in ["image", "mask", "label"]} for row in read_rows(table)]
+    subprocess.run([program, "test", output, write_rows(rows, table.with_name("all.csv"))], check=True)
+
+
 def point(program, output, task, directory, count=12):
     """Prints how often each heatmap of the baseline has its maximum on the letter, among the test images that the letter misleads."""
     folder, plain = (Path(patients(task.split("-")[0], mark, directory)).parent for mark in ["letter", "plain"])
@@ -111,7 +124,7 @@ def point(program, output, task, directory, count=12):
     def predict(folder, names, *options):
         table = output / "pointing.json"
         files = [folder / name for name in names]
-        subprocess.run([program, "predict", output, *files, "--trial", f"{task}-baseline-00", "--output", table, *options], check=True)
+        subprocess.run([program, "predict", output, *files, "--trial", f"{task}-baseline-00", *EACH_IMAGE, "--output", table, *options], check=True)
         return json.loads(table.read_text())
 
     pairs = zip(names, predict(folder, names), predict(plain, names))
@@ -136,7 +149,7 @@ def write_figure(program, output, task, directory, file):
     panels = {"benign, with a letter": image}
     for arm in ["baseline", "recommended"]:
         options = ["--trial", f"{task}-{arm}-00", "--heatmaps", output / f"figure-{arm}", "--method", "hierarchical_occlusion"]
-        subprocess.run([program, "predict", output, image, *options, "--output", output / "figure.json"], check=True)
+        subprocess.run([program, "predict", output, image, *options, *EACH_IMAGE, "--output", output / "figure.json"], check=True)
         row = json.loads((output / "figure.json").read_text())[0]
         panels[f"{arm}: {['benign', 'malignant'][int(row['predicted'])]}"] = row["heatmaps"][0]["overlay"]
     figure = Image.new("RGB", (len(panels) * (SIDE + 8) + 8, SIDE + 40), "white")
@@ -154,6 +167,7 @@ def main():
     parser.add_argument("--arm", action="append", metavar="NAME=MITIGATION", help='such as both=["second_pass","variance"]')
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--point", action="store_true", help="also play the pointing game with the baseline of each letter task")
+    parser.add_argument("--external", action="store_true", help="also test the models of BUSI or Shenzhen on all plain images of another hospital")
     parser.add_argument("--figure", metavar="FILE", help="write the README's figure, which is that of `dinov2 breast-letter`")
     parser.add_argument("--heatsweep", default="heatsweep", help="the program")
     parser.add_argument("--directory", type=Path, default=Path.home() / ".cache" / "heatsweep-datasets", help="for the datasets and results")
@@ -167,6 +181,8 @@ def main():
         file.write_text(json.dumps({"name": name, **study(options.network, task, arms, options.seeds, directory)}))
         subprocess.run([options.heatsweep, "run", file, "--output", directory / name], check=True)
         print_means(directory / name)
+        if options.external and task.split("-")[0] in OTHER_HOSPITAL:
+            test_at_other_hospital(options.heatsweep, directory / name, task, directory)
         if options.point and task.endswith("-letter"):
             point(options.heatsweep, directory / name, task, directory)
         if options.figure:
