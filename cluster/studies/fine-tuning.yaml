@@ -1,15 +1,13 @@
-# A heatmap loss alone, without pooling or cropping, in a transformer whose last block is trained. The images are those
-# of waterbirds.yaml: all waterbirds of the training split are on water, and all landbirds on land. To get them:
+# The recommended crop and heatmap loss, in a transformer whose last block is trained. The images are the same as in
+# waterbirds.yaml: all waterbirds of the training split are on water, and all landbirds on land. To get them:
 #
 #     python3 scripts/bench-peers/photographs.py --prepare --only waterbirds-boxes --directory cluster/studies
 name: fine-tuning
-question: Does the variance loss keep a fine-tuned transformer from classifying birds by their background?
+question: Does the recommended mitigation keep a fine-tuned transformer from classifying birds by their background?
 seed: 1
 
 model: facebook/dinov2-small
 trainable_layers: encoder.layer.11
-learning_rate: 1e-4
-lr_multipliers: {head: 10}
 epochs: 4
 class_weights: balanced
 trials_per_arm: 3
@@ -25,7 +23,7 @@ experiments:
       size: [154, 196]
     arms:
       - {name: baseline}
-      - {name: variance, mitigation: {type: variance, weight: 48}}
+      - {name: recommended, mitigation: recommended}
 
 comparisons:
-  - {reference: baseline, arms: [variance], metrics: [worst_group_accuracy, hirescam_inside]}
+  - {reference: baseline, arms: [recommended], metrics: [worst_group_accuracy, hirescam_inside]}

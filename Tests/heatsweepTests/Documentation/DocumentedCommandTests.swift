@@ -6,7 +6,7 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-  /// Runs the commands of the README and the tutorial in a shell, as they are written, on small data.
+  /// Runs the commands of the README and of the first two guides in a shell, as they are written, on small data.
   @Suite struct DocumentedCommandTests {
     private let sandbox: StudySandbox
 
@@ -21,6 +21,18 @@ extension EndToEndTests {
       try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
       try Data("#!/bin/sh\n\(script)\n".utf8).write(to: file)
       try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path)
+    }
+
+    /// Makes the hosts `lab1`, `lab2` and so on reachable by `ssh`. Each is a home directory on this machine.
+    private func installHosts() throws {
+      try install(
+        """
+        for word; do shift; case $word in lab?) break ;; esac; done
+        export HOME="$TMPDIR/$word" SSH_CONNECTION="127.0.0.1 50000 127.0.0.1 22"
+        mkdir -p "$HOME" && cd && exec /bin/sh -c "$*"
+        """, as: "ssh")
+      // Compressing the program would take most of the time.
+      try install("exec cat", as: "gzip")
     }
 
     /// Runs a line, expects success, and returns its messages and its output.
@@ -66,6 +78,38 @@ extension EndToEndTests {
     }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `guide to fine-tuning tunes both arms on two hosts, and ends with a model`() throws {
+      try installHosts()
+      try GeneratedScans().write(0..<30, to: sandbox.root.appending(path: "lesions"))
+      try GeneratedScans().write(30..<34, to: sandbox.root.appending(path: "other-hospital"), hasMasks: false)
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "other-hospital/images.csv"))
+      try FileManager.default.copyItem(
+        at: sandbox.root.appending(path: "other-hospital/benign"), to: sandbox.root.appending(path: "new"))
+      let guide = try DocumentationPage(named: "fine-tuning")
+      let small = try #require(guide.code(in: "yaml").first).text
+        .replacing(/size: \[.*\]/, with: "size: [42, 42]")
+        .replacing(/epochs: \d+/, with: "epochs: 1")
+        .replacing(/trials_per_arm: \d+/, with: "trials_per_arm: 2")
+        .replacing(/final_trials: \d+/, with: "final_trials: 2")
+      try sandbox.write(small, to: "lesions.yaml")
+
+      var messages = ""
+      for line in guide.code(in: "sh").flatMap(\.lines) {
+        messages = try run(line)
+        // By default, each of the hosts would use all cores of this machine.
+        if line.hasPrefix("echo ") { try run("echo 'workers: 1' >> hosts.yaml") }
+      }
+
+      let trials = try sandbox.rows("results/results.csv")
+      let finalArms = trials.filter { $0["trial_id", default: ""].contains(".final") }.compactMap { $0["arm"] }
+      #expect(trials.count == 8 && trials.allSatisfy { $0["state"] == "done" })
+      #expect(finalArms.sorted() == ["baseline", "baseline", "heatmap_loss", "heatmap_loss"])
+      #expect(Set(trials.compactMap { $0["mitigation_weight"] }.filter { !$0.isEmpty }).count == 2)
+      #expect(try sandbox.rows("predictions.csv").count == 2 && exists("maps"))
+      #expect(messages.contains("patient30.png"), "the exported file classifies the new images")
+    }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `README trains on own images`() throws {
       for number in 0..<14 {
         let isDark = number.isMultiple(of: 2)
@@ -96,21 +140,13 @@ extension EndToEndTests {
     }
 
     @Test func `README resumes a study on three hosts after a worker was killed`() throws {
-      // Each host is a home directory on this machine.
-      try install(
-        """
-        for word; do shift; case $word in lab?) break ;; esac; done
-        export HOME="$TMPDIR/$word" SSH_CONNECTION="127.0.0.1 50000 127.0.0.1 22"
-        mkdir -p "$HOME" && cd && exec /bin/sh -c "$*"
-        """, as: "ssh")
+      try installHosts()
       // Spares the processes of other hosts and other tests.
       try install(
         """
         files=$(grep -lzFx "HOME=$HOME" /proc/[0-9]*/environ 2>/dev/null | sed s/environ/comm/)
         kill "$1" $(grep -lx "$2" $files 2>/dev/null | cut -d / -f 3)
         """, as: "pkill")
-      // Compressing the program would take most of the time.
-      try install("exec cat", as: "gzip")
       // Too many trials to be finished before the study is stopped.
       let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 90")
       try sandbox.write(long, to: "study.yaml")
