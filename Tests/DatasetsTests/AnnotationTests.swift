@@ -181,7 +181,10 @@ import Testing
       let box = [4, 4, 20, 20]
       #expect(
         try message([("x.jpg", "ruler", box)])
-          == "coco.json: no annotated image is in the dataset: the annotations name `x.jpg`, the dataset `image0.npy`")
+          == """
+          coco.json: no annotated image is in the dataset: the annotations name `x.jpg`, but the dataset has \
+          `image0.npy`
+          """)
       #expect(
         try message([("image1.jpg", "ruler", box)], "irrelevant: [rulr]")
           == "coco.json: no category `rulr`, which the study file lists; did you mean `ruler`?")

@@ -67,7 +67,7 @@ import Testing
 
         \(ColumnScreening.disclaimer(example: "Marks"))
 
-        Columns with a single value per class, so that nothing can be tested: `dx`
+        Columns with a single value per class, which cannot be tested as shortcuts: `dx`
         Not shown to be associated with the class: `side`
         Not screened (constant, identifiers or free text): `Resolution`
         """

@@ -45,6 +45,6 @@ import Testing
 
   @Test func `difference between classes that scaling removes is named`() throws {
     let found = try warnings { Float(30 + 5 * $0) + $2 }.map(\.text)
-    #expect(found.contains { $0.contains("a reach 31, and most of b 36") && $0.contains("[30.0, 36.0]") }, "\(found)")
+    #expect(found.contains { $0.contains("31 in most files of a, but 36") && $0.contains("[30.0, 36.0]") }, "\(found)")
   }
 }

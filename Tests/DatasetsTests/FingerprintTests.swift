@@ -88,7 +88,7 @@ import Testing
   @Test func `window of a CT file is named if the training files had 8 bits`() throws {
     try withModel(trainedOn: [Self.png(Self.gray)], "png") { model in
       let new = try model.read(Data(contentsOf: Golden.url("series/IM1")), "dcm")
-      let text = "its own window, from 0 to 400, and the training files do not state theirs"
+      let text = "its own window, from 0 to 400, and the training files do not state a window"
       #expect(new.images.count == 1 && new.remarks.lines.map { $0.hasSuffix(text) } == [true], "\(new.remarks)")
     }
   }
@@ -186,7 +186,7 @@ import Testing
       volume.affine = volume.affine?.map { $0 / 4 }
       let new = try model.read(volume.file, "nii")
       let expected = [
-        "has pixels of 0.5 mm, and the training files of 2 mm",
+        "has pixels of 0.5 mm, but the training files have pixels of 2 mm",
         "has 64 x 64 pixels, and the training files have 32 x 32 pixels",
       ]
       #expect(new.images.count == 1 && !new.remarks.contains { $0.isMismatch })

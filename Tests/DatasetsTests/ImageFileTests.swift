@@ -84,8 +84,8 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       #expect(
         all.summary.warnings.map(\.text).contains(
           """
-          Masks have the colors #008000 and #ff0000: all of them are relevant. To distinguish them, list some, such as \
-          `relevant: ["#008000"]`.
+          Masks have the colors #008000 and #ff0000: all of them are relevant. To make only some colors relevant, list \
+          them, such as `relevant: ["#008000"]`.
           """
         ))
       expectMask([0, 1, 0], try folder.prepare("relevant: [\"#ff0000\"]"))
@@ -115,8 +115,8 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       #expect(
         prepared.summary.warnings.map(\.text).contains(
           """
-          6 masks have colors that lossy compression has changed: they count as the nearest of black and the colors in \
-          the study file.
+          6 masks have colors that lossy compression has changed: each pixel counts as the nearest color, which is \
+          either black or a color in the study file.
           """
         ))
       expectMask([0, 255, 255], try folder.prepare())

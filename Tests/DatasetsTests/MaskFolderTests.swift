@@ -161,7 +161,7 @@ import Testing
       try folder.writeMask(box, to: "masks/x_mask.npy")
       #expect(
         folder.message("masks: masks")
-          == "masks: no mask has the name of an image: the folder has `x_mask.npy`, the dataset `image0.npy`")
+          == "masks: no mask has the name of an image: the folder has `x_mask.npy`, but the dataset has `image0.npy`")
       try folder.writeMask(box, to: "masks/image1.npy")
       let prepared = try folder.prepare("masks: masks")
       #expect(prepared.hasWarning("masks without an image in the dataset: 1, such as `x_mask.npy`."))

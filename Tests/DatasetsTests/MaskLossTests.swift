@@ -23,11 +23,11 @@ import Testing
     try withTable { table in
       let prepared = try table.prepare("size: [32, 32]")
       let warning = try #require(prepared.summary.warnings.first { $0.text.contains("empties") })
-      #expect(warning.text.hasPrefix("Resizing to 32 x 32 pixels empties 8 of 11 masks, such as that of i0.png"))
+      #expect(warning.text.hasPrefix("Resizing to 32 x 32 pixels empties 8 of 11 masks, such as the mask of i0.png"))
       #expect(warning.text.contains("a larger `size`") && warning.text.contains("`crop`"))
       #expect(warning.canOverturnConclusion)
       #expect(!prepared.hasWarning("`irrelevant"))
-      #expect(prepared.hasWarning("1 mask marks no relevant region, such as that of i11.png"))
+      #expect(prepared.hasWarning("1 mask marks no relevant region, such as the mask of i11.png"))
       #expect(try !table.prepare().hasWarning("empties"))
     }
   }

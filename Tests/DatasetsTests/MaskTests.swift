@@ -70,7 +70,9 @@ private struct MaskedFolder {
       #expect(warnings.contains(DatasetWarning("No mask has the value 3 of `relevant`.")))
       let unmapped = try folder.prepare("relevant: [1]").summary.warnings.filter(\.canOverturnConclusion).map(\.text)
       #expect(
-        unmapped.contains { $0.hasPrefix("3 masks have only values that belong to no region, such as that of i1.npy") })
+        unmapped.contains {
+          $0.hasPrefix("3 masks have only values that belong to no region, such as the mask of i1.npy")
+        })
     }
   }
 

@@ -136,13 +136,13 @@ import Testing
     let partial = try summary(patientCounts: [30, 30, 9])
     #expect(revealed(partial) == ["brightness alone reveals the class"])
     #expect(partial.warnings.contains { $0.text.contains("chance: 50 %") })
-    #expect(partial.text.contains("This is for 2 of the 3 classes"))
+    #expect(partial.text.contains("This table covers 2 of the 3 classes"))
     #expect(try summary(patientCounts: [30, 9]).text.contains("Not checked whether properties"))
   }
 
   @Test func `some of many classes are tested`() throws {
     let many = try summary(patientCounts: Array(repeating: 10, count: 201))
-    #expect(!many.properties.isEmpty && many.text.contains("This is for 200 of the 201 classes"))
+    #expect(!many.properties.isEmpty && many.text.contains("This table covers 200 of the 201 classes"))
   }
 
   /// The summary of noisy color images with a disc, of which the first class may be on black.

@@ -105,7 +105,7 @@ extension ImageFolder {
     try ImageFolder.withNoise(Self.names) { folder in
       try write(.rowPerBox, to: folder)
       let message = folder.message("table: boxes.csv\nlabels: all\ncrop: {size: [30, 30], center: mask}")
-      #expect(message?.contains("would reveal it") == true)
+      #expect(message?.contains("would reveal the label") == true)
     }
   }
 

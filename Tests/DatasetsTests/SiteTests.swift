@@ -73,9 +73,12 @@ import Testing
 @Suite struct ConventionTests {
   @Test(
     arguments: [
-      ([0, 1, 255], "as in Pascal VOC: then set `relevant: [1]`"),
-      ([2, 1, 3], "In trimaps, 2 is the background and 3 the border: then set `relevant: [1, 3]`"),
-      ([255, 0, 128], "as in inverted masks: then set `irrelevant: [255]`"),
+      ([0, 1, 255], "as in Pascal VOC. If it does so here, set `relevant: [1]`"),
+      (
+        [2, 1, 3],
+        "In trimaps, 2 is the background and 3 the border. If the masks are trimaps, set `relevant: [1, 3]`"
+      ),
+      ([255, 0, 128], "as in inverted masks. If it is the background here, set `irrelevant: [255]`"),
       ([0, 1, 2], "To use only some, set for example `relevant: [2]`"),
     ] as [([UInt8], String)])
   func `mask values are shown with their areas and common meanings`(values: [UInt8], remark: String) throws {

@@ -94,7 +94,7 @@ import TrialResults
     }
     let arm = study.report().experiment.arms[0]
     let metric = Metric(.worstGroupAccuracy)
-    #expect(arm.mean(of: metric) != nil && !arm.hasScatter(in: metric) && arm.hasScatter(in: .testAccuracy))
+    #expect(arm.mean(of: metric) != nil && !arm.hasSeveralValues(in: metric) && arm.hasSeveralValues(in: .testAccuracy))
   }
 
   @Test func `heatmap of an image without an irrelevant region has no fraction`() {

@@ -60,7 +60,7 @@ import TrialResults
     for value in [arm.mean(of: metric), arm.scores(of: metric).mean()?.value] {
       #expect(abs(try #require(value) - 1.0 / 3) < 1e-9)
     }
-    #expect(!arm.hasScatter(in: metric))
+    #expect(!arm.hasSeveralValues(in: metric))
   }
 
   @Test(arguments: [(300, nil, false), (270, 0.5, false), (3, 0.05, true)] as [(Int, Double?, Bool)])

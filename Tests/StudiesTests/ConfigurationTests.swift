@@ -93,7 +93,7 @@ import TrialTestKit
   @Test(arguments: [TrialRecord.State.pending, .cancelled])
   func `configuration that lacks most folds does not lead`(state: TrialRecord.State) throws {
     let board = try leaderboard(of: [0.75, 0.75, 0.75, 0.75, 1.0, .state(state), .state(state), .state(state)])
-    #expect(board.ranking.configurations.first?.value == 0.75 && board.finalValues == ["noise-a-00": 0.75])
+    #expect(board.ranking.configurations.first?.value == 0.75 && board.representativeValues == ["noise-a-00": 0.75])
   }
 
   /// The first fold prefers low rates, but the mean of all folds has its maximum at 1e-3.

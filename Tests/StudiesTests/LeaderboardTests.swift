@@ -94,7 +94,7 @@ struct LeaderboardTests {
     let search = try study("learning_rate: {low: 1e-4, high: 1e-2}\nevaluation: {robustness: \(testsRobustness)}")
     let trials = search.trials()
     // A worker includes the robust accuracy in the score only if the study asks for it.
-    let robust: [Double?] = search.experiments[0].scoresRobustness ? [0.25, 0.875] : [nil, nil]
+    let robust: [Double?] = search.experiments[0].scoreIncludesRobustness ? [0.25, 0.875] : [nil, nil]
     var records = [
       record(trials[0], accuracy: 1, robust: robust[0]), record(trials[1], accuracy: 0.875, robust: robust[1]),
     ]

@@ -77,8 +77,13 @@ import Training
   @Test func `description has the cells and their receptive field`() throws {
     #expect(
       try experiment("", mitigation: "{type: energy, target_layers: [conv3]}").targetLayerDescriptions == [
-        "Target layer conv5: 6 x 8 cells for images of 105 x 135 pixels. A cell sees 78 x 78 pixels.",
-        "Target layer conv3: 26 x 33 cells for images of 105 x 135 pixels. A cell sees 18 x 18 pixels.",
+        """
+        Target layer conv5: 6 x 8 cells for images of 105 x 135 pixels. The receptive field of a cell is 78 x 78 pixels.
+        """,
+        """
+        Target layer conv3: 26 x 33 cells for images of 105 x 135 pixels. The receptive field of a cell is 18 x 18 \
+        pixels.
+        """,
       ])
   }
 

@@ -84,7 +84,7 @@ extension [ManifestEntry] {
     let names = "\(quoted(example.canonical)) and \(quoted(example.name))"
     let text: SensitiveText = """
       Names such as \(names: names) are treated as one patient. This affects \(count.counted("patient")). If they are \
-      different people, give them names that differ in more than case or zeros.
+      different people, give them names that differ in more than letter case or leading zeros.
       """
     return [ManifestNote(text, kind: .mergedPatients)]
   }

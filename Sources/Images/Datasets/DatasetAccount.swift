@@ -3,7 +3,8 @@ import Documents
 import Foundation
 import Images
 
-/// What was read as what, and what was left out. `heatsweep check` and `heatsweep run` begin with it.
+/// An overview of how a dataset was interpreted and what was left out. `heatsweep check` and `heatsweep run` print it
+/// first.
 package struct DatasetAccount: Codable, Sendable, Equatable {
   package struct Row: Codable, Sendable, Equatable {
     /// What the row is about, such as `patient`.
@@ -11,7 +12,7 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
 
     package let text: String
 
-    /// Whether heatsweep has guessed it.
+    /// Whether heatsweep has inferred this information instead of reading it from the study file.
     package var isGuess = false
 
     package init(_ topic: String, _ text: String) {
@@ -28,7 +29,8 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
   /// A sentence for each reason why images, rows, masks or values are not used, with their number.
   package let omissions: [String]
 
-  /// The columns that are used although they are not screened: placeholders, identifiers of patients, and folds.
+  /// The names of the columns that are used for something other than screening: as placeholders in paths, as patient
+  /// identifiers, or as folds.
   package let otherUses: [String]
 
   init(_ dataset: DatasetBuilder, labels: [LabelSummary]) {
@@ -81,7 +83,8 @@ extension DatasetBuilder {
           ? origin(column: manifest.columnNames.patient) : patterns)
     }
     var row = Row(
-      "patient", related.patientSources.isEmpty ? "none: each file counts as one" : related.patientSources.list("and"))
+      "patient",
+      related.patientSources.isEmpty ? "none: each file counts as one patient" : related.patientSources.list("and"))
     row.isGuess = !related.patientSources.isEmpty
     return row
   }

@@ -1,6 +1,6 @@
 import Images
 
-/// The words in which reports speak about a dataset.
+/// The phrases that reports use to describe a dataset.
 package struct DatasetDescription: Sendable, Equatable {
   /// A short description, such as `lesions, 5 classes, 128 x 128 pixels`.
   package var title: String
@@ -17,8 +17,8 @@ package struct DatasetDescription: Sendable, Equatable {
   /// The region in which the masks mark the shortcut; `nil` if they do not.
   package var shortcutRegion: Region?
 
-  /// Whether the shortcut misleads in the unchanged test images, so that only validation images show how accurate
-  /// models are while it holds.
+  /// Whether the shortcut points to the wrong class in the unedited test images. If so, only the validation images show
+  /// how accurate models are when the shortcut agrees with the class.
   package var hasMisleadingTestImages = false
 
   /// The name of the region that the outline of a mask surrounds, such as `the heart`.

@@ -1,9 +1,8 @@
 import Foundation
 import Images
 
-/// A dataset whose images a program makes from a seed, in any number, instead of reading them from the user's files.
-///
-/// Studies, training and reports know such a dataset only through this protocol.
+/// A synthetic dataset: any number of images is generated from a seed instead of being read from the user's files.
+/// Studies, training and reports access such a dataset only through this protocol.
 package protocol DatasetGenerator: Codable, Sendable, Equatable {
   var format: ImageFormat { get }
 

@@ -2,8 +2,9 @@ import DatasetSources
 import Foundation
 
 extension DatasetSettings {
-  /// The file of each image by its name, if masks can be written for them: each image must be a whole file, with a path
-  /// that is unique without the extension, since masks are found by it. `nil` for other datasets.
+  /// Returns the file of each image, keyed by image name, or `nil` if masks cannot be written for this dataset. Writing
+  /// masks requires that each image is a whole, uncropped file whose path is unique without its extension, since masks
+  /// are matched to images by that path.
   package func imageFiles() throws -> [String: URL]? {
     guard let layout = source.layout, !layout.isACDC else { return nil }
     if layout.masks != nil {

@@ -19,7 +19,8 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
     package var patientCount: Int
     package var withoutMaskCount: Int
 
-    /// Images without a relevant region in their mask. They are used like images without a mask, but not among these.
+    /// The number of images whose mask has no relevant region. They are treated like images without a mask, but are not
+    /// counted in `withoutMaskCount`.
     package var emptyMaskCount: Int
   }
 
@@ -51,13 +52,14 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// The counts of the training, validation and test splits.
   package var splits: [Split]
 
-  /// Images or volumes whose class the study file does not list.
+  /// The number of images or volumes that were left out because the study file does not list their class.
   package var excludedCount: Int
 
   /// The sizes of the original images, the most frequent one first.
   package var sourceSizes: [SourceSize]
 
-  /// The fraction of an image, 0 to 1, that the relevant region covers, per class; `nil` if no image has such a region.
+  /// For each class, the spread of the fraction of an image (0 to 1) that the relevant region covers. An element is
+  /// `nil` if no image of that class has a relevant region.
   package var insideFractions: [Spread?]
 
   /// The lowest intensity in the files.
@@ -72,7 +74,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var channels: Int
   package var bits: Int
 
-  /// Images that also occur in another split, and the first of them.
+  /// The number of images that also occur in another split. `duplicates` lists the first few.
   package var duplicateCount: Int
 
   package var duplicates: [Duplicate]
@@ -80,20 +82,23 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   package var grouping: String?
 
-  /// The number of folds of a cross-validation, of which `splits` describes the first.
+  /// The number of folds, or `nil` without cross-validation. With cross-validation, `splits` describes the first
+  /// model's splits.
   package var foldCount: Int?
 
-  /// Best first; without properties that all images have in common.
+  /// How well each image property predicts the class, the most predictive first. Properties that are equal in all
+  /// images are omitted.
   package var properties: [PropertyAccuracy]
 
   package var fingerprint: DatasetFingerprint
 
   package var warnings: [DatasetWarning]
 
-  /// The number of classes that `properties` refers to, 0 if they were not tested; `nil` for all classes.
+  /// The number of classes on which `properties` were tested: 0 if they were not tested, and `nil` if all classes were
+  /// used.
   package var propertyClassCount: Int?
 
-  /// The accuracy of a property that does not reveal the class.
+  /// The chance level for the accuracies in `properties`.
   var propertyChance: Double { 1 / Double(propertyClassCount ?? classes.count) }
 
   /// A description of the dataset's layout; see `DatasetManifest.layoutDescription`.
@@ -146,13 +151,15 @@ extension DatasetSummary {
   private var foldsText: String {
     guard let count = foldCount else { return "" }
     let folds = areFoldsSites ? "folds, one per site" : "folds"
-    return "\(count) \(folds). Each model is tested on another one. For the first model:"
+    return "\(count) \(folds). Each model is tested on a different fold. For the first model:"
   }
 
-  /// The noun for images that count as one: those of a patient or, if the dataset names none, related ones.
+  /// The noun for an independent unit of images: `patient`, or `case` (a set of related images) if the dataset names no
+  /// patients.
   private var unit: String { hasPatients ? "patient" : "case" }
 
-  /// A row per split, a column per class or, for many classes, for the smallest and the largest one.
+  /// A table of image counts with one row per split and one column per class. With more than 20 classes, only the
+  /// smallest and the largest class are shown.
   private var countsText: String {
     let hasManyClasses = classes.count > 20
     let columns =
@@ -227,8 +234,8 @@ extension DatasetSummary {
     guard let propertyClassCount else { return table }
     return """
       \(table)
-      This is for \(propertyClassCount) of the \(classes.count) classes: up to \(PropertyTest.maxClasses) are checked, \
-      each with \(requirement).
+      This table covers \(propertyClassCount) of the \(classes.count) classes: up to \(PropertyTest.maxClasses) are \
+      checked, each with \(requirement).
       """
   }
 

@@ -13,12 +13,13 @@ struct DatasetWriter {
   private var settings: DatasetSettings
   private var manifest: DatasetManifest
 
-  /// Chooses the classes, leaves out the images of others, and gives all CT files one window.
+  /// Determines the classes, leaves out the images of other classes, and chooses a common display window for all CT
+  /// files.
   init(_ listed: DatasetManifest, settings: DatasetSettings, seed: UInt64) throws {
     let labeled = try settings.addingMaskClasses(to: listed)
     manifest = labeled
     do {
-      // Images with several labels are read and split as one nameless class.
+      // A multi-label dataset is read and split as if all images had a single class with an empty name.
       let chosen = settings.labelPolicy == nil ? try settings.classNames(in: labeled) : [""]
       manifest.entries.removeAll { !chosen.contains($0.label) }
       try manifest.requireTrainingAndTestImages(of: chosen, location: settings.source.path)
@@ -97,7 +98,8 @@ struct DatasetWriter {
     return labels
   }
 
-  /// Masks of lesions cannot be shared by all labels, since having one reveals a finding.
+  /// If only images with findings have masks, assigns each mask to its image's finding. Such lesion masks cannot be
+  /// shared by all labels, since the presence of a mask would reveal a finding.
   private func assignMasksToLabels(in images: inout StoredImages, notes: inout [ManifestNote]) throws {
     let findings = Set(manifest.findings)
     guard settings.labelPolicy != nil, !settings.maskValues.marksIrrelevantRegion, images.haveMasks(onlyWith: findings)
@@ -111,7 +113,7 @@ struct DatasetWriter {
       files: unused)
   }
 
-  /// Assigns the images that have no split yet, so that related ones stay together.
+  /// Assigns a split to each image that has none yet, keeping related images in the same split.
   private func assignSplits(to images: inout StoredImages, pixels: StoredPixels) throws -> RelatedImages {
     var related = RelatedImages(
       images.samples, columns: identifiers(of: images.samples), settings: settings, pixels: pixels)
@@ -156,7 +158,7 @@ struct DatasetWriter {
     try assigner.assign(&samples, randomSplits: manifest.randomSplits, seed: seed)
   }
 
-  /// Rejects a range of intensities in which all images would be black or white.
+  /// Throws if the intensity `range` of the study file would make all images entirely black or entirely white.
   private func checkRange(_ images: StoredImages) throws {
     guard case .range(let low, let high)? = settings.intensities,
       Double(images.maxIntensity) <= low || Double(images.minIntensity) >= high

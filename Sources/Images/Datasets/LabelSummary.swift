@@ -10,7 +10,7 @@ package struct LabelSummary: Codable, Sendable, Equatable {
   /// Whether the field `labels` includes it; see `DatasetManifest.findings`.
   package let isFinding: Bool
 
-  /// The images in which the label is positive, negative, uncertain and missing.
+  /// The numbers of images in which the label is positive, negative, uncertain and missing, in this order.
   private let counts: [Int]
 
   var maskCount = 0
@@ -39,10 +39,10 @@ package struct LabelSummary: Codable, Sendable, Equatable {
     let count = Set(members.map(\.patient)).count
     guard count >= MultiLabel.minPatientCount else {
       let noun = all.contains(where: \.patient.isNamed) ? "patient" : "image"
-      return (count.counted(noun), ", of \(MultiLabel.minPatientCount) that are needed")
+      return (count.counted(noun), ", but at least \(MultiLabel.minPatientCount) are needed")
     }
     let foldCount = (all.compactMap(\.fold).max() ?? 0) + 1
-    // A site is tested even if it has one class.
+    // If the folds are sites, a site is tested even if it has only one class, so the test split may lack this class.
     let needed = DatasetSplit.allCases.filter { $0 != .test || all[0].isForValidation == nil }
     for tested in 0..<foldCount {
       let splits = members.map { sample in

@@ -2,15 +2,16 @@ import Images
 import PixelProcessing
 import Randomness
 
-/// Plants a shortcut in a dataset: a letter in the upper left corner of the training and validation images of one
-/// class, and of the test images of all others.
+/// Adds an artificial shortcut to a dataset: a letter in the upper left corner. In the training and validation images,
+/// one class gets the letter. In the test images, all other classes get it.
 struct LetterStamper {
   let classIndex: Int
   let pixels: StoredPixels
   let draft: DatasetDraft
   let seed: UInt64
 
-  /// Returns the versions of an image. In a cross-validation, it needs one to learn from and one to be tested on.
+  /// Returns the stamped or unstamped versions of an image, each with the splits in which it is used. In a
+  /// cross-validation, an image needs one version for training and validation and another for testing.
   func versions(of sample: Sample, uses: ImageUses) throws -> [(sample: Sample, uses: ImageUses)] {
     let needed = sample.fold == nil ? sample.split.map(ImageUses.init) ?? .all : .all
     return try [[.training, .validation], .test].compactMap { (purpose: ImageUses) in
@@ -26,7 +27,7 @@ struct LetterStamper {
     let stamp = Stamp("R", dot: dot)
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "stamp", sample.name))
     let rectangle = stamp.rectangle(top: random.uniform(below: 2 * dot), left: random.uniform(below: 2 * dot))
-    // A 16-bit level of black or white is the same byte twice, so that each byte is painted like a channel.
+    // In 16 bits, black and white each consist of two equal bytes, so each byte can be painted as if it were a channel.
     var bytes = Intensities.uint8(pixels.bytes(of: sample))
     bytes.paint(
       rectangle, start: 0, width: format.size.columns, channels: format.channels * format.bits / 8,

@@ -181,18 +181,18 @@ package struct ImageDataset: Sendable {
     classIndices[index] == format.backgroundClass
   }
 
-  /// Returns a random positive image of the same fold for each one that `isBackground`. With their masks, both classes
-  /// have the same shapes, and lack one equally often.
-  package func maskLenders(seed: UInt64) -> [Int: Int] {
-    var lenders: [Int: Int] = [:]
+  /// Maps the index of each image that `isBackground` to the index of a random positive image in the same fold, whose
+  /// mask it borrows. Both classes then have masks of the same shapes, and lack a mask equally often.
+  package func randomMaskDonors(seed: UInt64) -> [Int: Int] {
+    var maskDonors: [Int: Int] = [:]
     for (fold, members) in Dictionary(grouping: 0..<count, by: fold(of:)) {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "lenders", "\(fold)"))
       let positives = members.filter { !isBackground($0) }
       for image in members where isBackground(image) && !positives.isEmpty {
-        lenders[image] = positives[random.uniform(below: positives.count)]
+        maskDonors[image] = positives[random.uniform(below: positives.count)]
       }
     }
-    return lenders
+    return maskDonors
   }
 
   /// Returns the same images with other classes.

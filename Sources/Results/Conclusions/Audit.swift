@@ -3,7 +3,7 @@ import Models
 import Statistics
 import TrialResults
 
-/// The results of one model from a file on a test set, and what follows from them.
+/// The results of testing a single model file on a test set, and the findings that follow from those results.
 package struct Audit: Sendable {
   /// Something that the audit has found out about the model.
   package enum Finding: Sendable, Equatable {
@@ -18,7 +18,8 @@ package struct Audit: Sendable {
     /// The result of the swap test.
     case background(Drop)
 
-    /// The accuracy of a model that is not shown to guess, and why the swap test has no result, if it has none.
+    /// The accuracy of a model that has no `guessing` finding. `obstacle` is the reason why the swap test has no
+    /// result, or `nil` if it has a result.
     case accuracy(Estimate, obstacle: SwapResult.Obstacle?)
   }
 
@@ -32,7 +33,7 @@ package struct Audit: Sendable {
 
   package let byImage: ClassifierPredictions
 
-  /// The predictions for the patients; `nil` unless these have several images.
+  /// One prediction per patient; `nil` unless patients have several images.
   package let byPatient: ClassifierPredictions?
 
   package let examples: TrialExamples
@@ -52,7 +53,7 @@ package struct Audit: Sendable {
     self.inference = inference
   }
 
-  /// The predictions that the metrics are about.
+  /// The predictions from which the metrics are computed: per patient if available, and otherwise per image.
   package var counted: ClassifierPredictions { byPatient ?? byImage }
 
   /// The number of classes that the test set has.
@@ -64,7 +65,8 @@ package struct Audit: Sendable {
     counted.confusion.balancedAccuracy ?? counted.confusion.accuracy ?? Estimate(value: .nan, interval: nil)
   }
 
-  /// The drop from backgrounds of an object's own class to those of another class; `nil` without a swap test.
+  /// The swap test's accuracy with backgrounds from the object's own class, minus its accuracy with backgrounds from
+  /// another class; `nil` without a swap test.
   package var backgroundGap: Drop? {
     guard case .tested(let control, let swapped) = result.swap else { return nil }
     return Drop(from: ModelScores(control.accuracy).mean(), to: ModelScores(swapped.accuracy).mean())

@@ -2,7 +2,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// What an experiment has found and what to do next, as a value without prose.
+/// The findings of an experiment and the recommended next step, as structured data. The report turns them into text.
 package struct Conclusion: Encodable, Sendable, Equatable {
   /// The name of the experiment in the study file.
   package let experiment: String
@@ -10,7 +10,7 @@ package struct Conclusion: Encodable, Sendable, Equatable {
   /// All findings that apply; at least one. The first one leads the report.
   package let findings: [Finding]
 
-  /// The arm that the first screen says to use; `nil` for none.
+  /// The arm that the report's first screen recommends; `nil` if it recommends no arm.
   package let advisedArm: String?
 
   package let nextStep: NextStep
@@ -39,18 +39,21 @@ extension TaskAnalysis {
     let confounded = experiments.filter { !$0.confoundedProperties.isEmpty }.map {
       Finding.confounded(experiment: $0.name, properties: $0.confoundedProperties)
     }
-    // Test images that were made to mislead are expected to bring a model with the shortcut below chance.
+    // If the test images were built to mislead, a model that uses the shortcut is expected to score below chance, so
+    // that is not reported as a separate finding.
     let isMisled = experiments[0].source.hasMisleadingTestImages && !shortcuts.isEmpty
     let chance = [isMisled ? nil : chance].compactMap(\.self)
-    // An external test set shows better than any test for shortcuts whether a model holds up. A fall to chance there is
-    // a matter of that set, and not of the training.
+    // Results on an external test set come first, since they show whether a model generalizes better than any test for
+    // shortcuts does. If a model falls to chance only on that set, the generalization gap leads, since the training
+    // itself has worked.
     return testSet.name == nil
       ? chance + shortcuts + ownGaps + confounded + [summary] + otherGaps
       : ownGaps + chance + [summary] + otherGaps + shortcuts + confounded
   }
 
-  /// Returns the chosen arm if it is better than its reference, has learned something, and does not owe its lead to a
-  /// shortcut for all we know.
+  /// Returns the name of the arm to recommend; `nil` if there is none. The chosen arm is recommended if it is
+  /// significantly better than its reference and than chance, and no finding suggests that a shortcut explains its
+  /// lead.
   fileprivate func advisedArm(after findings: [Finding]) -> String? {
     guard let comparison = leadingComparison, comparison.verdict == .better else { return nil }
     let arm = comparison.arm.name
@@ -63,7 +66,8 @@ extension TaskAnalysis {
     }
     let hasLearned = experiments.contains { label in testSet(of: label).map { label.isAboveChance(arm, on: $0) } == true
     }
-    // A heatmap on the relevant region is no reason to use a model, and one that has seen stamped images is unfit.
+    // A better heatmap metric alone is no reason to recommend a model. Models that were trained on stamped images are
+    // never recommended.
     let isUsable = comparison.metric.method == nil && experiments[0].source.stampedClass == nil
     return isChosen(arm) && hasLearned && isUsable && !isInDoubt ? arm : nil
   }
@@ -74,13 +78,17 @@ extension TaskAnalysis {
     guard let chance = testSet.chance, !scores.contains(where: { $0.isAboveChance(chance, testCount: testCount) }),
       let best = scores.compactMap({ $0.mean() }).max(by: { $0.value < $1.value })
     else { return nil }
-    // A model that guesses may also predict the classes that the test set lacks.
+    // "Below chance" is judged against all of the dataset's classes, since a guessing model may also predict classes
+    // that the test set lacks.
     let isBelow = best.interval?.upper ?? 1 < experiments[0].source.chanceAccuracy
     return .chance(metric: testSet.overall, value: best.value, chance: chance, isBelow: isBelow)
   }
 
-  /// The comparison of the arm with the best value. An arm that is shown to be better comes before the others, and the
-  /// chosen one first, unless it has only beaten a reference with a bad value of a shared list.
+  /// The comparison that the report leads with; `nil` if no arm could be compared.
+  ///
+  /// Arms that are significantly better than their own reference, and whose mean also beats the main reference, are
+  /// preferred. Among them, the chosen arm is preferred. Otherwise, the arm with the best mean leads. The condition on
+  /// the main reference excludes an arm that has only beaten a reference with a poor value of a swept setting.
   package var leadingComparison: ArmComparison? {
     let sign = testSet.metric.quantity.higherIsBetter ? 1.0 : -1
     let toBeat = estimate(of: armNames[0], by: testSet.metric).map { sign * $0.value } ?? -.infinity
@@ -92,7 +100,7 @@ extension TaskAnalysis {
     return verdicts.filter { $0.test != nil }.max { rank($0) < rank($1) }
   }
 
-  /// Returns whether `predict` uses an arm for all labels.
+  /// Returns whether the named arm provides the model that `heatsweep predict` uses for every label.
   package func isChosen(_ arm: String) -> Bool { experiments.allSatisfy { $0.choice?.arm == arm } }
 
   private var comparison: Finding? { leadingComparison.map { .comparison(difference: Difference($0)) } }

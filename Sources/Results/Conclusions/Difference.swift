@@ -1,7 +1,7 @@
 import Statistics
 import Studies
 
-/// The figures of an `ArmComparison`, as a conclusion quotes them and `summary.json` stores them.
+/// The numbers of an `ArmComparison`, in the form in which a conclusion quotes them and `summary.json` stores them.
 package struct Difference: Encodable, Sendable, Equatable {
   package let experiment: String
   package let metric: Metric
@@ -14,7 +14,8 @@ package struct Difference: Encodable, Sendable, Equatable {
   package let armMean: Double?
   package let referenceMean: Double?
 
-  /// The arm's value minus the reference's, for the models that are compared, and the ends of its 95 % interval.
+  /// The arm's mean minus the reference's mean, and the ends of the difference's 95 % confidence interval. In a matched
+  /// comparison, only models that have a partner in the other arm count.
   package let difference: Double?
   package let differenceLower: Double?
   package let differenceUpper: Double?

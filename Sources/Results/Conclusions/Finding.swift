@@ -10,23 +10,25 @@ package enum Finding: Encodable, Sendable, Equatable {
   /// No trial has given a model with results.
   case noModels(trials: TrialCounts)
 
-  /// No arm is significantly better than chance. The value is that of the best arm, and `isBelow` says whether even
-  /// that one is significantly worse than chance.
+  /// No arm is significantly better than chance. `value` is the best arm's mean, and `isBelow` is true if even the best
+  /// arm is significantly worse than chance.
   case chance(metric: Metric, value: Double, chance: Double, isBelow: Bool)
 
   case shortcut(shortcut: Shortcut)
   case generalizationGap(gap: GeneralizationGap)
 
-  /// Some properties of the images reveal the class, with too few exceptions to test whether the models rely on them.
+  /// Some properties of the images predict the class, with too few exceptions to test whether the models rely on those
+  /// properties.
   case confounded(experiment: String, properties: [String])
 
-  /// The most promising arm against its reference.
+  /// The comparison of the most promising arm with its reference; see `TaskAnalysis.leadingComparison`.
   case comparison(difference: Difference)
 
-  /// The value of an arm, if there is nothing to compare it with.
+  /// The result of a single arm, which is reported if no two arms can be compared.
   case result(arm: String, metric: Metric, estimate: Estimate)
 
-  /// The name of the experiment or label that a finding about a shortcut or a gap concerns; otherwise `nil`.
+  /// The name of the experiment or label that a `shortcut`, `generalizationGap` or `confounded` finding is about; `nil`
+  /// for other findings.
   package var experiment: String? {
     switch self {
     case .shortcut(let shortcut): shortcut.experiment
@@ -36,8 +38,8 @@ package enum Finding: Encodable, Sendable, Equatable {
     }
   }
 
-  /// Whether the best arm is nearer to perfection than to chance, and the test set still cannot rule out that it
-  /// guesses.
+  /// Whether this is a `chance` finding although the best arm's value is closer to 1 than to chance. The test set is
+  /// then too small to show that the arm is better than guessing.
   package var needsMoreTestImages: Bool {
     if case .chance(_, let value, let chance, _) = self { value > (1 + chance) / 2 } else { false }
   }

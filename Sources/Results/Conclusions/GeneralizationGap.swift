@@ -2,8 +2,8 @@ import Statistics
 import Studies
 import TrialResults
 
-/// A drop of the chosen arm: from the validation images to the study's own test images, or from these to an
-/// external test set.
+/// A drop in the chosen arm's performance, either from the validation images to the study's own test images, or from
+/// the study's own test images to an external test set.
 package struct GeneralizationGap: Encodable, Sendable, Equatable {
   package let experiment: String
   package let arm: String
@@ -14,16 +14,18 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
   package let metric: Metric
   package let drop: Drop
 
-  /// Returns the drops that are large or may be, the one on the latest test set first.
+  /// Returns at most one gap per test set, the latest test set first. A gap is returned only if its drop exceeds
+  /// `Drop.tolerance`, whether significantly or not.
   package static func all(in experiment: ExperimentAnalysis) -> [GeneralizationGap] {
     let arm = experiment.chosenArm
     let source = experiment.source
     guard !source.hasMisleadingTestImages else { return [] }
     return experiment.testSets.reversed().compactMap { set in
-      // The test images of volumes include slices that show nothing, so that only their patients compare with
-      // validation.
+      // The test images of volumes include slices that show nothing of interest. The validation accuracy is therefore
+      // compared with the test accuracy per patient, and not per slice.
       let own = source.format.hasVolumes ? set.accuracy : Metric(.balancedAccuracy)
-      // The ranking of the images may carry over to another hospital although the threshold does not.
+      // Both AUROC and accuracy are checked on an external test set, since a model may still rank the images of another
+      // hospital well although its threshold no longer fits.
       let all = (set.name == nil ? [own] : [set.overall, set.accuracy]).compactMap { metric in
         let tested = set.arms[named: arm.name] ?? arm
         let validation = arm.validationAccuracy(testCount: experiment.searchedCount(with: arm.settings))
@@ -37,7 +39,8 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
     }
   }
 
-  /// Returns an arm's results on two test sets, for the classes that both have, since classes differ in difficulty.
+  /// Returns an arm's results on the study's own test images and on an external test set. Only the classes that occur
+  /// in both sets count, since classes differ in difficulty.
   private static func results(of own: ArmAnalysis, and external: ArmAnalysis, by metric: Metric) -> (
     Estimate?, ModelScores
   ) {
@@ -48,7 +51,7 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
       guard !classes[0].isEmpty, classes[0] != classes[1] else { return arm.scores(of: metric) }
       return arm.testSets.scores(of: arm.included, by: metric, classes: classes[0].intersection(classes[1]))
     }
-    // The study's own patients may have one image each.
+    // If the study's own patients have one image each, no per-patient metric exists, and the per-image metric is used.
     let before = [metric.scope.subtracting(.external), []].lazy.compactMap {
       scores(of: own, by: Metric(metric.quantity, scope: $0)).mean()
     }

@@ -1,21 +1,21 @@
 import Statistics
 import TrialResults
 
-/// A class that models almost never find. A high accuracy can hide it.
+/// A class for which the models have a sensitivity near 0. A high overall accuracy can hide such a class.
 package struct MissedClass: Codable, Sendable, Equatable {
   package let name: String
   package let sensitivity: Double
 
-  /// The number of its test images, or of its test patients if these have several images.
+  /// The number of the class's test images, or of its test patients if patients have several images.
   package let count: Int
 
   private static let maxSensitivity = 0.05
 
-  /// Fewer can all be missed by chance.
+  /// The number of test images or patients that a class needs. In a smaller class, all could be missed by chance.
   private static let minCount = 5
 
-  /// Returns the missed classes. They must be found significantly less often than the others, since one of many small
-  /// classes is missed by chance.
+  /// Returns the classes whose sensitivity is at most `maxSensitivity` and significantly below the mean sensitivity of
+  /// the other classes. Significance is required because, among many small classes, some are missed by chance.
   package static func all(in confusion: MeanConfusion, classes: [String]) -> [MissedClass] {
     let sensitivities = classes.indices.map { confusion.fraction(of: $0, predictedAs: $0) }
     let confidence = 1 - significanceLevel / Double(classes.count)

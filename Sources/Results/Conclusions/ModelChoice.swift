@@ -4,9 +4,9 @@ import TrialResults
 
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///
-/// Small test sets cannot choose between methods, so that a default arm is fixed before any test image is read. It is
-/// used unless another arm is better by the `SelectionMetric`. External test sets never count: they would no longer be
-/// a test of the chosen model.
+/// A small test set cannot reliably pick the best of several methods, so a default arm is fixed before any test image
+/// is read. The default arm is used unless another arm is significantly better by the `SelectionMetric`. External test
+/// sets never affect the choice, so that they remain an independent test of the chosen model.
 package struct ModelChoice: Codable, Sendable, Equatable {
   package enum Reason: String, Codable, Sendable {
     /// The arm is `ExperimentAnalysis.defaultArm`.
@@ -27,18 +27,19 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   /// Whether the configuration has won a search in a cross-validation, whose validation images are its test images.
   package let isOptimistic: Bool
 
-  /// The IDs of the models whose mean is used.
+  /// The IDs of the trials whose models are averaged into the ensemble.
   package let trials: [String]
 
-  /// The values of the swept settings, by their fields.
+  /// The chosen configuration's value of each swept setting, keyed by the setting's name.
   package let settings: [String: SettingValue]
 
-  /// The validation metric by which the configurations of the arm are ranked, its value, and the loss that breaks ties.
+  /// The name of the validation metric by which the arm's configurations are ranked. `value` is the chosen
+  /// configuration's value of that metric, and `loss` is its validation loss, which breaks ties.
   package let metric: String
   package let value: Double
   package let loss: Double?
 
-  /// Fails if no arm has a model.
+  /// Returns `nil` if no arm has a model.
   init?(in experiment: ExperimentAnalysis) {
     let leaderboard = experiment.leaderboard
     let winner = experiment.challenges.filter { $0.verdict == .better }.max { $0.gain < $1.gain }?.arm
@@ -57,7 +58,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     loss = configuration.loss
   }
 
-  /// Returns the trials whose mean `predict` and `export` load.
+  /// Returns the records of the models that `predict` and `export` load and average.
   package func models(among records: [TrialRecord]) -> [TrialRecord] {
     let chosen = Set(trials)
     return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isIncluded }

@@ -9,25 +9,27 @@ package enum NextStep: Encodable, Sendable, Equatable {
   case retry
   case checkImages
 
-  /// A search for the learning rate, since the training loss has not fallen at this one.
+  /// Search for a better learning rate, since the training loss hardly fell at the rate `from`.
   case changeLearningRate(from: Double)
 
-  /// The training of an arm that is adjusted for a column.
+  /// Train an arm that is adjusted for a metadata column. `isGroup` is true if the column is already the study's
+  /// `group`.
   case adjust(column: String, isGroup: Bool)
 
-  /// The training of an arm against a region.
+  /// Train an arm with a mitigation that keeps the model from relying on an image region.
   case addMitigation
 
-  /// Training with images in which the shortcut misleads, or from the source on which the model fails.
+  /// Add training images in which the shortcut indicates a wrong class, or images from the source on which the model
+  /// fails.
   case addCounterexamples
 
-  /// More seeds, by the field `trials_per_arm` or `final_trials`.
+  /// Train with more seeds, by setting the study file's `field` (`trials_per_arm` or `final_trials`) to `count`.
   case trainMoreModels(field: String, count: Int)
 
   case useOwnImages
   case testExternally
 
-  /// The use of a model. `arm` is `nil` for the chosen one.
+  /// Use a model for predictions. `arm` names the arm to use, or is `nil` for the chosen arm.
   case predict(arm: String?)
 
   init(after finding: Finding, in task: TaskAnalysis) {
@@ -50,14 +52,16 @@ package enum NextStep: Encodable, Sendable, Equatable {
     }
   }
 
-  /// Returns the mitigation to try; `nil` if an arm has it already, or if there is none.
+  /// Returns the step that adds a mitigation for a shortcut; `nil` if an arm already has that mitigation, or if no
+  /// mitigation applies.
   private static func step(against shortcut: Shortcut, in task: TaskAnalysis) -> NextStep? {
     guard let experiment = task.experiments.first(where: { $0.name == shortcut.experiment }) else { return nil }
     let arms = experiment.settings.alternatives
     guard let column = experiment.screening.columns.first(where: { $0.name == shortcut.column }) else {
       return arms.allSatisfy(\.mitigationsExceptLogitOffsets.isEmpty) ? .addMitigation : nil
     }
-    // Only the user knows whether a property, such as color, is a true sign.
+    // No adjustment is suggested for an image property such as color, since only the user knows whether the property is
+    // a real feature of the class.
     guard column.canBeAdjustedFor, column.kind != .property,
       !arms.contains(where: { $0.alwaysUsesGroups(of: experiment.source.format) })
     else { return nil }
@@ -67,7 +71,8 @@ package enum NextStep: Encodable, Sendable, Equatable {
   private static func usualStep(in task: TaskAnalysis) -> NextStep {
     let experiment = task.experiments[0]
     let leading = task.leadingComparison
-    // Repeating a fold does not make it count twice, so that more seeds would hardly help a cross-validation.
+    // More seeds are not suggested for a cross-validation, since its test counts each fold once, however often the fold
+    // is repeated.
     if leading?.verdict == .undecided(.fewModels), experiment.source.foldCount == nil {
       let (field, count) = experiment.settings.comparedTrials
       let lacksFinalTrials = experiment.settings.finalTrials == nil && experiment.arms.contains { $0.winner != nil }
@@ -81,7 +86,8 @@ package enum NextStep: Encodable, Sendable, Equatable {
 }
 
 extension TaskAnalysis {
-  /// The arm that beats the chosen one most clearly on the latest test set; `nil` if none is shown to.
+  /// The name of the arm that is significantly better than the chosen arm on the latest test set; `nil` if there is
+  /// none. Of several such arms, the one with the largest lead is returned.
   fileprivate var betterArm: String? {
     verdicts.filter {
       ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
@@ -91,12 +97,14 @@ extension TaskAnalysis {
 }
 
 extension TrialRecord {
-  /// Whether gradient descent has ended within a tenth of its first training loss, or of the loss of guessing.
+  /// Whether gradient descent has made almost no progress: the last epoch's training loss is above 90 % of the first
+  /// epoch's loss or, for plain cross-entropy, above 90 % of `log(classCount)`, the loss of guessing.
   fileprivate var hasStalled: Bool {
     guard !trial.arm.isLinearProbe, let losses = result?.epochs.map(\.trainingLoss), let last = losses.last else {
       return false
     }
-    // The mean of the first epoch may be far above guessing if the rate is too high, and far below if epochs are long.
+    // The first epoch's mean loss is not a sufficient baseline. It may be far above the loss of guessing if the
+    // learning rate is too high, and far below that loss if epochs are long.
     let guessing = log(Double(trial.experiment.source.format.classes.count))
     let isPlain = trial.arm.classificationLoss == .crossEntropy && trial.arm.mitigations.isEmpty
     return (isPlain && last > 0.9 * guessing) || (losses.count > 1 && last > 0.9 * losses[0])

@@ -1,10 +1,12 @@
 import Datasets
 import Studies
 
-/// Something that the reference or the chosen arm is shown to rely on, and that may not be a true sign of the class.
+/// A feature of the images that the reference or the chosen arm demonstrably relies on, and that may not be a real
+/// feature of the class.
 package struct Shortcut: Encodable, Sendable, Equatable {
   package enum Evidence: Encodable, Sendable, Equatable {
-    /// The predictions follow a column, or a property of the images. The two cells are of the same class.
+    /// The predictions depend on a metadata column or on an image property. `high` and `low` are two cells of the same
+    /// class, in which the arm's accuracy is high and low, respectively.
     case column(name: String, high: ColumnAnalysis.Cell, low: ColumnAnalysis.Cell)
 
     /// The accuracy falls if a region, such as the background, indicates a wrong class.
@@ -13,7 +15,7 @@ package struct Shortcut: Encodable, Sendable, Equatable {
 
   package let experiment: String
 
-  /// The arms that rely on the shortcut; at least one. The evidence is about the first.
+  /// The names of the arms that rely on the shortcut; at least one. `evidence` describes the first of these arms.
   package let arms: [String]
 
   package let evidence: Evidence
@@ -21,7 +23,8 @@ package struct Shortcut: Encodable, Sendable, Equatable {
   /// The metric that shows whether an arm resists the shortcut; `nil` for a column that is not the study's `group`.
   package let metric: Metric?
 
-  /// Returns the shortcuts of some arms. Those that the study file declares come first, and then the most significant.
+  /// Returns the shortcuts that the given arms rely on. The study's `group` column comes first, then an image region,
+  /// and then the other columns by increasing p-value.
   static func all(of arms: [ArmAnalysis], in experiment: ExperimentAnalysis) -> [Shortcut] {
     let columns = experiment.columns.sorted { $0.effects.map(\.p).min() ?? 1 < $1.effects.map(\.p).min() ?? 1 }
     let ofColumns = columns.compactMap { analysis -> Shortcut? in

@@ -12,22 +12,25 @@ package enum Verdict: Sendable, Equatable {
     /// An arm has no models with a value of the metric.
     case noValues = "no_values"
 
-    /// Trials are pending. Testing after each one would find differences that do not exist.
+    /// Trials are still pending. No verdict is given yet, since repeating the test after every trial would inflate the
+    /// rate of false positives.
     case pending
 
-    /// An arm has won a search on the images that test it.
+    /// An arm's result is biased upward, since the arm won a search on the same images that it is tested on.
     case optimistic
 
-    /// The arm that looks better has lost many models, which may have been its bad ones.
+    /// Many models of the arm that looks better were excluded, and they may have been its worst models.
     case lostModels = "lost_models"
 
-    /// Only an upper bound of a value is known. More models would not help, but an external test set does.
+    /// Only an upper bound of an arm's value is known. Training more models would not help, but an external test set
+    /// would.
     case upperBound = "upper_bound"
 
     /// The difference disappears if the heatmaps without a positive value are left out.
     case emptyHeatmaps = "empty_heatmaps"
 
-    /// The difference is not significant, and most of its uncertainty comes from the training, or from the test set.
+    /// The difference is not significant. Most of its uncertainty comes from the randomness of training (`fewModels`),
+    /// or from the small size of the test set (`fewPatients`).
     case fewModels = "few_models"
     case fewPatients = "few_patients"
   }
@@ -46,7 +49,7 @@ package enum Verdict: Sendable, Equatable {
   package var reason: Reason? { if case .undecided(let reason) = self { reason } else { nil } }
 }
 
-/// A verdict is encoded as its word.
+/// A verdict is encoded as the string `word`, without its reason.
 extension Verdict: Encodable {
   package func encode(to encoder: any Encoder) throws { try word.encode(to: encoder) }
 }

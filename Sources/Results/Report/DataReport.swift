@@ -16,7 +16,8 @@ package struct DataReport: Sendable {
     /// The results of the dataset's checks; `nil` for synthetic images and built-in datasets.
     package var summary: DatasetSummary?
 
-    /// All labels of the dataset, if this is the first of them; otherwise empty.
+    /// The summaries of all labels of a multi-label dataset. Set only on the item for the dataset's first label, and
+    /// otherwise empty.
     package var labels: [LabelSummary] = []
 
     package init(name: String, source: ImageSource, sets: ImageSets, summary: DatasetSummary?) {

@@ -7,11 +7,13 @@ import Studies
 package struct MetricComparisons: Encodable {
   package let results: [Difference]
 
-  /// The trials, arms and experiments that are missing from the comparisons, and doubts about these, one line each.
+  /// One line for each group of trials, arm or experiment that is missing from the comparisons, and for each comparison
+  /// that is unreliable.
   package let warnings: [String]
 
-  /// Takes the comparisons that the report has. Each other arm is compared with its reference in the same way, and
-  /// corrected for all of the report's comparisons, so that asking for it changes no figure of the report.
+  /// Collects the report's comparisons by `metrics`, and adds a comparison with its reference for each arm that the
+  /// report does not compare. The added p-values are also corrected for all of the report's comparisons, while the
+  /// report's own figures stay unchanged.
   package init(_ report: StudyReport, by metrics: [Metric]) {
     let experiments = report.analysis.experiments
     let added = metrics.flatMap { metric in experiments.flatMap { $0.missingComparisons(by: metric) } }.decided(
@@ -32,7 +34,7 @@ package struct MetricComparisons: Encodable {
 }
 
 extension ExperimentAnalysis {
-  /// Returns the comparisons of the arms that the report does not compare by a metric.
+  /// Returns a comparison by `metric` for each arm that the report does not already compare by that metric.
   fileprivate func missingComparisons(by metric: Metric) -> [ArmComparison] {
     let sets = metric.scope.contains(.external) && testSets.count > 1 ? testSets.dropFirst() : testSets.prefix(1)
     return sets.flatMap { pairs(among: $0.arms) }

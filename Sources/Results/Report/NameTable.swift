@@ -3,8 +3,8 @@ import Files
 import Foundation
 import TrialResults
 
-/// The contents of `names.csv`: the names of patients and files, for which a report has only references to rows, so
-/// that it can be shared.
+/// The contents of `names.csv`: the names of patients and files. A report refers only to row numbers in this table, so
+/// that the report can be shared without the names.
 package struct NameTable: Sendable {
   package static let fileName = "names.csv"
 
@@ -46,7 +46,8 @@ package struct NameTable: Sendable {
     }
   }
 
-  /// Adds the names in the records of datasets and test sets, and returns them with references in their warnings.
+  /// Adds the patient and file names that occur in the datasets and external tests. Returns copies of both whose
+  /// warnings have row references instead of names.
   mutating func add(_ datasets: [DatasetRecord], _ externalTests: [ExternalTest]) -> TestSets {
     let datasets = datasets.map { original in
       var dataset = original

@@ -2,7 +2,7 @@ import Documents
 import Studies
 
 extension StudyReport {
-  /// The images that a page has, which are reduced to limit its size.
+  /// The selection of images that a page shows. It is reduced step by step if the page is too large.
   struct ImageSelection {
     /// Whether the page has the best, median and worst heatmaps.
     var hasGallery = true
@@ -20,7 +20,7 @@ extension StudyReport {
 
   var allImages: ImageSelection { ImageSelection(experiments: ([main] + analysis.experiments).map(\.name).uniqued()) }
 
-  /// The page from top to bottom. The folders of this module have the same order.
+  /// Returns the report's page, with its sections from top to bottom.
   func document(showing selection: ImageSelection) throws -> Document {
     // Only the gallery's heatmaps have a rank.
     let examples = examples.filter {
@@ -41,7 +41,8 @@ extension StudyReport {
       settingsSection,
     ]
     let allWarnings = warnings.map { [$0.text, $0.details].compactMap(\.self).joined(separator: " ") }
-    // A running study has no tests: stopping at the first significant one would find differences that do not exist.
+    // The report of a running study shows no hypothesis tests, since stopping at the first significant result would
+    // inflate the false positive rate.
     let evidence: [Section?] =
       isInterim ? [] : [shortcutSection, otherExperimentsSection, replicationSection, comparisonSection, metricSection]
     let notes: [Section?] = [

@@ -17,8 +17,8 @@ package struct StudyReport: Sendable {
     case json
   }
 
-  /// Images that would exceed this size of the page are left out, with a note. The heatmaps of eight arms for
-  /// photographs fit, and the page can still be sent by mail.
+  /// The maximum size of the page in bytes. Images are left out, with a note, until the page fits. The limit allows for
+  /// heatmaps of eight arms on photographs, and for sending the page by email.
   package static let maxPageBytes = 15_000_000
 
   /// The style sheet of `report.html`, for content security policies.
@@ -57,7 +57,7 @@ package struct StudyReport: Sendable {
 
   let versions: SoftwareVersions
 
-  /// Identifies the results that the report was made from, so that `summary.json` can be known to be current.
+  /// A digest of the results from which the report was made, used to check whether `summary.json` is up to date.
   let resultsDigest: String
 
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
@@ -77,7 +77,7 @@ package struct StudyReport: Sendable {
 
   package var rankings: [RankingTable] { analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init) }
 
-  /// The trials by their number, with the metrics of patients and external test sets.
+  /// The records of all trials, ordered by trial number, with the metrics per patient and on external test sets added.
   package var completedRecords: [TrialRecord] { analysis.records }
 
   package var comparisons: [ArmComparison] { analysis.comparisons }
@@ -90,7 +90,7 @@ package struct StudyReport: Sendable {
   /// - Parameters:
   ///   - study: a study with at least one experiment.
   ///   - records: one per trial, in any order; trials without a record count as pending.
-  ///   - warnings: those about results that could not be read.
+  ///   - warnings: warnings about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
@@ -140,7 +140,7 @@ package struct StudyReport: Sendable {
     let document = try parts.compactMap { try $0.get() }.first
     try document?.writeFigures(to: directory)
     let file = try document.map { try directory.writeFile("report.html", text: page($0)) }
-    // The summary comes last, since its digest says that the other files are current.
+    // The summary is written last, since a matching digest in it is taken to mean that the other files are up to date.
     let summary = directory.appending(path: "summary.json")
     try DurableFile.write(summaryJSON(), to: summary.path)
     return file ?? summary

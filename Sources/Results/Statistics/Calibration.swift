@@ -10,11 +10,13 @@ package struct Calibration: Codable, Sendable, Equatable {
   /// The intercepts, one per class.
   package let intercepts: [Double]
 
-  /// The smallest slope for standardized logits. It is reached if they say nothing about the held-out observations.
+  /// The smallest allowed slope, for standardized logits. The fit reaches this limit if the logits carry no information
+  /// about the classes of the held-out observations.
   private static let minSlope = 0.02
 
-  /// The weight of a fit without offsets beside that with them. It decides if the offsets alone predict the classes of
-  /// nearly all observations, which then say nothing about the logits.
+  /// If offsets are given, the loss is the loss with offsets plus this weight times the loss without offsets. The
+  /// second term determines the fit if the offsets alone predict nearly all classes, since the first term then hardly
+  /// depends on the slope.
   private static let weightWithoutOffsets = 0.1
 
   /// Creates a calibration that changes nothing.
@@ -26,12 +28,14 @@ package struct Calibration: Codable, Sendable, Equatable {
   /// Finds the calibration with the highest likelihood of the true classes. The labels are smoothed as in Platt's
   /// method, so that a classifier without errors on a few observations stays uncertain.
   ///
-  /// With many classes, each intercept has few observations or none. It would fit their noise, and the slope would grow
-  /// with that. The intercepts therefore have a normal prior, whose precision rises from 0 for two classes towards 1.
+  /// With many classes, each intercept is based on few observations or none. The intercepts would overfit, which would
+  /// also inflate the slope. They therefore have a normal prior with precision `1 - 2 / classCount`.
   /// - Parameters:
-  ///   - logits: a row of finite numbers per observation, which the classifier was not trained on; at least one row.
-  ///   - classes: the true class of each.
-  ///   - offsets: a row per observation, which is added to its calibrated logits only in this fit; empty for none.
+  ///   - logits: observations x classes, all finite, with at least one row. The classifier must not have been trained
+  ///     on these observations.
+  ///   - classes: the true class of each observation.
+  ///   - offsets: observations x classes, or empty for no offsets. They are added to the calibrated logits during this
+  ///     fit only.
   package init(logits: [[Float]], classes: [Int], offsets: [[Float]] = []) {
     let classCount = logits[0].count
     let (rows, means, scale) = Self.standardized(logits)
@@ -39,11 +43,12 @@ package struct Calibration: Codable, Sendable, Equatable {
     if !offsets.isEmpty { likelihood.addObservations(weight: 1, offsets: offsets) }
     likelihood.addObservations(weight: offsets.isEmpty ? 1 : Self.weightWithoutOffsets)
     let precision = max(1 - 2 / Double(classCount), 0)
-    // In this unit, the loss is about as curved in an intercept as in the slope, which saves iterations.
+    // The optimizer measures intercepts in multiples of `unit`. This gives the loss a similar curvature in the
+    // intercepts and in the slope, which saves iterations.
     let unit = (Double(classCount) / 2).squareRoot()
     let count = Double(rows.count)
 
-    /// The values are the logarithm of the slope above its minimum, followed by the intercepts.
+    /// `values[0]` is `log(slope - minSlope)`, and the remaining values are the intercepts divided by `unit`.
     func loss(_ values: [Float]) -> LBFGS.Evaluation {
       let excess = exp(Double(values[0]))
       let intercepts = values.dropFirst().map { unit * Double($0) }
@@ -69,7 +74,8 @@ package struct Calibration: Codable, Sendable, Equatable {
     Statistics.probabilities(logits: calibrated(logits))
   }
 
-  /// Returns the logits minus the mean of their class and the mean of their row, divided by their root mean square.
+  /// Standardizes logits (observations x classes): subtracts the mean of each column, then the mean of each row, and
+  /// divides by the root mean square of the result. Also returns the column means and the divisor.
   private static func standardized(_ logits: [[Float]]) -> (rows: [[Double]], means: [Double], scale: Double) {
     let means = logits[0].indices.map { index in logits.reduce(0) { $0 + Double($1[index]) } / Double(logits.count) }
     let rows = logits.map { row -> [Double] in
@@ -78,7 +84,7 @@ package struct Calibration: Codable, Sendable, Equatable {
       return deviations.map { $0 - mean }
     }
     let meanSquare = rows.joined().reduce(0) { $0 + $1 * $1 } / Double(rows.count * means.count)
-    // Equal logits have no scale.
+    // If all centered logits are 0, they are left unscaled to avoid a division by 0.
     let scale = meanSquare > 1e-18 ? meanSquare.squareRoot() : 1
     return (rows.map { row in row.map { $0 / scale } }, means, scale)
   }

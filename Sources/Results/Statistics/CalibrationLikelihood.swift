@@ -2,7 +2,8 @@ import Foundation
 
 /// The cross-entropy of smoothed labels and calibrated logits, as a function of the slope and the intercepts.
 ///
-/// It is linear in the labels, so that they are summed once. An evaluation then takes one exponential per logit.
+/// The loss is linear in the labels, so the terms that involve labels are summed once in advance. Evaluating the loss
+/// then takes one exponential per logit.
 struct CalibrationLikelihood {
   /// The loss, and its derivatives with respect to the slope and to each intercept.
   typealias Loss = (value: Double, slope: Double, intercepts: [Double])
@@ -10,19 +11,19 @@ struct CalibrationLikelihood {
   private let logits: [[Double]]
   private let classes: [Int]
 
-  /// For each true class, the part of a label that is spread over the other classes.
+  /// The amount of label smoothing for each true class: the probability mass that is moved to the other classes.
   private let smoothing: [Double]
 
-  /// The observations, each with the sum of its labels.
+  /// One term per added observation. Its `weight` is the sum of the observation's weighted, smoothed labels.
   private var terms: [(logits: [Double], offsets: [Double], weight: Double)] = []
 
-  /// The sum of the labels of each class.
+  /// For each class, the sum of its weighted, smoothed labels over all observations.
   private var labelSums: [Double]
 
   /// The sum of the products of labels and logits.
   private var labeledLogitSum = 0.0
 
-  /// Creates the likelihood of no observations.
+  /// Creates a likelihood without any terms. Call `addObservations(weight:offsets:)` to add the observations.
   /// - Parameter logits: at least one row.
   init(logits: [[Double]], classes: [Int]) {
     self.logits = logits
@@ -33,12 +34,13 @@ struct CalibrationLikelihood {
     for index in classes {
       counts[index] += 1
     }
-    // Platt's 1 / (count + 2) amounts to one error per class, which are two in all. More classes share these two: an
-    // error for each would limit the probabilities to 0.75 with two observations per class, however many are right.
+    // Platt's smoothing of 1 / (count + 2) is like adding one error to each of two classes. With more classes, we still
+    // add two errors in total. One error per class would cap the probabilities at 0.75 if each class has two
+    // observations, even if all predictions are right.
     smoothing = counts.map { 1 / ($0 * Double(classCount) / 2 + 2) }
   }
 
-  /// Adds all observations with a weight.
+  /// Adds a term to the loss for each observation that was passed to the initializer, multiplied by `weight`.
   /// - Parameter offsets: a row per observation, which is added to its calibrated logits; empty for none.
   mutating func addObservations(weight: Double, offsets: [[Float]] = []) {
     let zeros = labelSums.map { _ in 0.0 }
@@ -48,7 +50,7 @@ struct CalibrationLikelihood {
       let other = smoothing[trueClass] / Double(max(row.count - 1, 1))
       var total = 0.0
       for column in row.indices {
-        // The smoothed labels are those of the logits without offsets, and are shifted with them.
+        // The smoothing is defined for logits without offsets, so the labels are reweighted by the same offsets.
         let label = weight * (column == trueClass ? own : other) * exp(offset[column] - offset[trueClass])
         total += label
         labelSums[column] += label
@@ -58,7 +60,7 @@ struct CalibrationLikelihood {
     }
   }
 
-  /// Returns the sum over the observations, apart from a constant.
+  /// Returns the cross-entropy summed over the observations, up to an additive constant, and its derivatives.
   func loss(slope: Double, intercepts: [Double]) -> Loss {
     var loss: Loss = (
       value: zip(labelSums, intercepts).reduce(-slope * labeledLogitSum) { $0 - $1.0 * $1.1 },

@@ -1,7 +1,7 @@
 /// The predictions of a classifier for observations of known classes, and the metrics of its probabilities.
 ///
-/// All ranks are those of the logits. Classes without observations are left out of means over classes. All
-/// intervals have a confidence level of 95 %.
+/// Ranking metrics, such as the AUROC, are computed from the logits and not from rounded probabilities. Classes without
+/// observations are left out of means over classes. All intervals have a confidence level of 95 %.
 package struct ClassifierPredictions: Sendable {
   package struct RankingMetric: Sendable, Equatable {
     /// The metric over all classes. With two classes, it is the metric of the positive class.
@@ -20,7 +20,7 @@ package struct ClassifierPredictions: Sendable {
   /// The calibrated logits, observations x classes.
   package let logits: [Float]
 
-  /// The probabilities that the logits stand for, observations x classes.
+  /// The softmax of the logits, observations x classes.
   package let probabilities: [Float]
 
   /// The class that average precision and the ROC curve refer to if there are two classes.
@@ -48,7 +48,7 @@ package struct ClassifierPredictions: Sendable {
     self.indicesByClass = indicesByClass
   }
 
-  /// Returns the same predictions, of whose two classes the given one is positive.
+  /// Returns a copy of these two-class predictions in which `classIndex` is the positive class.
   package func withPositiveClass(_ classIndex: Int) -> ClassifierPredictions {
     var predictions = self
     predictions.positiveClass = classIndex
@@ -71,9 +71,10 @@ package struct ClassifierPredictions: Sendable {
 
   /// Returns the AUROC with its influences; `nil` if all observations are of one class.
   ///
-  /// With two classes, either one can be taken as positive. The one with fewer patients limits the precision (Birnbaum
-  /// and Klose, Annals of Mathematical Statistics 28, 1957), and so the weights are those of its observations.
-  /// - Parameter patients: the number of each observation's patient.
+  /// With two classes, the AUROC is the same whichever class is regarded as positive. Its precision is limited by the
+  /// class with fewer patients (Birnbaum and Klose, Annals of Mathematical Statistics 28, 1957), so the result's
+  /// `weights` are placed on the observations of that class.
+  /// - Parameter patients: the patient number of each observation.
   package func linearizedAUROC(patients: [Int]) -> LinearizedMetric? {
     let byClass = rankings(of: 0..<classCount).compactMap { $0?.auroc }
     guard classCount == 2 else { return .mean(byClass) }
@@ -89,8 +90,8 @@ package struct ClassifierPredictions: Sendable {
     .mean(overallRankings.map(\.averagePrecision))
   }
 
-  /// Returns the receiver operating characteristic curve of the positive class or, with more classes, the mean of their
-  /// curves; `nil` if all observations are of one class.
+  /// Returns the true positive rate of the ROC curve at each given false positive rate; `nil` if all observations are
+  /// of one class. With more than two classes, the one-vs-rest curves of the classes are averaged.
   /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
   package func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
     let curves = overallRankings.map { $0.truePositiveRates(at: falsePositiveRates) }
@@ -106,7 +107,8 @@ package struct ClassifierPredictions: Sendable {
     )?.withPositiveClass(positiveClass)
   }
 
-  /// Returns the ranking of each of some classes against all others; `nil` if it has no observations, or all.
+  /// Returns the one-vs-rest ranking of the observations for each given class. An element is `nil` if no observation or
+  /// every observation is of that class.
   private func rankings(of classIndices: Range<Int>) -> [ScoreRanking?] {
     let odds = trueClasses.indices.map { logOdds(logits: logits(of: $0)) }
     return classIndices.map { classIndex in
@@ -114,7 +116,8 @@ package struct ClassifierPredictions: Sendable {
     }
   }
 
-  /// The rankings of the classes over which `RankingMetric.overall` is the mean.
+  /// The one-vs-rest rankings from which `RankingMetric.overall` is computed: only the positive class's ranking if
+  /// there are two classes, and otherwise the ranking of each class.
   private var overallRankings: [ScoreRanking] {
     rankings(of: classCount == 2 ? positiveClass..<positiveClass + 1 : 0..<classCount).compactMap(\.self)
   }
@@ -132,9 +135,10 @@ package struct ClassifierPredictions: Sendable {
 
   private static let calibrationBinCount = 15
 
-  /// The expected calibration error (Guo et al., ICML 2017): the mean absolute difference between accuracy and mean
-  /// confidence, the probability of the predicted class, over 15 bins of equal width, weighted by their numbers of
-  /// observations. With few observations, it is overestimated, since accuracy and confidence also differ by chance.
+  /// The expected calibration error (Guo et al., ICML 2017). The observations are sorted into 15 bins of equal width by
+  /// their confidence, which is the probability of the predicted class. The error is the mean of
+  /// `|accuracy - mean confidence|` over the bins, weighted by the number of observations in each bin. With few
+  /// observations, the error is overestimated, since accuracy and confidence also differ by chance.
   package var calibrationError: Estimate {
     linearizedCalibrationError.estimate(indicesByClass: indicesByClass, range: 0...1)
   }
@@ -160,8 +164,9 @@ package struct ClassifierPredictions: Sendable {
     return LinearizedMetric(value: value, influences: influences, weights: influences.map { _ in 1 / count })
   }
 
-  /// The mean squared difference between the probability of a class and the outcome, 1 for the true class and 0 for
-  /// others. With two classes, this is the score of either class, 0...1. With more, it is their sum, 0...2.
+  /// The Brier score: the mean of `(probability - outcome)²`, where the outcome is 1 for the true class and 0 for other
+  /// classes. With two classes, only one class is scored, which gives 0...1. With more classes, the scores of all
+  /// classes are summed, which gives 0...2.
   package var brierScore: Estimate {
     linearizedBrierScore.estimate(indicesByClass: indicesByClass, range: 0...(classCount == 2 ? 1 : 2))
   }
@@ -195,7 +200,9 @@ extension ClassifierPredictions {
 }
 
 extension ClassifierPredictions {
-  /// Returns the accuracy on all observations or on those of one class; `nil` if there are none.
+  /// Returns the accuracy on all observations, or only on the observations of `onlyClass`; `nil` if there are none.
+  /// - Parameter strata: the stratum of each observation, to average the accuracies of the strata. Passing the true
+  ///   classes gives the balanced accuracy.
   package func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
     let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
       if let onlyClass, trueClass != onlyClass { return nil }
@@ -204,7 +211,8 @@ extension ClassifierPredictions {
     return LinearizedMetric(meanOf: outcomes, strata: strata)
   }
 
-  /// Returns consecutive numbers for the observations, which stand for their patients if those are unknown.
+  /// Returns `first`, `first + 1`, ..., one number per observation. These serve as patient numbers if the patients are
+  /// unknown, so that each observation counts as a separate patient.
   package func observationNumbers(from first: Int) -> [Int] {
     Array(first..<first + trueClasses.count)
   }

@@ -1,16 +1,19 @@
-/// A question that tells whether models follow a column: do images with one of its values get some classes more or less
-/// often than other images of the same class?
+/// A contrast that tests whether predictions depend on a metadata column. It asks whether images with one particular
+/// value are predicted as the `favoredClasses` more or less often than other images of the same true class.
 package struct ColumnContrast: Sendable, Equatable {
-  /// The index of the value, whose images are compared with all others.
+  /// The index of the column value. Images with this value are compared with all other images.
   package let value: Int
 
-  /// The classes in which the value is more frequent than in all training images together, or else the last class.
+  /// The classes whose training images have the value more often than the training images as a whole do. If there is no
+  /// such class, the list contains the last class.
   package let favoredClasses: [Int]
 
-  /// Returns a contrast for each value. Of two values, the rarer one stands for both.
+  /// Returns one contrast per value of a column. A column with two values needs only one contrast, for which the rarer
+  /// value is used.
   /// - Parameters:
   ///   - counts: the numbers of training images, values x classes.
-  ///   - absence: the index of a value such as `no`, which comes last. Of two values, the other one stands for both.
+  ///   - absence: the index of a value that means "absent", such as `no`. Its contrast comes last. If the column has
+  ///     two values, the other value is used for the only contrast, even if it is not the rarer value.
   package static func all(counts: [[Int]], absence: Int? = nil) -> [ColumnContrast] {
     guard let classes = counts.first?.indices else { return [] }
     let valueTotals = counts.map { $0.reduce(0, +) }
@@ -26,11 +29,11 @@ package struct ColumnContrast: Sendable, Equatable {
     }
   }
 
-  /// Returns by how much the value changes the rate of the favored classes; `nil` if no stratum has images with
-  /// and without it. All arguments have an element per image.
+  /// Returns the rate at which the favored classes are predicted for images with the value, minus the rate for images
+  /// without the value. Returns `nil` if no stratum has both kinds of images. All arguments have one element per image.
   /// - Parameters:
-  ///   - predictions: the classes that the models which were tested on an image have predicted; at least one.
-  ///   - strata: numbers from 0, such as the true classes. Only images of one stratum are compared.
+  ///   - predictions: for each image, the class predicted by each model that was tested on the image; at least one.
+  ///   - strata: the stratum of each image, from 0, such as its true class. Images are compared only within a stratum.
   package func effect(on predictions: [[Int]], values: [Int], strata: [Int], patients: [Int]) -> StratifiedDifference? {
     let favored = Set(favoredClasses)
     return StratifiedDifference(

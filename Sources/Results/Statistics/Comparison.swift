@@ -189,8 +189,9 @@ package func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double
 }
 
 /// Adjusts p-values for multiple testing, controlling the family-wise error rate (Holm, Scandinavian Journal of
-/// Statistics 6, 1979). The smallest of m p-values is multiplied by m, the next by m - 1, and so on. Adjusted values
-/// never decrease along this order and don't exceed 1.
+/// Statistics 6, 1979). The smallest of m p-values is multiplied by m, the next by m - 1, and so on. Each adjusted
+/// value is then raised to at least the previous adjusted value, and capped at 1. The result has the order of the
+/// input.
 /// - Parameter pValues: `nil` stands for a test that wasn't done; it stays `nil` and doesn't count in m.
 package func holm(_ pValues: [Double?]) throws -> [Double?] {
   for case let p? in pValues where !(0...1).contains(p) {

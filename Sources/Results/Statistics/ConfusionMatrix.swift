@@ -1,6 +1,6 @@
 /// The numbers of observations by true and predicted class.
 package struct ConfusionMatrix: Sendable {
-  /// `counts[a][b]` observations of class a were predicted to be of class b.
+  /// `counts[a][b]` is the number of observations of class `a` that were predicted as class `b`.
   package private(set) var counts: [[Int]]
 
   package init(classCount: Int, trueClasses: [Int], predictedClasses: [Int]) {
@@ -16,7 +16,7 @@ package struct ConfusionMatrix: Sendable {
 
   private var observationCount: Int { counts.indices.reduce(0) { $0 + observationCount(of: $1) } }
 
-  // Rates with Wilson's intervals; `nil` without observations.
+  // The following rates have Wilson's intervals, and are `nil` if there are no observations to compute them from.
 
   package var accuracy: Estimate? {
     let correctCount = counts.indices.reduce(0) { $0 + counts[$1][$1] }
@@ -62,7 +62,7 @@ package struct ConfusionMatrix: Sendable {
   }
 
   private func rate(_ count: Int, of total: Int) -> Estimate? {
-    // Only fails without observations.
+    // `rateInterval` throws only if `total` is 0.
     (try? rateInterval(count, of: total)).map { Estimate(value: $0.rate, interval: $0.interval) }
   }
 }

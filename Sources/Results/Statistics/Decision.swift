@@ -2,14 +2,14 @@ import Foundation
 
 /// The logits that a classifier gives an image or a patient, and the class that it decides on.
 package struct Decision: Sendable, Equatable {
-  /// The calibrated logits, one per class. Unlike probabilities, which are rounded to 0 and 1, they keep the order of
-  /// very confident decisions.
+  /// The calibrated logits, one per class. They are stored instead of probabilities, since very confident probabilities
+  /// round to 0 or 1 and can no longer be ranked.
   package let logits: [Float]
 
   package let operatingPoint: OperatingPoint
 
-  /// For a decision of several classifiers, the standard deviation of their probabilities of its class; otherwise
-  /// `nil`.
+  /// For the decision of an ensemble, the standard deviation of the members' probabilities for the predicted class;
+  /// `nil` for a single classifier.
   package private(set) var disagreement: Double?
 
   package init(logits: [Float], operatingPoint: OperatingPoint) {
@@ -17,9 +17,8 @@ package struct Decision: Sendable, Equatable {
     self.operatingPoint = operatingPoint
   }
 
-  /// Creates the decision of several classifiers together: that for the mean of their logits, as in nnU-Net (Isensee
-  /// et al., 2021).
-  /// - Parameter decisions: at least one.
+  /// Creates the decision of an ensemble by averaging the logits of its members, as in nnU-Net (Isensee et al., 2021).
+  /// - Parameter decisions: each member's decision on the same observation; at least one.
   package init(meanOf decisions: [Decision]) {
     guard decisions.count > 1 else {
       self = decisions[0]
@@ -44,7 +43,7 @@ package struct Decision: Sendable, Equatable {
     }
   }
 
-  /// Returns the decision of several classifiers together on each observation.
+  /// Returns an ensemble's decision on each observation; see `init(meanOf:)`.
   /// - Parameter decisions: classifiers x observations, with at least one classifier.
   package static func means(of decisions: [[Decision]]) -> [Decision] {
     decisions[0].indices.map { observation in Decision(meanOf: decisions.map { $0[observation] }) }
@@ -57,6 +56,6 @@ package struct Decision: Sendable, Equatable {
     return scores.indices.max { scores[$0] < scores[$1] } ?? 0
   }
 
-  /// The logarithm of each probability relative to its cutoff. The predicted class has the largest score.
+  /// `log(probability / cutoff)` for each class. The predicted class has the largest score.
   package var scores: [Float] { operatingPoint.scores(logits: logits) }
 }

@@ -3,11 +3,13 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   package let calibration: Calibration
   package private(set) var operatingPoint: OperatingPoint
 
-  /// The calibrated probabilities of each of two classes for its held-out observations, in ascending order. They allow
-  /// to choose a threshold for another sensitivity later. It is empty for more classes.
+  /// `heldOut[c]` has the calibrated probabilities of class `c` for the held-out observations of class `c`, in
+  /// ascending order. They are stored so that a threshold for another sensitivity can be chosen later. The array is
+  /// empty if there are more than two classes.
   private let heldOut: [[Float]]
 
-  /// The maximum number of probabilities that are stored per class. Of more, evenly spaced quantiles are kept.
+  /// The maximum number of probabilities that are stored per class. If a class has more observations, evenly spaced
+  /// quantiles are stored instead.
   private static let maxHeldOutCount = 999
 
   /// Creates the rule that takes the logits as they are, and predicts the most probable class.
@@ -21,15 +23,17 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     heldOut = []
   }
 
-  /// Fits the rule to held-out observations, with the operating point of the best balanced accuracy.
+  /// Fits the calibration to held-out observations, and chooses the operating point that maximizes the balanced
+  /// accuracy.
   /// - Parameters:
-  ///   - logits: a row of finite numbers per observation; at least one row.
-  ///   - offsets: for each observation, the logarithms of the probabilities of its group in each class; empty for none.
-  ///     With them, the rule is that for observations whose group says nothing about their class.
+  ///   - logits: observations x classes, all finite, with at least one row.
+  ///   - offsets: `offsets[i][c]` is `log P(group of observation i | class c)`; empty for no offsets. With offsets, the
+  ///     rule is fitted for a population in which group and class are independent.
   package init(logits: [[Float]], classes: [Int], offsets: [[Float]] = []) {
     calibration = Calibration(logits: logits, classes: classes, offsets: offsets)
     let probabilities = logits.map(calibration.probabilities)
-    // A search for the best threshold would favor the frequent combinations of class and group.
+    // With offsets, the threshold is not optimized, since that would favor the frequent combinations of class and
+    // group.
     operatingPoint =
       offsets.isEmpty
       ? OperatingPoint(balancing: probabilities, classes: classes)
@@ -41,13 +45,14 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the rule whose cutoffs are the frequencies of the classes. Unlike a fitted threshold, they gain nothing
-  /// from the noise of the observations.
+  /// Returns a rule with the same calibration whose cutoffs are the class frequencies in `classes`. Unlike an optimized
+  /// threshold, these cutoffs cannot overfit the observations.
   package func withPrevalences(of classes: [Int]) -> DecisionRule {
     DecisionRule(calibration, OperatingPoint(prevalencesOf: classes, classCount: calibration.intercepts.count))
   }
 
-  /// Returns the rule with the threshold for a sensitivity; `nil` unless it was fitted to positives of two classes.
+  /// Returns a copy of the rule whose threshold is set to reach a target sensitivity. Returns `nil` unless there are
+  /// two classes and the rule was fitted on at least one positive observation.
   package func withSensitivity(_ sensitivity: Double, positiveClass: Int) -> DecisionRule? {
     guard heldOut.indices.contains(positiveClass), !heldOut[positiveClass].isEmpty else { return nil }
     var rule = self
@@ -56,7 +61,8 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     return rule
   }
 
-  /// Returns `OperatingPoint.warning` for the observations to which the rule was fitted.
+  /// Returns a warning if the rule was fitted on too few positive observations to ensure the sensitivity; otherwise
+  /// `nil`.
   package func warning(aboutSensitivity sensitivity: Double, positiveClass: Int) -> String? {
     guard heldOut.indices.contains(positiveClass) else { return nil }
     return OperatingPoint.warning(aboutSensitivity: sensitivity, positiveCount: heldOut[positiveClass].count)

@@ -1,10 +1,10 @@
 import Foundation
 
-/// The fall of an accuracy from some images to others, such as from the original images to edited ones, or from the
-/// study's own test images to those of another hospital.
+/// The decrease in accuracy from one set of images to another, such as from original images to edited images, or from
+/// the study's own test images to the images of another hospital.
 package struct Drop: Codable, Sendable, Equatable {
-  /// The size up to which a drop is usual. The seams of an edit, or another sample of patients, cost some points even
-  /// if there is no shortcut.
+  /// The largest drop that is regarded as normal: 10 percentage points. Editing artifacts, or a different sample of
+  /// patients, lower the accuracy by a few points even if the model uses no shortcut.
   package static let tolerance = 0.1
 
   package let before: Double
@@ -13,8 +13,9 @@ package struct Drop: Codable, Sendable, Equatable {
   /// The confidence interval of `size`; `nil` unless both accuracies have one.
   package let interval: ConfidenceInterval?
 
-  /// Combines the intervals of two accuracies by Newcombe's method (Statistics in Medicine 17, 1998). It treats them as
-  /// independent, which is conservative if they are about the same patients. Fails if either is `nil`.
+  /// Creates the drop between two accuracies, and combines their intervals by Newcombe's method (Statistics in Medicine
+  /// 17, 1998). The method treats the accuracies as independent, which is conservative if they were measured on the
+  /// same patients. Returns `nil` if either accuracy is `nil`.
   package init?(from before: Estimate?, to after: Estimate?) {
     guard let before, let after else { return nil }
     self.before = before.value

@@ -1,6 +1,7 @@
 import Foundation
 
-/// The numbers of observations with and without an event, in an exposed group and among the others.
+/// A 2 x 2 contingency table: the numbers of observations with and without an event, among the exposed observations and
+/// among the unexposed observations.
 package struct FourfoldTable: Sendable {
   private let exposed: (events: Int, total: Int)
   private let others: (events: Int, total: Int)
@@ -13,7 +14,8 @@ package struct FourfoldTable: Sendable {
   /// Returns the two-sided p-value of the exact test that the exposure has no effect in any of several strata (Birch,
   /// Journal of the Royal Statistical Society B 26, 1964): twice the smaller tail. For one table, it is Fisher's test.
   package static func exactP(of strata: [FourfoldTable]) -> Double {
-    // The distribution of the number of exposed events in all strata. Its first element is that of `lowest` events.
+    // `distribution[k]` is the probability, under the null hypothesis, that the exposed observations of all strata have
+    // `lowest + k` events in total.
     var distribution = [1.0]
     var lowest = 0
     for table in strata {
@@ -30,7 +32,8 @@ package struct FourfoldTable: Sendable {
     return min(max(2 * (tails.map { $0.reduce(0, +) }.min() ?? 1), .ulpOfOne), 1)
   }
 
-  /// The hypergeometric distribution of the number of exposed events, from `first` on. Negligible tails are left out.
+  /// The hypergeometric distribution of the number of events among the exposed observations: `probabilities[k]` is the
+  /// probability of `first + k` events. Negligible tails are left out.
   private var nullDistribution: (first: Int, probabilities: [Double]) {
     let events = exposed.events + others.events
     let first = max(events - others.total, 0)

@@ -23,7 +23,7 @@ package func hodgesLehmannPaired(_ differences: [Double], confidence: Double = 0
     rank = criticalRank(of: averageCount, confidence: confidence, variance: variance)
   }
   return medianEstimate(count: averageCount, rank: rank, confidence: confidence) { bound in
-    // As the first value of a pair increases, fewer second values are low enough.
+    // As the first value of a pair increases, fewer second values keep the pair's average at or below `bound`.
     var end = count
     return sorted.indices.reduce(0) { total, firstIndex in
       while end > firstIndex, sorted[firstIndex] / 2 + sorted[end - 1] / 2 > bound {
@@ -62,7 +62,8 @@ package func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double
     rank = criticalRank(of: pairCount, confidence: confidence, variance: variance)
   }
   return medianEstimate(count: pairCount, rank: rank, confidence: confidence) { bound in
-    // Both samples are sorted, so the first partner that is high enough only moves up.
+    // Both samples are sorted, so the index of the first value of `b` whose difference is at most `bound` never
+    // decreases.
     var partnerIndex = 0
     return a.reduce(0) { count, value in
       while partnerIndex < b.count, value - b[partnerIndex] > bound {
@@ -96,7 +97,8 @@ private func criticalRank(of count: Int, confidence: Double, variance: Double) -
   return max(Int((Double(count) / 2 + 0.5 - distance).rounded(.down)), 0)
 }
 
-/// The median of `count` numbers, the differences or averages, which are too many to store.
+/// Returns the median of `count` numbers, with its interval. The numbers (pairwise differences or Walsh averages) are
+/// too many to store, and are accessed only through `countNotAbove`.
 /// - Parameters:
 ///   - rank: the interval runs from the `rank`-th smallest to the `rank`-th largest number; 0 if there is no interval.
 ///   - countNotAbove: returns how many of the numbers are at most a given value.

@@ -5,7 +5,8 @@ package enum LBFGS {
 
   private static let historyLength = 10
 
-  /// Returns the point with the lowest value that was found. Stops when no step lowers it.
+  /// Minimizes a function, and returns the best point that was found. Stops after `maxIterations`, or when the line
+  /// search finds no step that lowers the value.
   package static func minimum(from start: [Float], maxIterations: Int, of function: ([Float]) -> Evaluation) -> [Float]
   {
     var point = start
@@ -16,7 +17,8 @@ package enum LBFGS {
       guard let next = lineSearch(from: point, current, along: direction, function) else { break }
       let step = adding(point, times: -1, to: next.point)
       let gradientChange = adding(current.gradient, times: -1, to: next.evaluation.gradient)
-      // Rounding errors can hide the curvature near the minimum.
+      // Steps without positive curvature are not added to the history. Near the minimum, rounding errors can cause
+      // them.
       if dot(step, gradientChange) > 0 { history.append((step, gradientChange)) }
       if history.count > historyLength { history.removeFirst() }
       point = next.point
@@ -25,7 +27,8 @@ package enum LBFGS {
     return point
   }
 
-  /// Returns the first of ever shorter steps that meets Armijo's condition; `nil` if there is none.
+  /// Tries steps of decreasing length along `direction`, and returns the end point of the first step that meets
+  /// Armijo's condition; `nil` if no step does.
   private static func lineSearch(
     from point: [Float], _ current: Evaluation, along direction: [Float], _ function: ([Float]) -> Evaluation
   ) -> (point: [Float], evaluation: Evaluation)? {

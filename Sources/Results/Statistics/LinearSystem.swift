@@ -1,4 +1,4 @@
-/// Solves a system of linear equations by Cholesky's method.
+/// Returns the x for which `matrix * x = vector`, by Cholesky decomposition.
 /// - Parameter matrix: symmetric and positive definite, row by row. Only the lower triangle is read.
 package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
   let size = vector.count
@@ -28,8 +28,9 @@ package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
   return result
 }
 
-/// Predicts each value from inputs by ridge regression on the other values, in five parts.
-/// - Parameter inputs: one list per value, all of the same length.
+/// Returns an out-of-fold prediction of each value, from a ridge regression on `inputs` with five-fold
+/// cross-validation.
+/// - Parameter inputs: `inputs[i]` is the feature vector for `values[i]`. All vectors have the same length.
 package func crossValidatedPredictions(of values: [Double], from inputs: [[Double]]) -> [Double] {
   // The penalty on the squared coefficients, for inputs with a variance of 1.
   let penalty = 10.0

@@ -5,11 +5,13 @@
 package struct LinearizedMetric: Sendable {
   package var value: Double
 
-  /// The influences on the value, one per observation. Missing ones at the end are 0.
+  /// Each observation's influence on the value. If the array is shorter than the number of observations, the missing
+  /// influences are 0.
   package var influences: [Double]
 
-  /// The weight of each observation in the value, such as 1 / 12 for one of 12 ill patients in a sensitivity, and 0 if
-  /// it does not count. The weights add up to 1. The list is empty if the observations are unknown.
+  /// The weight that each observation has in the value. For example, in a sensitivity with 12 ill patients, each ill
+  /// patient has the weight 1 / 12 and each healthy patient 0. The weights add up to 1. The array is empty if the
+  /// individual observations are unknown.
   package private(set) var weights: [Double]
 
   package init(value: Double, influences: [Double] = [], weights: [Double] = []) {
@@ -18,11 +20,11 @@ package struct LinearizedMetric: Sendable {
     self.weights = weights
   }
 
-  /// Creates the mean of the observations or, with strata such as classes, the mean of their means. The strata are
-  /// collapsed, as in `collapsed(_:)`.
+  /// Creates the mean of the observations. With strata, such as classes, it is the unweighted mean of the strata's
+  /// means. Influences are deviations from the overall mean, and not from a stratum's mean; see `collapsed(_:)`.
   /// - Parameters:
-  ///   - observations: `nil` for those that do not count.
-  ///   - strata: for each observation, the number of its stratum, from 0.
+  ///   - observations: the value of each observation, or `nil` to leave the observation out.
+  ///   - strata: the stratum index of each observation, from 0.
   /// - Returns: `nil` if no observation counts.
   package init?(meanOf observations: [Double?], strata: [Int]? = nil) {
     var totals = [(sum: Double, count: Double)](repeating: (0, 0), count: (strata?.max() ?? 0) + 1)
@@ -42,8 +44,9 @@ package struct LinearizedMetric: Sendable {
     self.init(value: mean, influences: zip(observations, weights).map { (($0 ?? mean) - mean) * $1 }, weights: weights)
   }
 
-  /// Returns the metric with an influence per cluster, such as a patient, instead of per observation.
-  /// - Parameter clusters: for each observation, the number of its cluster, from 0.
+  /// Returns the metric with its influences and weights summed within each cluster, such as a patient. The result has
+  /// one influence and one weight per cluster instead of per observation.
+  /// - Parameter clusters: the cluster index of each observation, from 0.
   package func clustered(by clusters: [Int]) -> LinearizedMetric {
     func sums(of values: [Double]) -> [Double] {
       var sums = [Double](repeating: 0, count: (clusters.max() ?? -1) + 1)
@@ -56,12 +59,12 @@ package struct LinearizedMetric: Sendable {
     return LinearizedMetric(value: value, influences: sums(of: influences), weights: sums(of: weights))
   }
 
-  /// Returns the metrics of some strata, such as classes or folds, with influences that are deviations from the mean of
-  /// all strata, instead of from their own.
+  /// Takes one metric per stratum, such as a class or a fold, and returns the same metrics with recentered influences.
+  /// The new influences measure deviations from the mean of all strata, instead of from the stratum's own mean.
   ///
-  /// The only patient of a stratum does not deviate from its mean, and would seem to add no uncertainty. This is the
-  /// method of collapsed strata (Wolter, Introduction to Variance Estimation, 2007). It overestimates the variance by
-  /// as much as the strata truly differ.
+  /// Without this, a stratum with a single patient would seem to add no uncertainty, since that patient never deviates
+  /// from the stratum's mean. This is the method of collapsed strata (Wolter, Introduction to Variance Estimation,
+  /// 2007). It overestimates the variance to the extent that the strata's true means differ.
   static func collapsed(_ strata: [LinearizedMetric]) -> [LinearizedMetric] {
     let mean = strata.reduce(0) { $0 + $1.value } / Double(strata.count)
     return strata.map { stratum in
@@ -71,7 +74,8 @@ package struct LinearizedMetric: Sendable {
     }
   }
 
-  /// Returns the difference from a metric of the same observations. Its weights are the mean of both metrics' weights.
+  /// Returns this metric minus another metric of the same observations. The result's weights are the mean of both
+  /// metrics' weights.
   func subtracting(_ other: LinearizedMetric) -> LinearizedMetric {
     var difference = self
     difference.value -= other.value
@@ -85,11 +89,11 @@ package struct LinearizedMetric: Sendable {
   /// sample size (Kish, Survey Sampling, 1965).
   var squaredWeightSum: Double { weights.reduce(0) { $0 + $1 * $1 } }
 
-  /// The variance of the value over samples of other observations.
+  /// The estimated sampling variance of the value: the sum of the squared influences.
   var variance: Double { influences.reduce(0) { $0 + $1 * $1 } }
 
-  /// Returns the mean of some metrics, such as those of several models, folds or labels, as `collapsed(_:)` strata;
-  /// `nil` if there are none. The same index must stand for the same observation in all of them.
+  /// Returns the mean of several metrics, such as one per model, fold or label; `nil` if there are none. The metrics
+  /// are treated as strata; see `collapsed(_:)`. Index `i` must refer to the same observation in all metrics.
   package static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
     guard !metrics.isEmpty else { return nil }
     let count = Double(metrics.count)
@@ -106,7 +110,8 @@ package struct LinearizedMetric: Sendable {
   ///
   /// There is no interval if a class has only one observation, or if the variance is 0. A perfect score, for example,
   /// has no variance, but doesn't prove that the classifier makes no errors.
-  /// - Parameter indicesByClass: the observations of each class. The sizes of the classes are regarded as fixed.
+  /// - Parameter indicesByClass: the indices of the observations of each class. The sizes of the classes are regarded
+  ///   as fixed.
   func estimate(indicesByClass: [[Int]], range: ClosedRange<Double>) -> Estimate {
     var variance = 0.0
     for indices in indicesByClass where !indices.isEmpty {
@@ -125,7 +130,8 @@ package struct LinearizedMetric: Sendable {
 }
 
 extension [Double] {
-  /// Adds a multiple of other numbers. Missing ones at the end are 0.
+  /// Adds `factor * others[i]` to each element `i`. If this array is shorter than `others`, it is first padded with
+  /// zeros.
   fileprivate mutating func add(_ others: [Double], times factor: Double) {
     self += repeatElement(0, count: Swift.max(others.count - count, 0))
     for (index, other) in others.enumerated() {

@@ -1,12 +1,12 @@
 import Foundation
 
-/// Returns the probabilities that some logits stand for.
+/// Returns the softmax of the logits.
 package func probabilities(logits: some Sequence<Float>) -> [Float] {
   logSoftmax(logits.map(Double.init)).map { Float(exp($0)) }
 }
 
-/// Returns the logarithm of the odds of each class against all others. It orders observations as the probability of the
-/// class does, also if that is rounded to 0 or 1.
+/// Returns `log(p / (1 - p))` for the softmax probability p of each class. Log-odds rank observations in the same order
+/// as probabilities do, but remain distinct when probabilities round to 0 or 1.
 /// - Complexity: O(*n*) for *n* classes.
 package func logOdds(logits: some Sequence<Float>) -> [Double] {
   let values = logits.map(Double.init)
@@ -14,14 +14,15 @@ package func logOdds(logits: some Sequence<Float>) -> [Double] {
   var others = values
   let maximum = others.remove(at: top)
   let sumOfOthers = others.reduce(0) { $0 + exp($1 - maximum) }
-  // All classes but the top one have that among their others, so that the subtraction loses no digits that matter.
+  // For every class except the top class, the sum over the other classes includes the top class and is dominated by it.
+  // The subtraction below therefore loses no significant precision.
   return values.indices.map { index in
     guard index != top else { return maximum - logSumExp(others) }
     return values[index] - (maximum + log1p(sumOfOthers - exp(values[index] - maximum)))
   }
 }
 
-/// Returns the logarithms of the probabilities that some logits stand for.
+/// Returns the logarithm of the softmax of the logits.
 func logSoftmax(_ logits: [Double]) -> [Double] {
   let normalizer = logSumExp(logits)
   return logits.map { $0 - normalizer }

@@ -1,26 +1,30 @@
 /// The values of a metric for the models of an arm, and how the models were tested.
 package struct ModelScores: Sendable {
-  /// How much larger the variance of a cross-validation is than that of an independent test set.
+  /// The factor by which the variance of a cross-validated metric is assumed to exceed the variance on an independent
+  /// test set of the same size.
   ///
-  /// Each patient helps to train the models that test the others, which correlates their errors. No estimate of that
-  /// from one cross-validation is unbiased (Bengio and Grandvalet, JMLR 5, 2004). The true factor is near 1 for models
-  /// that have enough patients, and 2 for models that learn only noise. This one is from our simulations.
+  /// In a cross-validation, each patient is in the training set of the models that test the other folds, which
+  /// correlates the errors of the folds. This correlation cannot be estimated without bias from a single
+  /// cross-validation (Bengio and Grandvalet, JMLR 5, 2004). The true factor is near 1 for models that are trained on
+  /// enough patients, and 2 for models that learn only noise. The value 1.8 comes from our simulations.
   package static let crossValidationFactor = 1.8
 
-  /// The metric of each model by replicate, with an influence per patient if the patients are known.
+  /// The metric of each model, keyed by the model's replicate number. It has an influence per patient if the patients
+  /// are known.
   package var byReplicate: [Int: LinearizedMetric]
 
-  /// The number of folds. In a cross-validation, replicate k is tested on fold k modulo this number; `nil` for a single
-  /// split.
+  /// The number of folds of the cross-validation; `nil` for a single split. Replicate `k` is tested on fold
+  /// `k % foldCount`.
   package var foldCount: Int?
 
   /// The number of test images, or of patients for a metric per patient; 0 if it is unknown.
   package var observationCount: Int
 
-  /// Whether all models that learn from the same images are identical, so that replicates add nothing.
+  /// Whether training is deterministic, so that models trained on the same images are identical and further seeds add
+  /// no information.
   package var areDeterministic = false
 
-  /// Whether the patients belong to an external test set, from whom no model has learned.
+  /// Whether the test patients belong to an external test set, on which none of the models was trained.
   package var isExternal = false
 
   /// The values that the metric can have.
@@ -45,8 +49,9 @@ package struct ModelScores: Sendable {
     byReplicate[0] = metric
   }
 
-  /// Creates the mean of several metrics of the same patients, such as the AUROC of several labels; `nil` if any of
-  /// them has no model. A metric that lacks a fold or a seed takes part in it with its mean, so that all count equally.
+  /// Averages several metrics that were measured on the same patients, such as the AUROCs of several labels. Returns
+  /// `nil` if any metric has no model. If a metric lacks a fold or a seed, the metric's own mean fills the gap, so that
+  /// all metrics keep equal weight.
   package init?(meanOf all: [ModelScores]) {
     guard let first = all.first, all.allSatisfy({ !$0.byReplicate.isEmpty }) else { return nil }
     self = first
@@ -59,31 +64,35 @@ package struct ModelScores: Sendable {
     areDeterministic = all.allSatisfy(\.areDeterministic)
   }
 
-  /// Whether each patient has helped to train the models that test the others.
+  /// Whether the test results come from a cross-validation, in which the test patients of one fold are training
+  /// patients of the other folds.
   var isCrossValidated: Bool { foldCount != nil && !isExternal }
 
-  /// The factor of the variance over the patients.
+  /// The factor by which the variance due to the sampling of patients is multiplied.
   var varianceFactor: Double { isCrossValidated ? Self.crossValidationFactor : 1 }
 
-  /// The mean of each fold, so that repeating a fold does not make it count twice, or else the replicates.
+  /// The units over which the metric is averaged. In a cross-validation, there is one unit per fold, which is the mean
+  /// of the fold's models, so that a repeated fold does not count twice. Otherwise, each replicate is a unit.
   var units: [Int: LinearizedMetric] {
     let replicates = byReplicate.sorted { $0.key < $1.key }
     return Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
       .compactMapValues { LinearizedMetric.mean($0.map(\.value)) }
   }
 
-  /// The number of equally weighted patients that would be as precise. If they are unknown, it is that of the images.
+  /// The effective sample size: the number of equally weighted patients that would give the same precision. If the
+  /// patients are unknown, it is `observationCount`.
   package var effectiveCount: Double {
     let weight = LinearizedMetric.mean(units.valuesInKeyOrder)?.squaredWeightSum ?? 0
     return weight > 0 ? 1 / weight : Double(observationCount)
   }
 
-  /// Returns the mean of the models, with its interval over the patients: what these models would reach on other
-  /// patients like them. Returns `nil` without models.
+  /// Returns the metric's mean over the models; `nil` without models. The confidence interval reflects the sampling of
+  /// patients: it covers the value that these same models would reach on the whole population of similar patients.
   ///
   /// A fraction gets Wilson's interval for the effective number of patients (Korn and Graubard, Survey Methodology 24,
   /// 1998), and any other metric a t interval. If the patients are unknown, the observations count as independent.
-  /// - Parameter testCount: the number of intervals that together have a confidence of 95 %, by Bonferroni's method.
+  /// - Parameter testCount: the number of intervals that must hold simultaneously with 95 % confidence. Each interval
+  ///   is widened by Bonferroni's method.
   package func mean(testCount: Int = 1) -> Estimate? {
     guard let mean = LinearizedMetric.mean(units.valuesInKeyOrder) else { return nil }
     let confidence = 1 - significanceLevel / Double(max(testCount, 1))
@@ -96,7 +105,8 @@ package struct ModelScores: Sendable {
       return range == 0...1 && observationCount > 0
         ? wilson(count: Double(observationCount)) : Estimate(value: mean.value)
     }
-    // If a few patients have most of the weight, the variance rests on these few (Satterthwaite, 1946).
+    // If a few patients have most of the weight, the variance is estimated mostly from them, and so it has few degrees
+    // of freedom (Satterthwaite, 1946).
     let dominantCount = weight * weight / mean.weights.reduce(0) { $0 + $1 * $1 * $1 * $1 }
     let degreesOfFreedom = Int(min(dominantCount, 1 / weight - 1).rounded())
     let tail = (1 - confidence) / 2
@@ -107,26 +117,30 @@ package struct ModelScores: Sendable {
       return Estimate(
         value: mean.value, interval: degreesOfFreedom > 0 ? interval(mean.value, halfWidth, confidence) : nil)
     }
-    // The variance is largest if each patient is wholly right or wholly wrong. A sample with hardly any errors cannot
-    // show how far it is below that. We therefore add a quarter of an error to both variances, which moves their ratio
-    // to 1.
+    // `ratio` is the observed variance divided by the binomial variance. The binomial variance is the maximum, which is
+    // reached if each patient's images are either all right or all wrong. With hardly any errors, the ratio cannot be
+    // estimated. We therefore add a quarter of an error to both variances, which moves the ratio toward the
+    // conservative value 1.
     let added = weight / Double(4 * max(observationCount, 1))
     let ratio = (variance + added) / (max(mean.value * (1 - mean.value), 0) * weight + added)
     let inflation = t / NormalDistribution.quantile(tail)
     return wilson(count: 1 / (varianceFactor * weight * min(ratio * inflation * inflation, 1)))
   }
 
-  /// Returns whether the models are significantly better than chance: the interval of their mean lies above it.
+  /// Returns whether the models are significantly better than chance, which means that the lower end of the confidence
+  /// interval of their mean is above `chance`.
   /// - Parameters:
   ///   - chance: the value of the metric for a model that guesses.
   ///   - testCount: the number of such tests, for Bonferroni's correction.
   package func isAboveChance(_ chance: Double, testCount: Int = 1) -> Bool {
-    // The test is one-sided, so that two tests together can have the level of one interval.
+    // The test is one-sided, and uses only half of a two-sided interval's error rate. Bonferroni's correction therefore
+    // needs only half of `testCount`.
     mean(testCount: (testCount + 1) / 2)?.interval?.lower ?? chance > chance
   }
 
-  /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models
-  /// would reach on the same patients. It is `nil` unless at least two of them differ.
+  /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation. It covers the mean that
+  /// further models would reach on the same patients. It is `nil` unless at least two models or folds have different
+  /// values.
   package var intervalOverModels: ConfidenceInterval? {
     let values = units.valuesInKeyOrder.map(\.value)
     let squares = squaredDeviations(ofScaled: values)
@@ -137,7 +151,8 @@ package struct ModelScores: Sendable {
   }
 
   private func interval(_ value: Double, _ halfWidth: Double, _ confidence: Double) -> ConfidenceInterval {
-    // At the ends of the range, rounding could exclude the value.
+    // The interval is clipped to `range`, but always contains `value`, which rounding may have put slightly outside the
+    // range.
     ConfidenceInterval(
       lower: min(max(value - halfWidth, range.lowerBound), value),
       upper: max(min(value + halfWidth, range.upperBound), value), confidence: confidence)
@@ -145,12 +160,14 @@ package struct ModelScores: Sendable {
 }
 
 extension Dictionary where Key: Comparable {
-  /// The values in a reproducible order. That of a dictionary, and thus the rounding of a sum, changes from run to run.
+  /// The values, sorted by their keys. A dictionary's own order changes from run to run, which would change the
+  /// rounding of sums.
   package var valuesInKeyOrder: [Value] { sorted { $0.key < $1.key }.map(\.value) }
 }
 
 /// The level of significance in all outputs of the program.
 package let significanceLevel = 0.05
 
-/// The limit of the degrees of freedom. With more, the t distribution hardly changes, and takes longer to compute.
+/// The cap on the degrees of freedom of all t distributions. Beyond it, the distribution hardly changes, but takes
+/// longer to compute.
 let maxDegreesOfFreedom = 200

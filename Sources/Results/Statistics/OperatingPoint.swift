@@ -1,9 +1,10 @@
 import Foundation
 
-/// The rule by which probabilities become a class: the predicted class is the one whose probability exceeds its cutoff
-/// by the largest factor. For two classes, the cutoff of the positive one is the usual threshold.
+/// The rule that turns class probabilities into a predicted class. Each class has a cutoff, and the class with the
+/// largest `probability / cutoff` is predicted. For two classes, the positive class's cutoff is the usual decision
+/// threshold.
 package struct OperatingPoint: Codable, Sendable, Hashable {
-  /// The cutoffs, one per class: positive, and 1 in total.
+  /// The cutoffs, one per class. They are positive and add up to 1.
   package let cutoffs: [Double]
 
   private init(cutoffs: [Double]) {
@@ -15,13 +16,14 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     cutoffs = Array(repeating: 1 / Double(classCount), count: classCount)
   }
 
-  /// Creates the rule that predicts the second of two classes above a probability.
+  /// Creates the two-class rule that predicts class 1 if its probability is above `threshold`.
   package init(threshold: Double) {
     let limited = min(max(threshold, 1e-12), 1 - 1e-12)
     cutoffs = [1 - limited, limited]
   }
 
-  /// Creates the rule for the mean of several classifiers' logits.
+  /// Creates the rule for an ensemble that averages logits. Its cutoffs are the normalized geometric means of the
+  /// members' cutoffs.
   /// - Parameter points: at least one.
   package init(meanOf points: [OperatingPoint]) {
     guard points.count > 1 else {
@@ -36,16 +38,17 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
 
   /// Finds the rule with the best balanced accuracy.
   ///
-  /// For calibrated probabilities, the best cutoffs are the prevalences of the classes, and these are far more stable
-  /// than the optimum of a small sample. For two classes, the threshold therefore is the one nearest to the prevalence
-  /// among those that are within one standard error of the optimum (Breiman et al., 1984).
-  /// - Parameter probabilities: a calibrated row per held-out observation.
+  /// For calibrated probabilities, the best cutoffs are the prevalences of the classes, which are far more stable than
+  /// cutoffs optimized on a small sample. For two classes, we therefore consider all thresholds whose balanced accuracy
+  /// is within one standard error of the best (Breiman et al., 1984), and take the threshold nearest to the prevalence.
+  /// - Parameter probabilities: the calibrated probabilities, held-out observations x classes.
   package init(balancing probabilities: [[Float]], classes: [Int]) {
     let prevalences = probabilities[0].indices.map { index in
       max(probabilities.reduce(0) { $0 + Double($1[index]) } / Double(probabilities.count), 1e-12)
     }
     guard prevalences.count <= 2 else {
-      // A class without observations gets hardly any probability, and such a cutoff would make it win too often.
+      // The cutoffs have a lower limit. A class without observations has an estimated prevalence near 0, and such a
+      // small cutoff would make the class be predicted too often.
       let cutoffs = prevalences.map { max($0, 1 / Double(classes.count)) }
       let total = cutoffs.reduce(0, +)
       self.init(cutoffs: cutoffs.map { $0 / total })
@@ -59,8 +62,8 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     self.init(threshold: Self.balancedThreshold(scores, classes: classes, prevalence: prevalences[1]))
   }
 
-  /// Creates the rule whose cutoffs are the frequencies of the classes. If probabilities are calibrated, it has the
-  /// best balanced accuracy.
+  /// Creates the rule whose cutoffs are the frequencies of the classes. For calibrated probabilities, this rule
+  /// maximizes the expected balanced accuracy.
   init(prevalencesOf classes: [Int], classCount: Int) {
     // A class without observations needs a positive cutoff too.
     let counts = (0..<classCount).map { classIndex in max(Double(classes.count { $0 == classIndex }), 0.5) }
@@ -68,24 +71,28 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     self.init(cutoffs: counts.map { $0 / total })
   }
 
-  /// Finds the highest threshold at which a new positive is found with at least the given probability, as in conformal
-  /// prediction (Vovk et al., 2005). With too few positives for that, it is just below the lowest of them.
-  /// - Parameter positives: the probability of the second class for held-out observations of that class; at least one.
+  /// Finds the highest threshold at which a new positive observation is detected with a probability of at least
+  /// `sensitivity`, as in conformal prediction (Vovk et al., 2005). If there are too few positives to ensure that, the
+  /// threshold is set just below the lowest value in `positives`.
+  /// - Parameter positives: the probability of class 1 for each held-out observation of class 1; at least one.
   package init(sensitivity: Double, positives: [Float]) {
     let sorted = positives.sorted()
-    // The addition keeps a product such as 0.1 x 30 from being rounded down.
+    // Adding 1e-9 keeps a product that should be an integer, such as 0.1 x 30, from being rounded down to the next
+    // lower integer.
     let missedCount = Int((1 - sensitivity) * Double(sorted.count + 1) + 1e-9)
     let lowest = Double(sorted[min(max(missedCount, 1), sorted.count) - 1])
     self.init(threshold: lowest * (1 - 1e-6))
   }
 
-  /// Returns the number of held-out positives that a sensitivity takes, at most a million. The lowest of n positives is
-  /// above a new one with the probability 1 / (n + 1).
+  /// Returns the number of held-out positives that are needed to ensure a sensitivity, capped at a million. For
+  /// example, a sensitivity of 0.95 needs 19 positives, since a new positive scores below all n held-out positives with
+  /// probability 1 / (n + 1).
   package static func minPositiveCount(forSensitivity sensitivity: Double) -> Int {
     Int(min(sensitivity / (1 - sensitivity) - 1e-6, 1e6).rounded(.up))
   }
 
-  /// Returns a sentence if the held-out positives are too few for a sensitivity; otherwise `nil`.
+  /// Returns a warning for the user if `count` held-out positives are too few to ensure the sensitivity; otherwise
+  /// `nil`.
   package static func warning(aboutSensitivity sensitivity: Double, positiveCount count: Int) -> String? {
     let needed = minPositiveCount(forSensitivity: sensitivity)
     guard count < needed else { return nil }
@@ -96,7 +103,7 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
       """
   }
 
-  /// Returns the probability of one of two classes above which it is predicted; `nil` for more classes.
+  /// Returns the probability above which the given class is predicted; `nil` if there are more than two classes.
   package func threshold(ofClass classIndex: Int) -> Double? {
     cutoffs.count == 2 ? cutoffs[classIndex] : nil
   }
@@ -104,7 +111,7 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
   /// The same rule for the classes in the opposite order.
   var reversed: OperatingPoint { OperatingPoint(cutoffs: cutoffs.reversed()) }
 
-  /// Returns the logarithm of each probability relative to its cutoff. The predicted class has the largest score.
+  /// Returns `log(probability / cutoff)` for each class. The predicted class has the largest score.
   func scores(logits: [Float]) -> [Float] {
     zip(logSoftmax(logits.map(Double.init)), cutoffs).map { Float($0 - log($1)) }
   }
@@ -118,7 +125,8 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     let sorted = zip(scores, classes).sorted { $0.0 < $1.0 }
     let positiveCount = Double(classes.count { $0 == 1 })
     let negativeCount = Double(classes.count) - positiveCount
-    // Each gap between two scores, with the sensitivity and specificity of the thresholds in it.
+    // Each element is the interval between two consecutive scores, with the sensitivity and specificity that any
+    // threshold in that interval gives.
     var gaps = [(low: 0.0, high: sorted[0].0, sensitivity: 1.0, specificity: 0.0)]
     var missed = 0.0
     for (index, (score, trueClass)) in sorted.enumerated() {

@@ -1,6 +1,7 @@
 import Foundation
 
-/// The difference between the means of two arms, whose uncertainty comes from the patients and from the models.
+/// The difference between the mean metrics of two arms. Its confidence interval and p-value account for two sources of
+/// uncertainty: the sampling of test patients, and the variation between trained models.
 ///
 /// The interval contains each difference δ for which
 ///
@@ -8,21 +9,24 @@ import Foundation
 ///
 /// where z and t are quantiles of the normal and the t distribution (Banerjee, Sankhyā A 23, 1961).
 ///
-/// - The patients' variance is computed as if δ were true, which makes this a score test. For an accuracy and δ = 0, it
-///   is McNemar's test for clustered data (Eliasziw and Donner, Statistics in Medicine 10, 1991). A few patients who
-///   agree by chance cannot make it significant, however many images they have.
-/// - The models' variance is that of the mean over seeds or folds, without the part that the patients' variance already
+/// - `patientVariance(δ)` is computed under the hypothesis that δ is the true difference, which makes this a score
+///   test. For an accuracy and δ = 0, it is McNemar's test for clustered data (Eliasziw and Donner, Statistics in
+///   Medicine 10, 1991). A few patients who happen to favor the same arm cannot make the difference significant,
+///   however many images they have.
+/// - `modelVariance` is the variance of the mean over seeds or folds, minus the part that `patientVariance` already
 ///   covers. For folds, it is corrected for the overlap of the training sets (Nadeau and Bengio, Machine Learning 52,
 ///   2003).
 ///
 /// If the patients are unknown, this is a t test over the models.
 package struct PooledDifference: Sendable {
-  /// The number of folds or, for a single split, of pairs or of the models in the smaller arm. Identical models count
-  /// once.
+  /// The sample size from which `modelVariance` is estimated. In a cross-validation, it is the number of folds. For a
+  /// single split, it is the number of matched pairs or, without matching, the number of models in the smaller arm.
+  /// Arms with deterministic training are ignored, and the count is 1 if both arms are deterministic.
   package let unitCount: Int
 
-  /// The variance that is due to the models. It is `nil` for a single unit, unless the training has no randomness: the
-  /// interval and the p-value then describe these models, and not their arms.
+  /// The variance of the difference that is due to the variation between models. It is `nil` if training is random and
+  /// `unitCount` is 1. The interval and the p-value then apply only to these particular models, and not to the arms'
+  /// training methods.
   package let modelVariance: Double?
 
   /// The variance that is due to the patients, at the observed difference; `nil` if the patients are unknown.
@@ -37,10 +41,12 @@ package struct PooledDifference: Sendable {
   /// The two-sided p-value. It is below 0.05 if and only if the interval excludes 0.
   package private(set) var p = 1.0
 
-  /// The patients' variance at δ is `patientVariance + 2 * linear * x + quadratic * x²`, with x = difference - δ.
+  /// The coefficients that give the patients' variance at a hypothetical difference δ:
+  /// `patientVariance + 2 * linear * x + quadratic * x²`, with x = difference - δ.
   private let growth: (linear: Double, quadratic: Double)
 
-  /// - Parameter isMatched: whether models of the same replicate are pairs. Those without a partner are then left out.
+  /// - Parameter isMatched: whether the two arms' models with the same replicate number are compared in pairs. Models
+  ///   without a partner are then left out.
   /// - Returns: `nil` if there is nothing to compare.
   package init?(_ arm: ModelScores, minus reference: ModelScores, isMatched: Bool) {
     let first = isMatched ? arm.matched(with: reference).units : arm.units
@@ -74,8 +80,9 @@ package struct PooledDifference: Sendable {
     difference = Estimate(value: metric.value)
     guard knowsPatients || modelVariance != nil else { return }
 
-    // An exact test limits the p-value of small counts: if only k patients tell the arms apart, all of them favor the
-    // same arm with the probability 2 / 2^k. If the patients are unknown, the same holds for the models.
+    // The p-value is never smaller than an exact sign test allows. If the arms differ on only k patients, all k favor
+    // the same arm by chance with probability 2 / 2^k. If the patients are unknown, the limit comes from the number of
+    // models instead.
     let differing = zip(metric.influences, metric.weights).count { abs($0 + $1 * metric.value) > 1e-12 }
     let counts = knowsPatients ? (differing, differing) : (samples.first?.count ?? 0, samples.last?.count ?? 0)
     let minP = smallestPossibleP(counts, isMatched: knowsPatients || samples.count == 1) ?? 0
@@ -90,15 +97,16 @@ package struct PooledDifference: Sendable {
 
   private var degreesOfFreedom: Int { min(max(unitCount - 1, 1), maxDegreesOfFreedom) }
 
-  /// Returns the two-sided level of significance that a quantile of the t distribution stands for.
+  /// Returns the two-sided significance level whose critical value in the t distribution is `t`.
   private func level(t: Double) -> Double {
     max(1 - studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom), .ulpOfOne)
   }
 
-  /// Returns the ends of the interval at `level(t:)`, which are infinite if the patients are too few for that level.
+  /// Returns the ends of the confidence interval at the significance level `level(t:)`. The ends are infinite if there
+  /// are too few patients for that level.
   private func bounds(t: Double) -> (lower: Double, upper: Double) {
     let z = NormalDistribution.quantile(level(t: t) / 2)
-    // The inequality above is a · x² - 2 · b · x - c ≤ 0.
+    // The inequality in the type's documentation is rewritten as a · x² - 2 · b · x - c ≤ 0, with x = difference - δ.
     let a = 1 - z * z * growth.quadratic
     let b = z * z * growth.linear
     let c = z * z * (patientVariance ?? 0) + t * t * (modelVariance ?? 0)
@@ -107,7 +115,7 @@ package struct PooledDifference: Sendable {
     return (difference.value - (b + root) / a, difference.value - (b - root) / a)
   }
 
-  /// The p-value, found by bisection of the logarithm of t.
+  /// The p-value: the smallest significance level at which the interval excludes 0. It is found by bisection on log(t).
   private var smallestLevelExcludingZero: Double {
     var range = -40.0...40.0
     for _ in 0..<50 {
@@ -120,7 +128,8 @@ package struct PooledDifference: Sendable {
 }
 
 extension ModelScores {
-  /// Returns the models that have a partner. A model without randomness is the partner of every seed.
+  /// Returns only the models whose replicate number also occurs in `other`. If either arm is deterministic, all models
+  /// are kept, since a deterministic model can be paired with any seed.
   package func matched(with other: ModelScores) -> ModelScores {
     guard !areDeterministic, !other.areDeterministic else { return self }
     var matched = self
@@ -128,13 +137,16 @@ extension ModelScores {
     return matched
   }
 
-  /// Returns the variance of the mean of several seeds or folds that the sampling of their patients does not explain.
-  /// - Parameter patientFactor: the factor with which the patients' variance counts; 0 if the patients are unknown.
+  /// Returns the variance of the mean over several seeds or folds, minus the part of that variance which the sampling
+  /// of patients explains.
+  /// - Parameter patientFactor: the `varianceFactor` that is applied to the patients' variance; 0 if the patients are
+  ///   unknown.
   fileprivate func varianceOfMean(of units: [LinearizedMetric], patientFactor: Double, isRandom: Bool) -> Double {
     guard let mean = LinearizedMetric.mean(units) else { return 0 }
     let deviations = (isCrossValidated ? LinearizedMetric.collapsed(units) : units).map { $0.subtracting(mean) }
-    // The factor of a cross-validation applies to the scatter of random training too. Without randomness, nearly all
-    // scatter is that of the patients, whose variance has the factor already.
+    // If training is random, the cross-validation factor also inflates the variation between the models. If training is
+    // deterministic, nearly all variation between folds comes from the patients, whose variance already includes that
+    // factor.
     let modelFactor = isRandom ? max(patientFactor, 1) : 1
     let squares = deviations.reduce(0) { $0 + modelFactor * $1.value * $1.value - patientFactor * $1.variance }
     let overlap = foldCount.map { 1 / Double($0 - 1) } ?? 0

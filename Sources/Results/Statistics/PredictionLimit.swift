@@ -1,10 +1,12 @@
 import Foundation
 
-/// Returns the value that a new observation exceeds with a small probability, on average over samples.
+/// Returns an upper prediction limit: the value that a new observation exceeds with the given small `probability`, on
+/// average over samples.
 ///
-/// A quantile of the sample would not do: a new observation exceeds even the largest of 18 once in 19 times. The limit
-/// is therefore extrapolated from the mean excess of the largest values (Weissman, JASA 73, 1978), and allows for the
-/// uncertainty of that mean. It is exact for independent observations with an exponential tail.
+/// A quantile of the sample cannot reach small probabilities: a new observation exceeds even the maximum of 18 values
+/// with probability 1 / 19. The limit is therefore extrapolated from the mean amount by which the largest values exceed
+/// the next largest value (Weissman, JASA 73, 1978), and accounts for the uncertainty of that mean. The limit is exact
+/// for independent observations with an exponential tail.
 /// - Parameters:
 ///   - sample: at least two finite numbers.
 ///   - independentCount: the number of independent sources of the sample, such as patients; at least 2.

@@ -17,7 +17,7 @@ func mannWhitneyLowerTail(upTo u: Int, smaller: Int, larger: Int) -> Double {
     for value in stride(from: u, through: larger + i, by: -1) {
       probabilities[value] -= probabilities[value - larger - i]
     }
-    // The number of orderings, by which counts are divided, has grown by the inverse of this factor.
+    // The counts are stored divided by the total number of orderings, which has just grown by `(larger + i) / i`.
     let factor = Double(i) / Double(larger + i)
     for value in 0...u {
       probabilities[value] *= factor

@@ -28,7 +28,7 @@ package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   let u = pooled.ranks.prefix(a.count).reduce(0, +) - Double(a.count * (a.count + 1)) / 2
   let sizes = (smaller: min(a.count, b.count), larger: max(a.count, b.count))
   let pairs = Double(sizes.smaller) * Double(sizes.larger)
-  // Both samples' U add up to the number of pairs, and have the same two-sided p-value.
+  // The U statistics of the two samples add up to the number of pairs, and give the same two-sided p-value.
   let smallerU = min(u, pairs - u)
   if sizes.smaller <= 8, pooled.tieTerm == 0 {
     let tail = mannWhitneyLowerTail(upTo: Int(smallerU), smaller: sizes.smaller, larger: sizes.larger)

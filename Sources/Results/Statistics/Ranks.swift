@@ -2,14 +2,16 @@
 ///
 /// Most metrics are counts divided by the number of images, so ties are common, but arithmetic breaks them: 0.98 - 0.94
 /// and 0.91 - 0.87 differ in their last digits. All ranks therefore treat such numbers as tied.
-/// - Parameter scale: largest magnitude that entered the computation of `a` and `b`; their own by default.
+/// - Parameter scale: the largest magnitude that entered the computation of `a` and `b`; `max(|a|, |b|)` by default.
 func areTied(_ a: Double, _ b: Double, scale: Double? = nil) -> Bool {
   let tolerance = 1e-12 * (scale ?? max(abs(a), abs(b)))
   return a == b || (tolerance.isFinite && abs(a - b) <= tolerance)
 }
 
-/// Makes tied magnitudes exactly equal, and magnitudes that are tied with 0 exactly 0. Signs are kept.
-/// - Parameter scales: per value, the largest magnitude that entered its computation; the value's own by default.
+/// Returns the values with rounding errors removed: absolute values that are tied (see `areTied`) become exactly equal,
+/// and absolute values that are tied with 0 become exactly 0. Signs are kept.
+/// - Parameter scales: for each value, the largest magnitude that entered its computation; its absolute value by
+///   default.
 func equalizingTies(_ values: [Double], scales: [Double]? = nil) -> [Double] {
   let scales = scales ?? values.map(abs)
   var result = values

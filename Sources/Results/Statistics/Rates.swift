@@ -44,8 +44,8 @@ package struct RateDifference: Codable, Sendable, Equatable {
 
 /// Compares two independent rates (method 10 of Newcombe, Statistics in Medicine 17, 1998).
 ///
-/// The lower end of the interval is the difference minus sqrt(x^2 + y^2), where x is the distance from the first rate
-/// to the lower end of its Wilson interval, and y that from the second rate to its upper end.
+/// The lower end of the interval is the difference minus sqrt(x^2 + y^2). Here x is the distance from the first rate to
+/// the lower end of its Wilson interval, and y is the distance from the second rate to the upper end of its interval.
 package func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateDifference {
   guard a.interval.confidence == b.interval.confidence else {
     throw StatisticsError(

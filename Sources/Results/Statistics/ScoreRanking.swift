@@ -1,11 +1,11 @@
 /// Positive and negative observations in descending order of a score that should be higher for positive ones.
 struct ScoreRanking {
-  /// The observations with the same score.
+  /// A group of observations that have the same score.
   private struct Tie {
     var positiveCount = 0.0
     var negativeCount = 0.0
 
-    /// The number of observations of each kind with a higher score.
+    /// The numbers of positive and of negative observations whose score is higher than this group's score.
     var higherPositiveCount = 0.0
 
     var higherNegativeCount = 0.0
@@ -14,14 +14,14 @@ struct ScoreRanking {
   /// The groups of equal scores, the highest score first.
   private var ties: [Tie] = []
 
-  /// The index of each observation's tie.
+  /// For each observation, the index of its group in `ties`.
   private var tieIndices: [Int]
 
   private let isPositive: [Bool]
   private let positiveCount: Double
   private let negativeCount: Double
 
-  /// Returns `nil` unless there are observations of both kinds. The scores must be finite.
+  /// Returns `nil` unless there are both positive and negative observations. The scores must be finite.
   init?(scores: [Double], isPositive: [Bool]) {
     self.isPositive = isPositive
     positiveCount = Double(isPositive.count { $0 })
@@ -62,7 +62,8 @@ struct ScoreRanking {
       negative: higherPositiveFractions.map { ($0 - value) / negativeCount })
   }
 
-  /// Returns the receiver operating characteristic curve, which is linear within ties.
+  /// Returns the true positive rate of the ROC curve at each given false positive rate. The curve is interpolated
+  /// linearly across tied scores.
   /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
   func truePositiveRates(at falsePositiveRates: [Double]) -> [Double] {
     var remaining = ties[...]
@@ -81,7 +82,8 @@ struct ScoreRanking {
     let includedCounts = zip(ties, includedPositiveCounts).map { $0.higherNegativeCount + $0.negativeCount + $1 }
     let precisions = zip(includedPositiveCounts, includedCounts).map { $0 / $1 }
     let value = zip(ties.map(\.positiveCount), precisions).map(*).reduce(0, +) / positiveCount
-    // An observation also changes the precision at all lower thresholds, which include it.
+    // Each observation also influences the precision at every lower threshold, since it is predicted positive at those
+    // thresholds too.
     var positiveInfluences = precisions.map { ($0 - value) / positiveCount }
     var negativeInfluences = [Double](repeating: 0, count: ties.count)
     var positiveEffect = 0.0
@@ -96,8 +98,9 @@ struct ScoreRanking {
     return metric(value, positive: positiveInfluences, negative: negativeInfluences)
   }
 
-  /// `positive` and `negative` contain, for each tie, the influence of one of its observations of this kind. Both
-  /// metrics are means over the positive observations, so that only these have a weight.
+  /// Builds a metric from its value and its influences per tie. `positive[t]` is the influence of one positive
+  /// observation in `ties[t]`, and `negative[t]` is the influence of one negative observation. Only positive
+  /// observations get a weight, since AUROC and average precision are both means over the positive observations.
   private func metric(_ value: Double, positive: [Double], negative: [Double]) -> LinearizedMetric {
     LinearizedMetric(
       value: value,

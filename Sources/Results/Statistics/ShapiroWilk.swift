@@ -67,8 +67,8 @@ private func roystonWeights(count: Int) -> [Double] {
   return weights
 }
 
-/// Returns the p-value for `deficit` = 1 - W. A transformation of it is nearly normal, with a fitted mean and standard
-/// deviation.
+/// Returns the p-value for `deficit` = 1 - W. Royston's transformation of the deficit is nearly normal, and polynomials
+/// approximate its mean and standard deviation.
 private func roystonPValue(deficit: Double, count: Int) -> Double {
   let n = Double(count)
   if count <= 11 {

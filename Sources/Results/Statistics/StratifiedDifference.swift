@@ -1,20 +1,22 @@
 /// The difference of a rate between exposed and other observations within strata, pooled with the weights of Mantel and
 /// Haenszel (Journal of the National Cancer Institute 22, 1959). Observations of a cluster may be correlated.
 ///
-/// The p-value is twice the smaller one of two tests (Bonferroni's correction). The first is exact, and counts each
-/// cluster as one observation. It finds a difference that only a few patients show, such as 166 of 167 against 1 of 6.
+/// Two tests are run, and the p-value is twice the smaller of their p-values (Bonferroni's correction). The first test
+/// is exact, and counts each cluster as one observation. It can detect a difference even if one group has only a few
+/// patients, such as events in 166 of 167 patients against 1 of 6.
 ///
-/// The second is a t test, which gains from many images per patient. Its variance is the larger of two, since each is
-/// too small in some cases:
+/// The second test is a t test, which has more power if patients have many images. It uses the larger of two variance
+/// estimates, since each estimate is too small in some cases:
 ///
-/// - that of the jackknife over the clusters (Bell and McCaffrey, Survey Methodology 28, 2002), which is too small if
-///   the few exposed clusters agree by chance;
-/// - that of a model in which all observations of a cluster and stratum have the same correlation, which is too small
-///   if the exposed observations of a cluster are more alike than its others.
+/// - The jackknife estimate over the clusters (Bell and McCaffrey, Survey Methodology 28, 2002) is too small if the few
+///   exposed clusters happen to have similar outcomes.
+/// - The model-based estimate assumes the same correlation between any two observations of a cluster and stratum. It is
+///   too small if a cluster's exposed observations are more strongly correlated than its unexposed observations.
 ///
-/// The degrees of freedom follow from the effective number of clusters, so that a few large ones count as few.
+/// The degrees of freedom are based on the effective number of clusters, which is small if a few large clusters
+/// dominate.
 package struct StratifiedDifference: Sendable {
-  /// The rate of the exposed observations minus that of the others, from -1 to 1.
+  /// The rate among the exposed observations minus the rate among the unexposed observations, from -1 to 1.
   package let value: Double
 
   /// The two-sided p-value.
@@ -22,7 +24,8 @@ package struct StratifiedDifference: Sendable {
 
   private static let minEffectiveClusterCount = 3.0
 
-  /// The sums over some observations, of the deviations of exposure and outcome from the means of their strata.
+  /// Sums of exposure and outcome, of their squares and of their product, over a set of observations. Except when the
+  /// means of the strata are computed, both variables are first centered on the mean of their stratum.
   private struct Sums {
     var count = 0.0
     var exposure = 0.0
@@ -65,7 +68,7 @@ package struct StratifiedDifference: Sendable {
     guard weight > 0 else { return nil }
     let clusterSums = byCluster.valuesInKeyOrder
     let cells = byCell.sorted { $0.key < $1.key }.map { (stratum: $0.key % stratumCount, sums: $0.value) }
-    // The addition keeps a number of equal clusters from being rounded down.
+    // Adding 1e-9 keeps the effective count of n equal clusters from being rounded down to n - 1.
     let effectiveCount = weight * weight / clusterSums.reduce(0) { $0 + $1.squaredExposure * $1.squaredExposure } + 1e-9
     let difference = byStratum.reduce(0) { $0 + $1.product } / weight
     let jackknifeVariance = clusterSums.reduce(0.0) { sum, cluster in
@@ -83,8 +86,8 @@ package struct StratifiedDifference: Sendable {
     p = min(max(2 * min(exact, approximate), .ulpOfOne), 1)
   }
 
-  /// Returns a table for each stratum. The exposed observations of a cluster together count as one, and so do its
-  /// others.
+  /// Returns a 2 x 2 table for each stratum. All exposed observations of a cluster together count as one observation,
+  /// and so do all unexposed observations of a cluster.
   private static func tables(_ outcomes: [Double], _ isExposed: [Bool], strata: [Int], clusters: [Int])
     -> [FourfoldTable]
   {
@@ -101,10 +104,12 @@ package struct StratifiedDifference: Sendable {
     }
   }
 
-  /// Returns the variance of the sum of all products if the exposure has no effect.
+  /// Returns the variance of the sum of `exposure * outcome` (both centered) over all observations, under the null
+  /// hypothesis that the exposure has no effect.
   /// - Parameter cells: the sums over the observations of each cluster in each stratum.
   private static func varianceOfProducts(strata: [Sums], cells: [(stratum: Int, sums: Sums)]) -> Double {
-    // If no outcome of a stratum differs from the others, that of a further observation still may.
+    // The variance has a lower limit, since a further observation could differ even if all observed outcomes of a
+    // stratum are equal.
     let variances = strata.map { max($0.squaredOutcome / max($0.count, 1), 1 / ($0.count + 4)) }
     var covariance = 0.0
     var maxCovariance = 0.0

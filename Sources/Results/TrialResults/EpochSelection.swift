@@ -1,12 +1,13 @@
 import Studies
 
-/// The end of training by `patience`, and the epoch to keep. Both depend only on the completed epochs.
+/// Early stopping by `patience`, and the choice of the epoch whose weights are kept. Both depend only on the results of
+/// the completed epochs.
 extension Arm {
-  /// Whether training ends after the epochs with these results.
+  /// Returns whether training should stop, given the results of the epochs so far.
   package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
     guard let patience, let best = bestEpoch(of: results, by: { $0.score.value < $1.score.value }) else { return false }
-    // While the learning rate is low, a lack of progress says nothing.
+    // Warmup epochs do not count against `patience`, since little progress is expected while the learning rate is low.
     return results.count - max(best + 1, warmupEpochs) >= patience
   }
 
@@ -17,12 +18,13 @@ extension Arm {
     return bestEpoch(of: results) { $0.isWorse(than: $1) } ?? last
   }
 
-  /// Returns the first of the best epochs.
+  /// Returns the index of the best of the `comparedEpochs`, the earliest in case of a tie; `nil` if there are none.
   private func bestEpoch(of results: [EpochResult], by isWorse: (EpochResult, EpochResult) -> Bool) -> Int? {
     comparedEpochs(results).max { isWorse(results[$0], results[$1]) }
   }
 
-  /// Epochs since the start of the last mitigation, since earlier models were trained without it.
+  /// Returns the indices of the epochs in which all mitigations were active. Earlier epochs are not candidates, since
+  /// their models were trained without a delayed mitigation.
   private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
     let lastStart = mitigations.map(\.delayEpochs).max() ?? 0
     return min(lastStart, results.count)..<results.count

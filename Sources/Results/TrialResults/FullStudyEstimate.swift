@@ -5,8 +5,9 @@ extension Study {
   ///
   /// Assumes that the mean durations of each arm's trials are proportional to the number of images.
   ///
-  /// Trials with the same frozen layers share their outputs. The shortest time for these in an arm is taken as that for
-  /// reading them, which every trial needs, and any additional time as that for computing, which is needed once.
+  /// Trials with the same frozen layers share the cached outputs of those layers. The shortest `featureSeconds` in an
+  /// arm is assumed to be the time to read the cache, which every trial needs. Any time beyond that is assumed to be
+  /// the time to compute the outputs, which is needed only once.
   /// - Returns: `nil` if an arm has no tested model.
   package func fullStudySeconds(from records: [TrialRecord]) -> Double? {
     var seconds = 0.0

@@ -7,16 +7,19 @@ extension Metric {
     needsTestSets(in: record.trial.experiment.source) ? record.scopedMetrics[self] : record.result.flatMap(value)
   }
 
-  /// Returns whether a model's result does not contain the metric, which `TestSets.completing(_:)` then adds.
+  /// Returns whether the metric is missing from a `TrialResult`, and must be computed by `TestSets.completing(_:)`.
   package func needsTestSets(in source: ImageSource) -> Bool {
     !scope.isEmpty || isPooled(in: source)
   }
 
-  /// The metrics that are a minimum over parts of the test images. The folds of a cross-validation share one value,
-  /// since the mean of their own minima can be far below the accuracy on every part.
+  /// The metrics that are a minimum over classes or groups. In a cross-validation, they are computed once from the
+  /// pooled predictions of all folds. The mean of the folds' separate minima would be biased, and could be far below
+  /// the accuracy of every class or group.
   package static let pooledOverFolds = [Metric(.worstClassAccuracy), Metric(.worstGroupAccuracy)]
 
-  /// Returns whether the value comes from `PooledPredictions`. Even without folds, only these know the small groups.
+  /// Returns whether the metric is computed from `PooledPredictions`. For the user's own images, the worst-group
+  /// accuracy is computed that way even without folds, since only `PooledPredictions` leaves out groups with too few
+  /// patients.
   func isPooled(in source: ImageSource) -> Bool {
     (quantity == .worstClassAccuracy && source.foldCount != nil)
       || (quantity == .worstGroupAccuracy && source.customDataset != nil)

@@ -1,7 +1,7 @@
 import Foundation
 import Randomness
 
-/// A trial that has ended.
+/// The sampled hyperparameters and the result of a trial that has completed or failed.
 package struct Observation: Sendable {
   package var values: SettingValues
 
@@ -17,17 +17,17 @@ package struct Observation: Sendable {
 /// Bayesian optimization: a Gaussian process models the objective, and the next point maximizes expected improvement
 /// (Snoek, Larochelle and Adams, 2012, "Practical Bayesian optimization of machine learning algorithms").
 ///
-/// - The first points come from a scrambled Sobol sequence, which continues until a trial succeeds.
-/// - Improvement is measured against the highest expected value, since with noise the highest observed value is partly
-///   luck (Picheny, Wagner and Ginsbourger, 2013).
-/// - If several trials share the best value, as at an accuracy of 100 %, the model expects improvement only at the
-///   bounds. The next point then fills the largest gap around these trials.
-/// - Failed trials count as worse than all others, by half of the range of their values.
-/// - Running trials count as if their value were the expected one, the "kriging believer" (Ginsbourger, Le Riche and
-///   Carraro, 2010). This reduces the variance near them, so that parallel trials spread out.
+/// - The startup trials take their points from a scrambled Sobol sequence. The sampler keeps using that sequence until
+///   at least one trial has succeeded.
+/// - Improvement is measured against the highest posterior mean, since the highest observed value of a noisy objective
+///   is partly luck (Picheny, Wagner and Ginsbourger, 2013).
+/// - If several trials tie for the best value, as at an accuracy of 100 %, the Gaussian process expects improvement
+///   only at the bounds of the search space. The sampler then explores the largest gap around the tied trials instead.
+/// - A failed trial is given the objective value `worst - (best - worst) / 2`, computed from the successful trials.
+/// - A running trial is treated as if its result were the posterior mean, the "kriging believer" (Ginsbourger, Le Riche
+///   and Carraro, 2010). The posterior variance then shrinks near running trials, so that parallel trials spread out.
 ///
-/// A suggestion depends only on the sampler and the arguments, so that an interrupted search resumes with the same
-/// points.
+/// The sampler has no mutable state, so an interrupted search gets the same suggestions when it is resumed.
 package struct BayesianSampler: Sendable {
   private typealias Trial = (point: [Double], objective: Double)
 
@@ -35,12 +35,12 @@ package struct BayesianSampler: Sendable {
   private let seed: UInt64
   private let sequence: SobolSampler
 
-  /// The number of points from the Sobol sequence before the model is used.
+  /// The number of startup trials, which take their points from the Sobol sequence instead of the Gaussian process.
   package var initialPointCount: Int { min(2 * space.dimensions.count + 2, 10) }
 
   private static let candidateCount = 512
 
-  /// The time of a suggestion grows with the cube of the number of trials in the model.
+  /// The maximum number of finished trials to which the Gaussian process is fitted, since fitting takes O(n³) time.
   private static let maxTrialCount = 200
 
   package init(space: SearchSpace, seed: UInt64) {
@@ -49,15 +49,17 @@ package struct BayesianSampler: Sendable {
     sequence = SobolSampler(dimensions: space.dimensions.count, seed: seed)
   }
 
-  /// Returns the values of a trial. Trials outside of the space count, unless it lacks one of their categories.
+  /// Returns the hyperparameter values to use for a new trial.
   /// - Parameters:
-  ///   - index: the number of the trial, from 0.
-  ///   - pending: the values of running trials.
+  ///   - index: the number of the new trial, from 0.
+  ///   - observed: the finished trials. Trials with numbers outside the current ranges are still used, but trials with
+  ///     a categorical value that the search space lacks are ignored.
+  ///   - pending: the hyperparameter values of the running trials.
   package func values(_ index: Int, observed: [Observation] = [], pending: [SettingValues] = []) -> SettingValues {
     let trials = modeledTrials(of: observed)
     guard index >= initialPointCount, !trials.isEmpty else { return space.values(at: sequence.point(index)) }
     let running = pending.compactMap(space.point)
-    // Each trial has its own segment of the sequence.
+    // Each trial takes its candidate points from a different segment of the Sobol sequence.
     let candidates = (0..<Self.candidateCount).map { space.snapped(sequence.point(index * Self.candidateCount + $0)) }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(index)"))
     let point =
@@ -68,11 +70,12 @@ package struct BayesianSampler: Sendable {
 
   private var areOrdered: [Bool] { space.dimensions.map(\.distribution.isOrdered) }
 
-  /// Returns the best trials and the earliest of the others, which cover the space, the best first.
+  /// Returns the trials to fit the Gaussian process to, sorted from best to worst. If there are more than
+  /// `maxTrialCount`, half are the best trials, and half are the earliest other trials, which cover the space evenly.
   private func modeledTrials(of observed: [Observation]) -> [Trial] {
     let objectives = observed.compactMap(\.objective)
     guard let worst = objectives.min(), let best = objectives.max() else { return [] }
-    // If all values are equal, any lower one gives the same model.
+    // Failed trials get a value below the worst. If all successful trials tie, the size of that gap does not matter.
     let failure = worst - (best > worst ? (best - worst) / 2 : 1)
     let trials = observed.compactMap { trial in space.point(of: trial.values).map { ($0, trial.objective ?? failure) } }
     let ranked = trials.indices.sorted { trials[$0].1 > trials[$1].1 }
@@ -81,10 +84,11 @@ package struct BayesianSampler: Sendable {
     return (ranked.prefix(half) + ranked.filter(others.contains)).map { trials[$0] }
   }
 
-  /// Returns the candidate that is farthest from all trials, among those whose nearest finished trial is one of the
-  /// best; `nil` unless several trials have the best value.
+  /// Returns a point to explore if several trials tie for the best objective value. Among the candidates whose nearest
+  /// finished trial is a tied one, the result is the candidate farthest from all finished and running trials. Returns
+  /// `nil` if there is no tie or no such candidate.
   private func unexploredPoint(among candidates: [[Double]], trials: [Trial], running: [[Double]]) -> [Double]? {
-    // Means of equal values can differ by rounding.
+    // Ties are detected with a tolerance, since objectives that are averages can differ by rounding errors.
     let limit = trials[0].objective - 1e-9 * abs(trials[0].objective)
     guard Set(trials.filter { $0.objective >= limit }.map(\.point)).count > 1 else { return nil }
     let metric = MaternKernel(lengthScales: areOrdered.map { _ in 1 }, noise: 0, areOrdered: areOrdered)
@@ -97,8 +101,8 @@ package struct BayesianSampler: Sendable {
     return distances[farthest] > 0 ? candidates[farthest] : nil
   }
 
-  /// Returns the point with the highest expected improvement that local searches find. They begin at the best
-  /// candidates and at the best trials.
+  /// Maximizes expected improvement by random local searches, and returns the best point found. The searches start from
+  /// the three best candidates and from the three best trials.
   private func promisingPoint(
     near candidates: [[Double]], trials: [Trial], running: [[Double]], _ random: inout RandomGenerator
   ) -> [Double] {
@@ -121,14 +125,16 @@ package struct BayesianSampler: Sendable {
         visited.append(next)
       }
     }
-    // Settings are repeated only if no others are left, since some models are deterministic.
+    // A point is tried again only if no untried point was found, since a deterministic model would give the same
+    // result.
     let tried = Set(points + running)
     let untried = visited.filter { !tried.contains($0.point) }
     let options = untried.isEmpty ? visited : untried
     return options[indexOfMaximum(options.map(\.improvement))].point
   }
 
-  /// Returns a point that differs in one dimension: by a step of any size or, without an order, by another choice.
+  /// Returns a copy of `point` with one random coordinate changed. A numeric coordinate takes a Gaussian step of a
+  /// random scale, and an unordered categorical coordinate is sampled again.
   private func neighbor(of point: [Double], _ random: inout RandomGenerator) -> [Double] {
     var neighbor = point
     let index = random.uniform(below: point.count)
@@ -142,22 +148,24 @@ package struct BayesianSampler: Sendable {
   }
 }
 
-/// Returns values of an objective with a mean of 0, and with the lower half compressed logarithmically.
+/// Rescales objective values for the Gaussian process: values below the median are compressed logarithmically, and the
+/// results are centered at 0.
 ///
-/// A model that learns nothing is far worse than all others. Its value would otherwise determine the variance of the
-/// process, against which the differences between good models look like noise (compare Song et al., 2024, "The Vizier
-/// Gaussian process bandit algorithm").
-/// - Parameter values: at least one, in descending order.
+/// A trial whose model learns nothing scores far worse than all other trials. Without the compression, that outlier
+/// would determine the variance of the Gaussian process, and the differences between good trials would look like noise
+/// (compare Song et al., 2024, "The Vizier Gaussian process bandit algorithm").
+/// - Parameter values: at least one objective value, in descending order.
 private func normalized(_ values: [Double]) -> [Double] {
   let median = values[values.count / 2]
-  // Once a search has converged, half of its values are almost the best. Mediocre trials would then look like failures.
+  // The scale is at least 3 % of the full range. In a converged search, the median is almost the best value, so
+  // dividing by `best - median` alone would make mediocre trials look like failures.
   let spread = max(values[0] - median, 0.03 * (values[0] - values[values.count - 1]), .leastNormalMagnitude)
   let warped = values.map { ($0 - median) / spread }.map { $0 < 0 ? -log(1 - $0) : $0 }
   let mean = warped.reduce(0, +) / Double(warped.count)
   return warped.map { $0 - mean }
 }
 
-/// Returns the index of the largest value. There must be at least one.
+/// Returns the index of the largest element of a non-empty array.
 private func indexOfMaximum(_ values: [Double]) -> Int {
   values.indices.max { values[$0] < values[$1] } ?? 0
 }

@@ -1,8 +1,9 @@
 import Foundation
 
-/// The values that a setting can take. Positions from 0 to 1 map to them, so that samplers see a unit cube.
+/// The distribution from which a hyperparameter is sampled. Samplers work in the unit cube: they choose a coordinate
+/// from 0 to 1, called a position, and `value(at:)` maps the position to a value.
 ///
-/// Ranges are logarithmic unless they begin at 0.
+/// A numeric range is sampled log-uniformly, or uniformly if its lower bound is 0.
 package enum Distribution: Codable, Sendable, Hashable {
   /// The numbers between two bounds, with 0 <= low < high.
   case float(low: Double, high: Double)
@@ -10,10 +11,10 @@ package enum Distribution: Codable, Sendable, Hashable {
   /// The integers between two bounds, which are included, with 0 <= low < high.
   case integer(low: Int, high: Int)
 
-  /// Different values that are equally likely. Value k of m covers the positions k/m ..< (k + 1)/m.
+  /// A list of distinct, equally likely values. With m values, index k is chosen by the positions k/m ..< (k + 1)/m.
   case categorical([SettingValue])
 
-  /// Creates a categorical distribution. Numbers are sorted, and other values keep their order.
+  /// Creates a categorical distribution. The choices are sorted if all are numbers, and otherwise keep their order.
   package init(choices: [SettingValue]) {
     let numbers = choices.compactMap(\.number)
     self = .categorical(numbers.count == choices.count ? numbers.sorted().map(SettingValue.number) : choices)
@@ -33,7 +34,7 @@ package enum Distribution: Codable, Sendable, Hashable {
     if case .categorical(let choices) = self { choices } else { [] }
   }
 
-  /// Whether the bounds are as the cases require, or there is a value to choose.
+  /// Whether a range satisfies `0 <= low < high`, or a categorical distribution has at least one choice.
   var isValid: Bool {
     switch self {
     case .float(let low, let high): 0 <= low && low < high
@@ -42,7 +43,7 @@ package enum Distribution: Codable, Sendable, Hashable {
     }
   }
 
-  /// Whether equal steps of the position are equal ratios of the value.
+  /// Whether the distribution is a range that is sampled on a logarithmic scale.
   package var isLogarithmic: Bool { bounds.map { $0.lowerBound > 0 } ?? false }
 
   /// Whether all values are numbers, so that close positions stand for similar values.
@@ -61,7 +62,7 @@ package enum Distribution: Codable, Sendable, Hashable {
     }
   }
 
-  /// Returns a position of a value; `nil` if the distribution does not contain the value.
+  /// Returns a position that `value(at:)` maps to `value`; `nil` if the distribution does not contain the value.
   package func position(of value: SettingValue) -> Double? {
     switch (self, value) {
     case (.float(let low, let high), .number(let number)) where (low...high).contains(number):
@@ -76,8 +77,9 @@ package enum Distribution: Codable, Sendable, Hashable {
     }
   }
 
-  /// Returns a position also for a number that the distribution lacks: beyond 0...1 for a range, and between the
-  /// neighboring choices. It is `nil` for another category, and for 0 on a logarithmic scale.
+  /// Returns the position of a value like `position(of:)`, but also accepts numbers that the distribution lacks. A
+  /// number outside a range gets an extrapolated position, and a number that is not among numeric choices gets the
+  /// position between the neighboring choices. Returns `nil` for an unknown category, and for 0 on a logarithmic scale.
   func extendedPosition(of value: SettingValue) -> Double? {
     if let position = position(of: value) { return position }
     guard let number = value.number, isOrdered, number > 0 || !isLogarithmic else { return nil }
@@ -88,13 +90,15 @@ package enum Distribution: Codable, Sendable, Hashable {
     }
   }
 
-  /// Returns one position for all positions that have the same value.
+  /// Rounds a position to the canonical position of its integer or categorical value, so that equal values have equal
+  /// positions. Positions in a continuous range are unchanged.
   func snapped(_ position: Double) -> Double {
     if case .float = self { return position }
     return self.position(of: value(at: position)) ?? position
   }
 
-  /// The range is wider than the integers, or its ends would be half as likely as their neighbors.
+  /// Returns the real interval `low - 0.5 ... high + 0.5`, from which integers are sampled by rounding. Without the
+  /// margins, `low` and `high` would be half as likely as their neighbors.
   private static func numbers(roundingTo integers: ClosedRange<Int>) -> ClosedRange<Double> {
     Double(integers.lowerBound) - 0.5...Double(integers.upperBound) + 0.5
   }
@@ -112,8 +116,8 @@ package enum Distribution: Codable, Sendable, Hashable {
 
 /// Returns low^(1 - position) x high^position for a positive range and a position from 0 to 1.
 ///
-/// Bisects the range at geometric means. Products and square roots, unlike `exp` and `log`, round alike on all
-/// machines.
+/// The power is computed by repeatedly bisecting the range at its geometric mean. Bisection needs only products and
+/// square roots, which, unlike `exp` and `log`, give identical results on all machines.
 private func geometricInterpolation(in range: ClosedRange<Double>, at position: Double) -> Double {
   if position >= 1 { return range.upperBound }
   var (low, high) = (range.lowerBound, range.upperBound)

@@ -1,14 +1,16 @@
 import Foundation
 
-/// A Gaussian process that is conditioned on trials (Rasmussen and Williams, "Gaussian Processes for Machine Learning",
-/// 2006, algorithm 2.1).
+/// A Gaussian process that is conditioned on the results of trials (Rasmussen and Williams, "Gaussian Processes for
+/// Machine Learning", 2006, algorithm 2.1).
 ///
-/// The function's variance is the most likely one (concentrated likelihood; Jones, Schonlau and Welch, 1998).
+/// The signal variance is set to its maximum-likelihood estimate (concentrated likelihood; Jones, Schonlau and Welch,
+/// 1998).
 package struct GaussianProcess {
   private let points: [[Double]]
   private let kernel: MaternKernel
 
-  /// The rows of the lower triangular Cholesky factor L of the points' covariance, without the zeros.
+  /// The lower triangular Cholesky factor L of the points' covariance matrix. Row i stores only its first i + 1
+  /// elements.
   private var factor: [[Double]] = []
 
   /// L^-1 times the values of the finished trials.
@@ -17,9 +19,9 @@ package struct GaussianProcess {
   private var functionVariance = 0.0
 
   /// - Parameters:
-  ///   - points: the points of the finished trials, and then those of running trials. These count as if their value
-  ///     were the expected one, so that they only reduce the variance.
-  ///   - values: the values of the finished trials, minus their mean.
+  ///   - points: the points of the finished trials, followed by the points of the running trials. A running trial is
+  ///     treated as if its result were the posterior mean, so it only reduces the posterior variance.
+  ///   - values: the objective values of the finished trials, centered at 0.
   package init(points: [[Double]], values: [Double], kernel: MaternKernel) {
     self.points = points
     self.kernel = kernel
@@ -28,24 +30,24 @@ package struct GaussianProcess {
       factor.append(row + [max(1 + kernel.noise - dot(row, row), kernel.noise).squareRoot()])
     }
     whitenedValues = whitened(values)
-    // The variance is not zero if all values are equal.
+    // The lower limit keeps the variance positive even if all objective values are equal.
     functionVariance = max(dot(whitenedValues, whitenedValues) / Double(values.count), 1e-12)
   }
 
-  /// Returns the expected value of the function at a point, and its variance.
+  /// Returns the posterior mean and variance of the objective at a point.
   package func prediction(at point: [Double]) -> (mean: Double, variance: Double) {
     let row = whitened(points.map { kernel.correlation(point, $0) })
     return (dot(whitenedValues, row), functionVariance * (1 - dot(row, row)))
   }
 
-  /// The logarithm of the probability density of the values, given the kernel.
+  /// The log marginal likelihood of the objective values under the kernel.
   package var logLikelihood: Double {
     let logDeterminant = whitenedValues.indices.reduce(0) { $0 + 2 * log(factor[$1][$1]) }
     return -(Double(whitenedValues.count) * (log(2 * Double.pi * functionVariance) + 1) + logDeterminant) / 2
   }
 
-  /// The gradient of `logLikelihood` with respect to the logarithms of the length scales and, last, of the noise
-  /// (Rasmussen and Williams, equation 5.9).
+  /// The gradient of `logLikelihood` with respect to `[log(lengthScales[0]), ..., log(noise)]` (Rasmussen and Williams,
+  /// equation 5.9).
   package var logLikelihoodGradient: [Double] {
     let trials = whitenedValues.indices
     // The columns of L^-1. Their dot products are the elements of the inverse covariance.
@@ -65,7 +67,7 @@ package struct GaussianProcess {
     return gradient + [trials.reduce(0) { $0 + slope($1, $1) } * kernel.noise / 2]
   }
 
-  /// Returns L^-1 times a vector, for as many points as the vector has elements.
+  /// Returns L^-1 times a vector, by forward substitution. A vector of n elements uses the top left n x n block of L.
   private func whitened(_ vector: [Double]) -> [Double] {
     var result: [Double] = []
     result.reserveCapacity(vector.count)
@@ -76,7 +78,7 @@ package struct GaussianProcess {
   }
 }
 
-/// Returns the dot product of a vector and the beginning of one that is at least as long.
+/// Returns the dot product of `a` and the first `a.count` elements of `b`.
 private func dot(_ a: [Double], _ b: [Double]) -> Double {
   a.indices.reduce(0) { $0 + a[$1] * b[$1] }
 }

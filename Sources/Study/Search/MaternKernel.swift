@@ -1,18 +1,18 @@
 import Foundation
 
-/// The Matérn kernel of smoothness 5/2, with a length scale per dimension. Samples of its process are twice
-/// differentiable, as losses mostly are.
+/// The Matérn kernel of smoothness 5/2, with a length scale per dimension. The kernel models objectives that are twice
+/// differentiable, which most losses are.
 ///
-/// In a dimension without order, different positions have the distance 1 (Hutter et al., 2011, "Sequential model-based
-/// optimization for general algorithm configuration").
+/// In an unordered categorical dimension, the distance between any two different categories is 1 (Hutter et al., 2011,
+/// "Sequential model-based optimization for general algorithm configuration").
 package struct MaternKernel {
   /// The distance over which the correlation decays, for each dimension.
   package var lengthScales: [Double]
 
-  /// The variance of a trial's noise, relative to the variance of the function.
+  /// The variance of the observation noise, divided by the signal variance.
   package var noise: Double
 
-  /// Whether each dimension has an order.
+  /// For each dimension, `true` if its values are numbers, and `false` if they are unordered categories.
   package let areOrdered: [Bool]
 
   package init(lengthScales: [Double], noise: Double, areOrdered: [Bool]) {
@@ -21,18 +21,18 @@ package struct MaternKernel {
     self.areOrdered = areOrdered
   }
 
-  /// Returns the squared distance of two points in length scales.
+  /// Returns the squared Euclidean distance between two points, after dividing each dimension by its length scale.
   func squaredDistance(_ a: [Double], _ b: [Double]) -> Double {
     a.indices.reduce(0) { $0 + squaredDistance(a[$1], b[$1], inDimension: $1) }
   }
 
-  /// Returns (1 + s + s^2 / 3) exp(-s), with s = sqrt(5) r for a distance r in length scales.
+  /// Returns the correlation of two points: (1 + s + s^2 / 3) exp(-s), with s = sqrt(5 * squaredDistance(a, b)).
   func correlation(_ a: [Double], _ b: [Double]) -> Double {
     let s = (5 * squaredDistance(a, b)).squareRoot()
     return (1 + s + s * s / 3) * exp(-s)
   }
 
-  /// Adds a multiple of the gradient of the correlation with respect to the logarithms of the length scales.
+  /// Adds `factor * d correlation(a, b) / d log(lengthScales[i])` to `gradient[i]`, for each dimension i.
   func addGradient(_ a: [Double], _ b: [Double], times factor: Double, to gradient: inout [Double]) {
     let s = (5 * squaredDistance(a, b)).squareRoot()
     let slope = factor * 5 / 3 * (1 + s) * exp(-s)
@@ -48,10 +48,10 @@ package struct MaternKernel {
 }
 
 extension MaternKernel {
-  /// Creates the kernel that is most probable after some trials, under log-normal priors. The priors of the length
-  /// scales grow with the number of dimensions (Hvarfner, Hellsten and Nardi, 2024, "Vanilla Bayesian optimization
-  /// performs great in high dimensions").
-  /// - Parameter values: the values at the points, with a mean of 0.
+  /// Fits the length scales and the noise to the results of trials, by maximum a posteriori estimation with log-normal
+  /// priors. The prior length scales grow with the number of dimensions (Hvarfner, Hellsten and Nardi, 2024, "Vanilla
+  /// Bayesian optimization performs great in high dimensions").
+  /// - Parameter values: the objective value at each of `points`, centered at 0.
   init(fitting values: [Double], at points: [[Double]], areOrdered: [Bool]) {
     let diagonal = Double(areOrdered.count).squareRoot()
     let priorMeans = areOrdered.map { log(($0 ? 0.3 : 0.7) * diagonal) } + [log(0.003)]

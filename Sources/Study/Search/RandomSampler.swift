@@ -1,7 +1,7 @@
 import Randomness
 
-/// Independent points, uniform in the unit cube. More efficient than a grid if only some dimensions matter (Bergstra
-/// and Bengio, 2012, "Random search for hyper-parameter optimization").
+/// A sampler of independent, uniformly distributed points in the unit cube. Random search is more efficient than grid
+/// search if only some dimensions matter (Bergstra and Bengio, 2012, "Random search for hyper-parameter optimization").
 package struct RandomSampler: Sendable {
   private let dimensions: Int
   private let seed: UInt64
@@ -16,7 +16,8 @@ package struct RandomSampler: Sendable {
     return (0..<dimensions).map { Self.position(seed: RandomGenerator.derive(pointSeed, "\($0)")) }
   }
 
-  /// Returns a uniform position in 0..<1 whose 32 binary digits are the lowest bits of the seed's first number.
+  /// Returns a uniform random number in 0..<1 that is determined by `seed`. Its 32 binary digits are the lowest 32 bits
+  /// of the generator's first output, in reverse order.
   package static func position(seed: UInt64) -> Double {
     var generator = RandomGenerator(seed: seed)
     let bits = generator.next()

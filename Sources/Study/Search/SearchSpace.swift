@@ -1,4 +1,4 @@
-/// A setting and the distribution of its values.
+/// A hyperparameter and the distribution from which its values are sampled.
 package struct SearchDimension: Codable, Sendable, Hashable {
   /// The path of the setting, such as `mitigation.weight`.
   package let name: String
@@ -11,16 +11,19 @@ package struct SearchDimension: Codable, Sendable, Hashable {
   }
 }
 
-/// The settings that are sampled for each trial. A point has a position from 0 to 1 in each dimension.
+/// The hyperparameters that are sampled for each trial. A point of the space is an array with one coordinate from 0 to
+/// 1 per dimension.
 ///
-/// The space is conditional: a choice can make other dimensions inactive, and a trial has no values for these.
+/// The space is conditional: a categorical choice can make other dimensions inactive, as `optimizer: lbfgs` does to the
+/// learning rate. A trial has no values for its inactive dimensions.
 package struct SearchSpace: Codable, Sendable, Equatable {
-  /// The points that have certain choices, and therefore the same active dimensions.
+  /// The part of a search space that belongs to one combination of categorical choices. All points of a subspace have
+  /// the same active dimensions.
   package struct Subspace: Codable, Sendable, Equatable {
-    /// The values that some of the active dimensions have in all of these points.
+    /// The categorical values that define the subspace, by the path of their setting.
     package let choices: SettingValues
 
-    /// The indices of the active dimensions. No two of them have the same setting.
+    /// The indices in `SearchSpace.dimensions` of the subspace's active dimensions, at most one per setting.
     package let dimensions: [Int]
 
     package init(choices: SettingValues, dimensions: [Int]) {
@@ -29,10 +32,10 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     }
   }
 
-  /// The dimensions. A setting has several if its distribution depends on a choice.
+  /// The dimensions of the space. A setting has several dimensions if its distribution depends on a categorical choice.
   package let dimensions: [SearchDimension]
 
-  /// The subspaces. Every point is in exactly one of them.
+  /// The subspaces, which partition the space: every point is in exactly one subspace.
   package let subspaces: [Subspace]
 
   package init(dimensions: [SearchDimension], subspaces: [Subspace]) {
@@ -47,7 +50,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
 
   package var isEmpty: Bool { dimensions.isEmpty }
 
-  /// Returns whether a dimension has this setting.
+  /// Returns whether the space samples the setting with the given path, such as `mitigation.weight`.
   package func contains(_ setting: String) -> Bool {
     dimensions.contains { $0.name == setting }
   }
@@ -61,7 +64,8 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     return values
   }
 
-  /// Returns the index of the subspace that has a point with exactly these values; `nil` if there is none.
+  /// Returns the index in `subspaces` of the subspace from which exactly `values` can be sampled; `nil` if there is
+  /// none.
   package func subspaceIndex(of values: SettingValues) -> Int? {
     subspaces.firstIndex { subspace in
       subspace.choices.allSatisfy { values[$0.key] == $0.value } && subspace.dimensions.count == values.count
@@ -69,8 +73,9 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the point with some values, which is snapped if the space contains it. Numbers may be outside of the
-  /// space, as after a range was narrowed. It is `nil` if a value is missing, or is a category that the space lacks.
+  /// Converts hyperparameter values to a point, as the inverse of `values(at:)`. Numbers outside their range, as after
+  /// the range was narrowed, get extrapolated coordinates. Returns `nil` if `values` lacks an active dimension, or has
+  /// a category that the space lacks.
   func point(of values: SettingValues) -> [Double]? {
     let similar = subspaces.firstIndex {
       $0.choices.allSatisfy { values[$0.key] == $0.value || $0.value.number != nil }
@@ -85,10 +90,12 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     return point
   }
 
-  /// An inactive dimension is at its center. If it has no order, it is at 0, which is the position of no choice.
+  /// The coordinate that each dimension has while it is inactive: 0.5 for a numeric dimension, and 0 for an unordered
+  /// categorical dimension, where 0 differs from the snapped coordinates of all categories.
   private var inactivePositions: [Double] { dimensions.map { $0.distribution.isOrdered ? 0.5 : 0 } }
 
-  /// Returns one point for all points that have the same values, and the nearest one for those outside of the space.
+  /// Clamps a point to the unit cube and rounds it to its canonical form, so that points with the same hyperparameter
+  /// values become equal.
   func snapped(_ point: [Double]) -> [Double] {
     let point = point.map { min(max($0, 0), 1) }
     var snapped = inactivePositions
@@ -114,7 +121,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
 }
 
 extension SearchSpace {
-  /// Decodes a space from a file or a message, and throws if sampling from it would trap.
+  /// Decodes a search space from a file or a message, and throws if the space is invalid, since sampling would crash.
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     let dimensions = try container.decode([SearchDimension].self, forKey: .dimensions)

@@ -2,7 +2,7 @@
 package enum SettingValue: Sendable, Hashable, CustomStringConvertible {
   case number(Double)
 
-  /// Any other value, as a study file has it.
+  /// A non-numeric value, as it is written in the study file.
   case text(String)
 
   package var description: String {
@@ -18,7 +18,7 @@ package enum SettingValue: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// The values of a trial, by the paths of their settings, such as `mitigation.weight`.
+/// The hyperparameter values of a trial, keyed by the paths of their settings, such as `mitigation.weight`.
 package typealias SettingValues = [String: SettingValue]
 
 /// A value is a number or a string in JSON.

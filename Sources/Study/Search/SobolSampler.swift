@@ -1,10 +1,11 @@
 import Randomness
 
-/// Sobol sequence, whose points cover the unit cube evenly (Sobol, 1967). Dimensions beyond the 16th are random.
+/// A sampler of the Sobol sequence, whose points cover the unit cube evenly (Sobol, 1967). Dimensions beyond the 16th
+/// are sampled at random.
 ///
-/// A seed applies Owen's nested uniform scrambling (1995, "Randomly permuted (t, m, s)-nets and (t, s)-sequences"):
-/// each binary digit of a coordinate is flipped at random, depending on the more significant digits. The sequence still
-/// covers the cube evenly.
+/// With a seed, the sampler applies Owen's nested uniform scrambling (1995, "Randomly permuted (t, m, s)-nets and (t,
+/// s)-sequences"): each binary digit of a coordinate is flipped at random, depending on the more significant digits.
+/// The scrambled sequence still covers the cube evenly.
 package struct SobolSampler: Sendable {
   private let dimensions: Int
 
@@ -38,7 +39,8 @@ package struct SobolSampler: Sendable {
     }
   }
 
-  /// Flips a digit if the highest bit of a hash of the key, the digit's position and the more significant digits is 1.
+  /// Applies Owen scrambling to the 32 binary digits of a coordinate. Whether a digit is flipped is decided by a hash
+  /// of `key`, the digit's position and the more significant digits.
   private func scrambled(_ digits: UInt32, key: UInt64) -> UInt32 {
     var result = digits
     for position in 0..<Self.bits {
@@ -72,8 +74,8 @@ package struct SobolSampler: Sendable {
     (16, [1, 3, 1, 13, 27, 49]),
   ]
 
-  /// The direction numbers v_1 ... v_32 of each dimension, each multiplied by 2^32: v_k = 2^-k for the first one, and
-  /// the recurrence of its polynomial for the others (Bratley and Fox, 1988).
+  /// The direction numbers v_1 ... v_32 of each dimension, each multiplied by 2^32. The first dimension has v_k = 2^-k,
+  /// and each other dimension follows the recurrence of its polynomial (Bratley and Fox, 1988).
   private static let directions: [[UInt32]] = {
     let first: [UInt32] = (1...Self.bits).map { 1 << (Self.bits - $0) }
     let others = polynomials.map { coefficients, initialNumbers in

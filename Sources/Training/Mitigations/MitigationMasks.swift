@@ -29,7 +29,7 @@ package struct MitigationMasks: Sendable {
   private let shuffledSources: [Int]
 
   /// The image whose mask each negative one gets with `NegativeMask.borrowed`.
-  private let lenders: [Int: Int]
+  private let maskDonors: [Int: Int]
 
   /// The predicted map of each image, or `nil` if it has none; empty if no image has one.
   private let predictedMaps: [RegionMap?]
@@ -95,13 +95,13 @@ package struct MitigationMasks: Sendable {
     // The masks are sampled from the whole dataset, so that all folds and the localizer use the same ones.
     let isSampled = sets.usedMasks(fraction: fraction, seed: seed)
     let isMasked = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
-    let lenders = negatives == .borrowed ? images.maskLenders(seed: self.seed) : [:]
+    let maskDonors = negatives == .borrowed ? images.randomMaskDonors(seed: self.seed) : [:]
     let hasAny = isMasked.contains(true)
     let isUsed = isMasked.indices.map { image in
       let isEmpty = negatives == .empty || (negatives == .emptyInSample && isSampled[positions[image]])
-      return isMasked[lenders[image] ?? image] || (hasAny && isEmpty && images.isBackground(image))
+      return isMasked[maskDonors[image] ?? image] || (hasAny && isEmpty && images.isBackground(image))
     }
-    self.lenders = lenders
+    self.maskDonors = maskDonors
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
     let fold = images.fold(of:)
@@ -141,7 +141,7 @@ package struct MitigationMasks: Sendable {
 
   /// The training images whose masks the images of a batch get: their own, unless they are shuffled or borrowed.
   package func sources(of batch: [Int]) -> [Int] {
-    (kind == .otherImage ? batch.map { shuffledSources[$0] } : batch).map { lenders[$0] ?? $0 }
+    (kind == .otherImage ? batch.map { shuffledSources[$0] } : batch).map { maskDonors[$0] ?? $0 }
   }
 
   /// - Parameter augmented: the images whose masks are used (see `sources`), augmented.

@@ -18,7 +18,7 @@ extension DatasetManifest {
       // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
       try findMasks(in: folder).add(to: &self)
       if entries.hasMasks { return }
-      let examples = "the folder has \(quoted(masks[0].path)), the dataset \(matcher.exampleName)"
+      let examples = "the folder has \(quoted(masks[0].path)), but the dataset has \(matcher.exampleName)"
       let onlyImages = "the folder contains the images, but no masks such as `1_mask.png` for `1.png`"
       let containsImages = unmatched.count < masks.count
       throw DatasetError(folder, containsImages ? onlyImages : "no mask has the name of an image: \(examples)")

@@ -58,7 +58,7 @@ extension DatasetSettings {
   package func rejectCropAtMasksOfLabels() throws {
     guard needsMasks else { return }
     throw DatasetError(
-      source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal it")
+      source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal the label")
   }
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {

@@ -16,7 +16,8 @@ struct MatchedAnnotations {
     matcher = ImageMatcher(entries)
     pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.matchKeys), location: location)))
     guard pairs.contains(where: { $0.image != nil }) else {
-      let examples = "the annotations name \(quoted(files.images[0].paths[0])), the dataset \(matcher.exampleName)"
+      let examples =
+        "the annotations name \(quoted(files.images[0].paths[0])), but the dataset has \(matcher.exampleName)"
       throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
     }
   }
@@ -59,7 +60,8 @@ struct MatchedAnnotations {
       let paths = files.sources.map { "`\($0)`" }.list("or")
       let areApart = files.sources.firstDuplicate(by: \.self) == nil
       let fix = areApart ? "Set `annotations` to \(paths)" : "Move all formats but one to another folder"
-      manifest.notes.warn("Images are annotated in several formats, whose objects add up. \(fix).")
+      manifest.notes.warn(
+        "Images are annotated in several formats, and the objects of all formats are combined. \(fix).")
     }
     let count = Set(pairs.compactMap(\.image)).count
     if count < matcher.images.count {

@@ -126,7 +126,8 @@ struct TableJoin {
     guard let row = table.csv.rows.first else { return DatasetError(table.csv.file, "the table has no rows") }
     guard let field = table.joinKeys.first else { return missingFileError(of: row) }
     let pathValue = quoted(image?.values[field] ?? "")
-    let examples = "the paths have values such as \(pathValue), and the table \(quoted(table.name(of: row)))"
+    let examples =
+      "the paths have values such as \(pathValue), but the table has values such as \(quoted(table.name(of: row)))"
     return DatasetError(table.csv.file, "no row matches the `{\(field)}` in the path of any image: \(examples)")
   }
 

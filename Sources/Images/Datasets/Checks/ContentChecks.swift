@@ -3,9 +3,9 @@ import Documents
 import Images
 import PixelProcessing
 
-/// Checks of what the preparation removes from the images.
+/// Checks for image content that is lost when the images are prepared.
 extension DatasetChecks {
-  /// Returns whether so many files have lost their content that the results depend on it.
+  /// Returns whether `count` is more than 10 % of the dataset's files, which is enough to affect the results.
   private func areMany(_ count: Int) -> Bool {
     10 * count > images.files.count
   }
@@ -25,7 +25,7 @@ extension DatasetChecks {
     warn(
       isSerious: areMany(sides.count { $0 / 2 > resolution }), sides.count { $0 > resolution }, "image is",
       "images are", "reduced to \(resolution) pixels by `max_resolution`: models see no finer details.",
-      details: "If these distinguish the classes, remove the field.")
+      details: "If finer details distinguish the classes, remove `max_resolution`.")
   }
 
   func checkTransparency() {
@@ -40,7 +40,8 @@ extension DatasetChecks {
     }
   }
 
-  /// Warns if classes differ in their absolute intensities, as in thermal images, and each file is scaled by its own.
+  /// Warns if the classes differ in their absolute intensities, as in thermal images, but scaling each file by its own
+  /// percentiles hides the difference.
   func checkScaling() {
     guard settings.intensities == nil else { return }
     let scaled = samples.uniqued { ObjectIdentifier($0.file) }.filter { sample in
@@ -59,9 +60,13 @@ extension DatasetChecks {
     warn(
       isSerious: true,
       """
-      Each file is scaled by its own percentiles, which hides that most of \(dark.name) reach \(dark.peaks.text), and \
-      most of \(bright.name) \(bright.peaks.text).
+      Each file is scaled by its own percentiles, which hides a difference in brightness: the maximum intensity is \
+      \(dark.peaks.text) in most files of \(dark.name), but \(bright.peaks.text) in most files of \(bright.name).
       """,
-      details: "If that should count, set `intensities: {range: [\(images.minIntensity), \(images.maxIntensity)]}`.")
+      details:
+        """
+        If models should see this difference, set `intensities: {range: [\(images.minIntensity), \
+        \(images.maxIntensity)]}`.
+        """)
   }
 }

@@ -44,6 +44,7 @@ final class DatasetChecks {
       + manifest.notes.map { DatasetWarning($0.message, canOverturnConclusion: $0.kind == .warning) }
   }
 
+  /// Adds a warning.
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
   func warn(isSerious: Bool = false, _ text: SensitiveText, details: SensitiveText? = nil, testSetBias: String? = nil) {
     warn(DatasetWarning(text, details: details, canOverturnConclusion: isSerious, testSetBias: testSetBias))
@@ -53,7 +54,7 @@ final class DatasetChecks {
     warnings.append(warning)
   }
 
-  /// Warns of a number of images or files, unless it is 0.
+  /// Adds a warning that starts with a count, such as `3 images have …`. Does nothing if `count` is 0.
   func warn(
     isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: SensitiveText,
     details: SensitiveText? = nil
@@ -104,8 +105,8 @@ extension DatasetChecks {
       warn(
         isSerious: true, count, "image has", "images have",
         """
-        8 bits and \(total - count) a different type, whose black and white depend on each image: the difference may \
-        reveal the class.
+        8 bits and \(total - count) a different type, which is scaled to gray levels separately for each image: the \
+        difference may reveal the class.
         """, details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
     }
     let uniformCount = images.files.count { $0.minIntensity == $0.maxIntensity }
@@ -120,7 +121,7 @@ extension DatasetChecks {
     let smaller = summary.sourceSizes.filter { crop.size.rows > $0.rows || crop.size.columns > $0.columns }
     let count = smaller.reduce(0) { $0 + $1.imageCount }
     if settings.spacing == nil, count > 0 {
-      warn("`crop` is larger than \(count.counted("image")); the rest is filled with black.")
+      warn("`crop` is larger than \(count.counted("image")); the area outside the image is filled with black.")
     }
   }
 }

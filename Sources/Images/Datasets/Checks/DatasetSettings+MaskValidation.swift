@@ -4,7 +4,8 @@ import PixelProcessing
 
 /// Compares the masks of the prepared images with what the settings say about them.
 extension DatasetSettings {
-  /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
+  /// Throws if the dataset has masks but all of them are empty, since a heatmap loss would have no target. Datasets
+  /// without masks are valid.
   func validateMasks(of images: StoredImages) throws {
     let hasOnlyIgnoredBoxes = maskValues.irrelevantBoxValue != nil && maskValues.configuredValues.isEmpty
     guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
@@ -37,12 +38,13 @@ extension DatasetSettings {
       "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
   }
 
-  /// The number of masks that mark something in their files.
+  /// Returns the number of images whose mask marked a region before the images were prepared.
   func markingMaskCount(_ samples: [Sample]) -> Int {
     samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
   }
 
-  /// A text for each step of the preparation that empties masks, with their number and the fix.
+  /// Returns a message and a suggested fix for each preparation step that has left some masks empty. The message says
+  /// how many masks are affected.
   func maskLosses(_ samples: [Sample]) -> [(problem: SensitiveText, advice: String)] {
     MaskLoss.allCases.compactMap { loss in
       let lost = samples.filter { $0.maskLoss == loss }
@@ -50,14 +52,15 @@ extension DatasetSettings {
       let consequence =
         maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
       let problem: SensitiveText = """
-        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
+        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as the mask of \
         \(names: first.name): \(consequence)
         """
       return (problem, loss.advice(self))
     }
   }
 
-  /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.
+  /// Throws if a field of the study file, such as `relevant`, lists only values that occur in no mask, while the masks
+  /// contain nonzero values that are assigned to no region.
   private func rejectMissingValues(_ masks: MaskHistogram) throws {
     let unassignedValues = masks.presentValues.filter { $0 != 0 && !maskValues.configuredValues.contains($0) }
     guard let example = unassignedValues.max(by: { masks.counts[Int($0)] < masks.counts[Int($1)] }),
@@ -79,7 +82,7 @@ extension DatasetSettings {
 }
 
 extension MaskHistogram {
-  /// Colors except black that the study file does not list, or their names, sorted.
+  /// Returns the sorted names of the mask colors, other than black, that the study file does not list.
   func otherColorNames(_ maskValues: MaskValues) -> [String] {
     remarkCounts.keys.compactMap { remark -> String? in
       guard case .otherColor(let color) = remark else { return nil }
@@ -89,7 +92,7 @@ extension MaskHistogram {
 }
 
 extension MaskValues {
-  /// Mask values, or the names that the study file uses for them.
+  /// Returns a phrase for mask values in a message: their names if all of them have names, and otherwise their numbers.
   func description(of values: [UInt8]) -> String {
     let names = values.compactMap { name(of: $0) }
     guard names.count < values.count else { return names.map(quoted).joined(separator: " or ") }

@@ -3,13 +3,14 @@ import PixelProcessing
 
 /// A problem with a dataset that does not prevent training.
 package struct DatasetWarning: Codable, Sendable, Hashable {
-  /// The problem. If it can overturn a conclusion, a terminal shows it without the details.
+  /// The description of the problem. For warnings that can overturn a conclusion, the terminal shows this text without
+  /// `details`.
   package private(set) var problem: String
 
-  /// The sentences that follow, such as the fix; `nil` for none.
+  /// Further sentences after `problem`, such as how to fix it, or `nil` if there are none.
   package private(set) var details: String?
 
-  /// The `SensitiveText.nameRanges` of `problem` and of `details`.
+  /// The positions of patient and file names in `problem` and in `details`; see `SensitiveText.nameRanges`.
   private var problemNames: [Range<Int>]
   private var detailNames: [Range<Int>]
 
@@ -21,13 +22,14 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
   package var testSetBias: String?
 
-  /// The property that reveals a class, if that is the problem.
+  /// The image property that predicts the class, or `nil` if the warning is about something else.
   package var property: PropertyAccuracy?
 
   /// Whether the problem disappears if the loss weights the classes.
   package var isRemediedByClassWeights = false
 
-  /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
+  /// The name of the column that the warning is about, or `nil`. The warning is dropped if the study file lists this
+  /// column in `not_shortcuts`.
   package var column: String?
 
   package init(
@@ -42,13 +44,14 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
     self.testSetBias = testSetBias
   }
 
-  /// The `text` with its names marked.
+  /// `text`, with the names of patients and files marked as sensitive.
   package var message: SensitiveText {
     let start = SensitiveText(problem, nameRanges: problemNames)
     return details.map { "\(start) \(SensitiveText($0, nameRanges: detailNames))" } ?? start
   }
 
-  /// Returns the warning with another text in place of each name or list of names of patients and files.
+  /// Returns a copy of the warning in which `replacement` has been applied to each name, or list of names, of patients
+  /// and files.
   package func replacingNames(with replacement: (String) -> String) -> DatasetWarning {
     var warning = self
     warning.problem = SensitiveText(problem, nameRanges: problemNames).replacingNames(with: replacement)

@@ -5,16 +5,19 @@ import PixelProcessing
 
 /// Checks of masks.
 extension DatasetChecks {
-  /// The fraction of an image that its mask marks. Other masks are hardly useful as a target for heatmaps.
+  /// The usual range for the fraction of an image that its mask covers. Masks outside this range are hardly useful as a
+  /// target for heatmaps.
   private static let usualCoverage = 0.001...0.8
 
-  /// Masks that cover less than this on average often mark the irrelevant region, such as a ruler.
+  /// If masks cover at most this fraction of an image on average, they often mark an irrelevant object, such as a
+  /// ruler.
   private static let smallCoverage = 0.03
 
-  /// Masks with more values may be weights.
+  /// If masks have more distinct values than this, the values may be weights rather than labels.
   private static let maxUsualLabels = 8
 
-  /// If the preparation empties a larger fraction of the masks that mark something, the rest do not stand for all.
+  /// The largest fraction of the nonempty masks that may become empty during preparation. Above it, the remaining masks
+  /// are no longer representative.
   private static let maxLostFraction = 0.1
 
   private var areManyMasksLost: Bool {
@@ -29,7 +32,7 @@ extension DatasetChecks {
   }
 
   func checkMaskCoverage() {
-    // Objects that are named after the label are the right ones, whatever their size.
+    // With a background class, the masks mark the finding that defines the class, so masks of any size are plausible.
     guard summary.backgroundClass == nil else { return }
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
       samples.filter { sample in
@@ -47,7 +50,7 @@ extension DatasetChecks {
     guard !settings.maskValues.marksIrrelevantRegion, !fractions.isEmpty, mean <= Self.smallCoverage else {
       return
     }
-    // Then the size of the masks is the problem, which `checkMaskLosses` names.
+    // If preparation has emptied many masks, their small size is the problem, and `checkMaskLosses` reports it.
     guard !areManyMasksLost else { return }
     let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
     warn(
@@ -55,15 +58,16 @@ extension DatasetChecks {
       "Masks cover \(String(format: "%.1f", 100 * mean)) % of an image on average.",
       details: """
         If they mark what models should ignore, such \
-        as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only there.
+        as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only inside the \
+        masks.
         """)
   }
 
   func checkMissingMasks() {
-    // `checkMaskLosses` names the masks that are empty only after the preparation.
+    // Masks that became empty during preparation are reported by `checkMaskLosses`.
     let unchanged = samples.filter { $0.maskLoss == nil }
-    // If no image has a mask, the report already says what it cannot measure.
-    // The table of labels counts their own masks.
+    // No warning is needed if no image has a mask, since the report already says what it cannot measure, or if each
+    // label has its own masks, since the table of labels counts them.
     if samples.contains(where: { $0.maskContent != .missing }), images.masksByLabel.isEmpty {
       let count = samples.count { $0.maskContent == .missing && $0.classIndex != summary.backgroundClass }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
@@ -83,7 +87,8 @@ extension DatasetChecks {
     checkMasks(ofUnmarkedClasses: unmarked.filter { $0 != summary.backgroundClass })
   }
 
-  /// Says why no image of some classes has a relevant region, and what follows from it.
+  /// Warns about the classes in which no image has a relevant region, and explains the consequences.
+  /// - Parameter unmarked: the indices of these classes.
   private func checkMasks(ofUnmarkedClasses unmarked: [Int]) {
     func names(where fits: ([Sample]) -> Bool) -> [String] {
       unmarked.filter { classIndex in fits(samples.filter { $0.classIndex == classIndex }) }.map { summary.classes[$0] }
@@ -105,7 +110,8 @@ extension DatasetChecks {
     }
   }
 
-  /// Warns of the masks of some images, and names the first one.
+  /// Adds a warning that counts the images in `masks` and names the first as an example. Does nothing if `masks` is
+  /// empty.
   private func warn(
     isSerious: Bool = false, _ masks: [Sample], _ singular: String, _ plural: String, _ problem: String,
     _ consequence: String = ""
@@ -113,10 +119,11 @@ extension DatasetChecks {
     guard let first = masks.first else { return }
     warn(
       isSerious: isSerious, masks.count, "mask \(singular)", "masks \(plural)",
-      "\(problem), such as that of \(names: first.name)\(consequence).")
+      "\(problem), such as the mask of \(names: first.name)\(consequence).")
   }
 
-  /// Looks for boxes outside of images or, if there are none, images that differ in size.
+  /// Warns if a box of `irrelevant_boxes` lies outside some images. Otherwise, warns if the images differ in size,
+  /// since the boxes may then be misplaced.
   func checkIgnoredBoxes() {
     let boxes = settings.irrelevantBoxes
     guard !boxes.isEmpty else { return }
@@ -156,7 +163,10 @@ extension DatasetChecks {
       count(.resized), "mask has", "masks have", "a different size than the image: resized by nearest neighbor.")
     warn(
       count(.noisyColors), "mask has", "masks have",
-      "colors that lossy compression has changed: they count as the nearest of black and the colors in the study file.")
+      """
+      colors that lossy compression has changed: each pixel counts as the nearest color, which is either black or a \
+      color in the study file.
+      """)
     warn(
       count(.placed), "mask has", "masks have",
       "a different voxel grid than the image (cropped, shifted or resampled): placed by world coordinates.")
@@ -183,13 +193,13 @@ extension DatasetChecks {
     if settings.maskValues.configuredValues.isEmpty, colors.count > 1 {
       warn(
         """
-        Masks have the colors \(colors.shortList()): all of them are relevant. To distinguish them, list some, \
-        such as `relevant: [\"\(colors[0])\"]`.
+        Masks have the colors \(colors.shortList()): all of them are relevant. To make only some colors relevant, list \
+        them, such as `relevant: [\"\(colors[0])\"]`.
         """)
     }
   }
 
-  /// Says how masks with many values were read.
+  /// Warns about masks with many distinct values, and says whether they were read as weights, binary masks or labels.
   func checkMaskEncoding() {
     let valueCount = images.masks.presentValues.count
     let values = "Masks have \(valueCount) values"
@@ -219,7 +229,7 @@ extension DatasetChecks {
         "\(values), and all except 0 count as relevant.",
         details: """
           If they are weights, as in eye-gaze maps, set \
-          `soft_masks: true`; if they are labels, `soft_masks: false`, or list those that count in `relevant`.
+          `soft_masks: true`; if they are labels, set `soft_masks: false`, or list the relevant values in `relevant`.
           """)
     case .labels: break
     }

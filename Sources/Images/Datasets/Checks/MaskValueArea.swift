@@ -2,14 +2,14 @@ import DatasetSources
 import Documents
 import Images
 
-/// A value in the files of masks, or a range of many values, and what became of it.
+/// A pixel value (or a range of values) in the mask files, with the area that it covers and how it was interpreted.
 package struct MaskValueArea: Codable, Sendable, Equatable {
   /// The maximum number of values that are listed one by one. More values are listed as ranges.
   static let maxValues = 20
 
   package let name: String
 
-  /// The fraction of the pixels of all masks, 0 to 1.
+  /// The fraction of all mask pixels in the dataset that have this value, 0 to 1.
   package let fraction: Double
 
   package let meaning: String
@@ -42,7 +42,8 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
 }
 
 extension DatasetChecks {
-  /// Says which mask values and labels commonly mean something else than what became of them.
+  /// Warns about mask values and labels that may have been misinterpreted, such as the background value of a trimap
+  /// that counts as relevant.
   func checkInferenceSettings() {
     for remark in RawLabel.warnings(among: manifest.rawLabels) { warn(isSerious: settings.classes == nil, "\(remark)") }
     let values = images.masks.presentValues
@@ -63,18 +64,20 @@ extension DatasetChecks {
       warn(
         isSerious: true,
         "Masks have the values 1, 2 and 3, and all count as relevant.",
-        details: "In trimaps, 2 is the background and 3 the border: then set \(relevant(without: 2)).")
+        details:
+          "In trimaps, 2 is the background and 3 the border. If the masks are trimaps, set \(relevant(without: 2)).")
     } else if values[0] != 0 || 3 * counts[Int(commonest)] > 2 * counts.reduce(0, +), commonest != 0 {
       let line = values[0] == 0 ? "`irrelevant: [\(commonest)]`" : relevant(without: commonest)
       warn(
         isSerious: true,
         "The mask value \(commonest) covers the largest area, and counts as relevant.",
-        details: "Such a value is commonly the background, as in inverted masks: then set \(line).")
+        details:
+          "Such a value is commonly the background, as in inverted masks. If it is the background here, set \(line).")
     } else if values.count > 2, values.last == 255, values.dropLast().allSatisfy({ $0 < 64 }) {
       warn(
         """
-        The mask value 255 counts as relevant. Beside small values, it commonly marks pixels without a label, as in \
-        Pascal VOC: then set \(relevant(without: 255)).
+        The mask value 255 counts as relevant. In masks whose other values are small, 255 commonly marks pixels \
+        without a label, as in Pascal VOC. If it does so here, set \(relevant(without: 255)).
         """)
     } else if values.count > 2 {
       warn(

@@ -3,10 +3,12 @@ import PixelProcessing
 import Statistics
 
 extension DatasetChecks {
-  /// The fraction of its lead over chance that a property must keep in the test images to count as present in them.
+  /// A property still counts as predictive in the test images if `(test - chance) / (training - chance)` is at least
+  /// this value, where `test` and `training` are its accuracies or AUROCs.
   private static let minRetainedLead = 0.35
 
-  /// Warns of the property that reveals the classes best, or else a single class.
+  /// Warns about the image property that predicts the classes best. If no property predicts all classes, warns about a
+  /// property that separates one class from the rest.
   func checkProperties() {
     switch RevealingProperties(in: summary, of: samples, settings) {
     case .ofAllClasses(let best, let others): warn(ofAllClasses: best, others: others)
@@ -36,26 +38,32 @@ extension DatasetChecks {
       testFailure: failure.map { String(format: "an AUROC of %.2f", $0) }, isBlurred: result.kind == .sharpness)
   }
 
-  /// Returns a metric of the test images if it is clearly below that of the training images, and at most near chance.
+  /// Returns a property's accuracy or AUROC on the test images if it is significantly below the value on the training
+  /// images and has lost most of its lead over chance (see `minRetainedLead`). Otherwise returns `nil`.
   private static func failure(_ test: Estimate?, after training: Double, chance: Double) -> Double? {
     guard let test, test.interval?.upper ?? test.value < training else { return nil }
     return test.value - chance < minRetainedLead * (training - chance) ? test.value : nil
   }
 
-  /// - Parameter testFailure: the result on the test images if they lack the shortcut; otherwise `nil`.
+  /// Adds the warning that a property predicts the class.
+  /// - Parameter testFailure: the property's result on the test images, such as `an AUROC of 0.52`, if the shortcut is
+  ///   absent from them; otherwise `nil`.
   private func warn(_ result: PropertyAccuracy, finding: String, bias: String, testFailure: String?, isBlurred: Bool) {
     let name = result.property
     let blurring =
       "To blur all images to the same sharpness, set `max_resolution`, such as half of the longer side of `size`. "
     let absence = testFailure.map {
-      "The shortcut is absent from the test images, where the same rule has \($0): models that learn it fail there."
+      """
+      The shortcut is absent from the test images, where the same rule has \($0): models that learn the shortcut fail \
+      on the test images.
+      """
     }
     let scope = absence == nil ? "" : " in the training images, but not in the test images"
     var warning = DatasetWarning(
       """
       \(name.prefix(1).uppercased() + name.dropFirst()) alone \(finding). Unless \(name) is what distinguishes the \
-      classes, it is a shortcut, and accuracy on images from elsewhere may be far lower. \(isBlurred ? blurring : "")\
-      \(absence ?? "Test the models on such images: heatsweep test DIRECTORY FOLDER")
+      classes, it is a shortcut, and accuracy on an external test set may be far lower. \(isBlurred ? blurring : "")\
+      \(absence ?? "Test the models on an external test set: heatsweep test DIRECTORY FOLDER")
       """, canOverturnConclusion: true, testSetBias: "\(name) alone \(bias)\(scope)")
     warning.property = result
     warning.column = name

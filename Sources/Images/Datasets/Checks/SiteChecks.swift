@@ -2,7 +2,8 @@ import DatasetSources
 import Documents
 
 extension DatasetChecks {
-  /// Warns of names that occur at several sites. Each counts as one patient, since a patient can be referred.
+  /// Warns about patient names that occur at several sites. Such a name counts as one patient, since a patient can be
+  /// referred from one site to another.
   func checkPatientsOfSites() {
     let named = samples.filter { if case .named = $0.patient { true } else { false } }
     let sites = Dictionary(grouping: named, by: \.patient).mapValues {
@@ -13,17 +14,19 @@ extension DatasetChecks {
       isSerious: true, sites.values.count { $0.count > 1 }, "name of a patient occurs", "names of patients occur",
       "at several sites, such as \(names: quoted(first.patient.name ?? "")).",
       details: """
-        Each name is taken for one person. If the sites number their own patients, put the site before each name, \
-        in the table or in the paths.
+        Images with the same patient name are treated as one person. If the sites number their own patients, put the \
+        site before each name, in the table or in the paths.
         """)
   }
 
-  /// Warns of what the screening has found about the site. Unlike other columns, a site is never a sign of the disease.
+  /// Warns if the site is associated with the class, or if a site that is used as a fold lacks a class. Unlike other
+  /// columns, the site can never be a true sign of the disease.
   func checkSites() {
     guard let sites = summary.screening.columns.first(where: { $0.kind == .site }) else { return }
     if sites.isAssociated {
       let advice =
-        summary.areFoldsSites ? "" : " To test each site by models that have not seen it, set `split: {folds: site}`."
+        summary.areFoldsSites
+        ? "" : " To test on each site with models that were trained on the other sites, set `split: {folds: site}`."
       var warning = DatasetWarning(
         "The site is associated with the class.", details: "Models can learn the site instead.\(advice)",
         canOverturnConclusion: true, testSetBias: summary.areFoldsSites ? nil : "the site alone reveals the class")

@@ -5,7 +5,7 @@ import PixelProcessing
 
 /// Checks of classes, patients and splits.
 extension DatasetChecks {
-  /// The ratio of the largest class to the smallest.
+  /// A warning is issued if the largest class has more than this many times as many training images as the smallest.
   private static let maxImbalance = 3
 
   /// The number of patients that each class should have in a split. Results on fewer patients say little about others.
@@ -30,7 +30,8 @@ extension DatasetChecks {
     }
     let groupsByClass = Dictionary(grouping: zip(samples, related.groups), by: \.0.classIndex)
     let groupCounts = summary.classes.indices.map { Set(groupsByClass[$0, default: []].map(\.1)).count }
-    // Otherwise, the counterexamples of a class are the limit.
+    // If neither patients nor groups of related images explain the fold count, it was limited by the number of
+    // counterexamples of a class.
     guard let counts = [patientCounts(samples), groupCounts].first(where: { $0.min() == count }) else { return }
     warn(
       """
@@ -46,7 +47,7 @@ extension DatasetChecks {
       name, split -> SensitiveText in
       summary.foldCount == nil ? "\(names: name) (\(split.rawValue))" : "\(names: name)"
     }
-    // Single copies, which most collections have, hardly change a result, unless the test set is small.
+    // Most datasets have a few duplicates, which hardly change a result unless the test set is small.
     let divided = Set(related.dividedPairs(among: samples).flatMap { [$0.original, $0.copy] })
     let tested = samples.indices.filter { samples[$0].fold != nil || samples[$0].split == .test }
     let affectsTest = 20 * divided.intersection(tested).count > tested.count
@@ -80,7 +81,8 @@ extension DatasetChecks {
       testSetBias: "the test images show only \(patients)")
   }
 
-  /// Warns if a field of the paths seems to be the patient, the study file does not say so, and splits divide it.
+  /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
+  /// these presumed patients have images in several splits.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
     guard settings.patients == .unstated, settings.source.layout != nil, !entries.contains(where: \.patient.isNamed)
@@ -92,7 +94,10 @@ extension DatasetChecks {
     let count = finder.identifier.dividedCount(parts)
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
     let gap: SensitiveText =
-      "That misses \(finder.unmatchedCount.counted("file")); without a further pattern, each is a patient."
+      """
+      This pattern does not match \(finder.unmatchedCount.counted("file")); without a further pattern, each such file \
+      counts as a separate patient.
+      """
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,
@@ -116,7 +121,7 @@ extension DatasetChecks {
     return summary.classes.indices.map { Set(byClass[$0, default: []].map(\.patient)).count }
   }
 
-  /// The first class with a number of images or patients.
+  /// Returns the name of the first class whose element in `counts`, which is indexed by class, equals `count`.
   private func className(_ count: Int, in counts: [Int]) -> String {
     summary.classes[counts.firstIndex(of: count) ?? 0]
   }

@@ -4,7 +4,7 @@ import Images
 
 /// Checks that what a table says about splits and patients is not lost.
 extension DatasetChecks {
-  /// Warns of all that divides the images, if these are divided at random instead.
+  /// Warns about table columns that seem to define splits or folds, if the images are split at random instead.
   func checkUnusedSplits() {
     guard manifest.randomSplits.contains(.training), settings.folds?.areGiven != true, settings.splitFiles == nil else {
       return
@@ -38,11 +38,12 @@ extension DatasetChecks {
         }
       warn(
         isSerious: true, "The column \(quoted(name)) is not used, and images are split at random. To use it, \(fix).",
-        details: "If it keeps the images of a patient together, the results are too good without it.")
+        details: "If the column keeps the images of each patient together, a random split makes the results too good.")
     }
   }
 
-  /// Warns of patients and classes that a spreadsheet has converted, so that different ones may have become equal.
+  /// Warns about patient and class names that a spreadsheet has converted, for example to dates or rounded numbers,
+  /// since different names may have become equal.
   func checkSpreadsheetDamage() {
     guard settings.source.layout?.table != nil else { return }
     let month = "(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
@@ -53,7 +54,8 @@ extension DatasetChecks {
     ]
     let patients = manifest.entries.compactMap(\.patient.name).uniqued()
     for (subject, all) in [("patients", patients), ("classes", summary.classes)] {
-      // One in ten intact numbers ends with 0 too.
+      // Intact numbers can end with 0 by chance. If any long number ends with another digit, the column was not
+      // rounded.
       let areLongNumbersIntact = all.contains { $0.count > 15 && $0.allSatisfy(\.isNumber) && $0.last != "0" }
       let names = all.filter { !$0.allSatisfy(\.isNumber) || ($0.count > 15 && !areLongNumbersIntact) }
       for (damage, pattern) in damages {
@@ -62,7 +64,10 @@ extension DatasetChecks {
         else { continue }
         warn(
           isSerious: true,
-          "Names of \(subject) are \(damage), such as \(names: quoted(example)): a spreadsheet may have merged some.",
+          """
+          Names of \(subject) are \(damage), such as \(names: quoted(example)): a spreadsheet may have made different \
+          names equal.
+          """,
           details: "Export the table again from its source, with this column as text.")
       }
     }

@@ -6,13 +6,14 @@ struct CellNumber {
   /// The number by which the cells of a column are ordered.
   let value: Double
 
-  /// The text that names the cell. A date loses its time.
+  /// The text under which the value is shown. For a date, the time of day is removed.
   let text: String
 
   /// Whether the cell is a date or a time.
   var isTime = false
 
-  /// Units that can be converted into each other, in lower case, with their sizes. `M` is a month in ages of DICOM.
+  /// Families of mutually convertible units. Each maps a lowercase unit to its size in the family's base unit. `m` also
+  /// means months, as in DICOM ages.
   private static let unitFamilies: [[String: Double]] = [
     ["µm": 0.001, "um": 0.001, "mm": 1, "cm": 10, "m": 1000],
     ["d": 1, "days": 1, "w": 7, "weeks": 7, "m": 30.44, "months": 30.44, "y": 365.25, "years": 365.25],
@@ -22,15 +23,17 @@ struct CellNumber {
 
   private static let months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 
-  /// Reads the different cells of a column together, since one alone does not show the order of day and month.
-  /// - Returns: an element per cell; `nil` for other texts.
+  /// Parses the distinct cells of a column together, since a single date may not show whether the day or the month
+  /// comes first.
+  /// - Returns: one element per cell, which is `nil` if the cell cannot be parsed.
   static func all(in cells: [String]) -> [CellNumber?] {
     let readings = [quantities(in: cells), dates(in: cells), cells.map(time)]
     // `max` returns the first of several equal elements.
     return readings.max { $0.compactMap(\.self).count < $1.compactMap(\.self).count } ?? []
   }
 
-  /// Reads numbers such as `3.5`, `12 mm` and `045Y`. Of units that cannot be converted, the most frequent one counts.
+  /// Parses numbers such as `3.5`, `12 mm` and `045Y`. If the column's units cannot be converted into each other, only
+  /// cells with the most frequent unit, or without a unit, are parsed.
   private static func quantities(in cells: [String]) -> [CellNumber?] {
     let parsed = cells.map { cell -> (number: Double, unit: String)? in
       if let number = decimalNumber(cell) { return number.isFinite ? (number, "") : nil }
@@ -45,12 +48,13 @@ struct CellNumber {
     let counts = Dictionary(parsed.compactMap { $0.map { ($0.unit, 1) } }, uniquingKeysWith: +)
     let units = Set(counts.keys).subtracting([""])
     let usual = units.max { (counts[$0, default: 0], $0) < (counts[$1, default: 0], $1) } ?? ""
-    // A whole number with another single letter, such as the ward `12B`, is a code.
+    // A whole number followed by a single letter that is not a known unit, such as the ward `12B`, is a code and not a
+    // quantity.
     let areCodes =
       usual.count == 1 && usual.first?.isLetter == true && !cells.contains { $0.contains(where: ". ,".contains) }
     let sizes = unitFamilies.first { units.isSubset(of: $0.keys) } ?? (areCodes ? [:] : [usual: 1])
     return zip(cells, parsed).map { cell, quantity in
-      // A number without a unit has that of most others.
+      // A number without a unit is assumed to have the column's most frequent unit.
       guard let (number, unit) = quantity, let size = sizes[unit.isEmpty ? usual : unit] ?? (units.isEmpty ? 1 : nil)
       else { return nil }
       return CellNumber(value: number * size, text: cell)
@@ -64,7 +68,7 @@ struct CellNumber {
     let areDaysFirst = parts.contains { $0.count == 3 && $0[0].count == 2 && Int($0[0]) ?? 0 > 12 }
     let areMonthsFirst = parts.contains { $0.count == 3 && Int($0[1]) ?? 0 > 12 }
     return zip(texts, parts).map { text, parts in
-      // If no date shows the order, slashes are those of American dates.
+      // If no date shows whether day or month comes first, dates with slashes are read as American (month first).
       let isMonthFirst = !areDaysFirst && (areMonthsFirst || text.contains("/"))
       return dayNumber(of: parts, isMonthFirst: isMonthFirst).map {
         CellNumber(value: Double($0), text: text, isTime: true)
@@ -85,12 +89,12 @@ struct CellNumber {
       namedMonth.map { $0 + 1 } ?? (isYearFirst || isMonthFirst ? numbers.removeFirst() : numbers.removeLast())
     let day = numbers.first ?? 1
     guard (1...12).contains(month), (1...31).contains(day) else { return nil }
-    // Years of two digits are those of POSIX, from 1969 to 2068.
+    // Two-digit years are mapped to 1969 through 2068, as in POSIX.
     let century = year >= 100 ? 0 : year >= 69 ? 1900 : 2000
     return 10_000 * (century + year) + 100 * month + day
   }
 
-  /// Returns the text before the hours of a time such as `T14:30:00` or ` 2:30 PM`.
+  /// Removes a trailing time of day, such as `T14:30:00` or ` 2:30 PM`, from a date.
   private static func withoutTime(_ cell: String) -> String {
     guard let colon = cell.firstIndex(of: ":") else { return cell }
     return String(cell[..<(cell[..<colon].lastIndex { !$0.isNumber } ?? cell.startIndex)])

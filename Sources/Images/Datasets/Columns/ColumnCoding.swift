@@ -4,7 +4,7 @@ import Foundation
 import Images
 import PixelProcessing
 
-/// An image with what its table and its path say about it.
+/// An image with the metadata from its table row and its path.
 protocol DescribedImage {
   var name: String { get }
   var patient: Patient { get }
@@ -36,7 +36,7 @@ extension [String] {
   }
 }
 
-/// The rule by which the texts of a column become the few values of an `ImageColumn`.
+/// A mapping from the raw texts in a table column to the few categorical values of an `ImageColumn`.
 struct ColumnCoding: Sendable {
   private enum Source {
     case group, site, view, name
@@ -55,7 +55,8 @@ struct ColumnCoding: Sendable {
     }
   }
 
-  /// The maximum number of groups, and of sites that are told apart.
+  /// The maximum number of distinct groups, and also of distinct sites. Rarer ones are merged into
+  /// `ColumnValues.other`.
   static let maxGroupCount = 100
 
   let name: String
@@ -63,8 +64,8 @@ struct ColumnCoding: Sendable {
   private let source: Source
   private let values: ColumnValues
 
-  /// Returns the codings of all columns that can be screened, and the names of the others.
-  /// - Parameter classes: the class of each image, as any number.
+  /// Returns the codings of all columns that can be screened, and the names of the columns that cannot.
+  /// - Parameter classes: for each image, a number that identifies its class.
   static func all(
     of images: [some DescribedImage], classes: [Int], names: ColumnNames
   ) -> (codings: [ColumnCoding], unscreened: [String]) {
@@ -76,7 +77,7 @@ struct ColumnCoding: Sendable {
     let sources = present + names.others.enumerated().map { ($1, Source.cell($0)) }
     let titles = sources.map { $0.0.trimmingCharacters(in: .whitespaces) }
     for (name, (_, source)) in zip(titles.distinctlyTruncated, sources) {
-      // One column can be the site and the group.
+      // The same column can serve as both the site and the group.
       let isRole = if case .cell = source { false } else { true }
       guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }
       let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
@@ -90,7 +91,7 @@ struct ColumnCoding: Sendable {
     return (codings, unscreened)
   }
 
-  /// Returns the sites of some images, as the screening and the tables have them.
+  /// Returns the site of each image as a column, with the same site names that the screening and the tables use.
   static func sites(of samples: [Sample]) -> ImageColumn {
     let texts = samples.map(Source.site.text)
     let values = ColumnTexts(texts, classes: samples.map(\.classIndex), patients: samples.patientNumbers).allCategories
@@ -122,19 +123,20 @@ struct ColumnCoding: Sendable {
     kind = isDemographic ? .demographic : found.kind
   }
 
-  /// Returns the column of some of the images that the coding was made for, or of other slices of their volumes.
+  /// Applies the coding to images. They must be among the images from which the coding was created, or be other slices
+  /// of the same volumes.
   func column(of images: [some DescribedImage]) -> ImageColumn {
     let indices = images.map { values.indexByText[source.text(of: $0)] ?? 0 }
     return ImageColumn(name: name, kind: kind, values: values.names, indices: indices)
   }
 }
 
-/// The values of a column, and which of them each text stands for.
+/// The categorical values of a column, and the index of the value to which each raw text maps.
 struct ColumnValues: Sendable {
-  /// The value of images without one.
+  /// The value given to images whose cell is empty or marked as missing.
   static let unknown = "unknown"
 
-  /// The value of images whose own is rare.
+  /// The value into which rare categories are merged.
   static let other = "other"
 
   let names: [String]
@@ -151,7 +153,7 @@ struct ColumnValues: Sendable {
     indexByText = nameByText.compactMapValues { indexByName[$0] }
   }
 
-  /// Sorts numbers by their size, and other names as texts.
+  /// Sorts the names numerically if all of them are numbers, and otherwise as texts.
   private static func sorted(_ names: Set<String>) -> [String] {
     let texts = ClassName.sorted(names)
     let numbers = texts.compactMap(decimalNumber)

@@ -2,15 +2,17 @@ import DatasetSources
 import Documents
 import Images
 
-/// The cells of a column of numbers or dates, which it reduces to categories or to two halves.
+/// A column of numbers or dates, which can be reduced to categories or split at the median.
 struct ColumnNumbers {
-  /// The percentage of images whose cells must be numbers. It leaves room for a few cells such as `>90`.
+  /// A column is numeric if at least this percentage of its non-missing cells are numbers. This allows for a few cells
+  /// such as `>90`.
   private static let minNumberPercentage = 90
 
-  /// At most this many different numbers are categories, such as the codes of scanners.
+  /// If a column has at most this many distinct numbers, each number is a category, as for scanner codes.
   private static let maxCodeCount = 12
 
-  /// Serial numbers have few gaps, so that their range is less than this multiple of their count.
+  /// Whole numbers count as serial numbers only if they have few gaps: `maximum - minimum < maxSerialSpread *
+  /// distinctCount`.
   private static let maxSerialSpread = 1.5
 
   private let texts: ColumnTexts
@@ -28,7 +30,8 @@ struct ColumnNumbers {
     guard !cells.isEmpty, 100 * imageCount >= Self.minNumberPercentage * known.imageCount else { return nil }
   }
 
-  /// Returns categories for few numbers, and otherwise halves. The values are `nil` if they tell no groups apart.
+  /// Returns one category per number if there are few distinct numbers, and otherwise two categories split at the
+  /// median. `values` is `nil` if the column forms no useful groups, as with serial numbers.
   func values(of meaning: ColumnMeaning) -> (kind: ImageColumn.Kind, values: ColumnValues?) {
     if distinct.count <= Self.maxCodeCount || areDiagnoses {
       let categories = categories()
@@ -45,7 +48,8 @@ struct ColumnNumbers {
   /// Whether the cells are bare numbers, without units, dates or times.
   private var arePlain: Bool { cells.allSatisfy { decimalNumber($0.number.text) != nil } }
 
-  /// Whether the numbers may be names. Fractions and units show a measurement, however few its values are.
+  /// Whether the numbers may be codes for categories rather than measurements. Decimals and units indicate a
+  /// measurement, even if there are few distinct values.
   private var areCodes: Bool { arePlain ? areWhole : cells[0].number.isTime }
 
   /// Whether each number occurs in only one class, as codes of diagnoses do.
@@ -54,7 +58,8 @@ struct ColumnNumbers {
       && texts.known.allSatisfy { entry in Set(entry.images.map { texts.classes[$0] }).count == 1 }
   }
 
-  /// Whether the numbers count the rows or the patients. They would reveal the class in a table that is sorted by it.
+  /// Whether the numbers are serial numbers of rows or patients. In a table that is sorted by class, they would
+  /// spuriously predict the class.
   private var areSerialNumbers: Bool {
     guard arePlain, areWhole, let minimum = distinct.min(), let maximum = distinct.max() else { return false }
     return distinct.count >= Set(texts.patients).count
@@ -66,7 +71,7 @@ struct ColumnNumbers {
     return texts.respelled(as: Dictionary(uniqueKeysWithValues: cells.map { ($0.entry.text, $0.number) })).categories()
   }
 
-  /// Divides at least two different numbers at the median of the images.
+  /// Splits the values into two categories at the median over the images. Requires at least two distinct numbers.
   private func halves() -> ColumnValues {
     let sorted = cells.sorted { $0.number.value < $1.number.value }
     let total = imageCount

@@ -8,15 +8,16 @@ import Processes
 import Randomness
 import Statistics
 
-/// The search for columns of a dataset that give the class away, and what the study file makes of them.
+/// The results of testing a dataset's columns for association with the class, together with the study file's choices of
+/// the group column and of columns that are not shortcuts.
 package struct ColumnScreening: Codable, Sendable, Equatable {
-  /// The columns, the one with the most information about the class first.
+  /// The screened columns, sorted by decreasing mutual information with the class.
   package var columns: [ScreenedColumn]
 
-  /// The names of the columns that have a single value, identifiers or free text.
+  /// The names of the columns that were not tested because they are constant or contain identifiers or free text.
   package var unscreened: [String] = []
 
-  /// The name of the column whose values are the groups of the images; `nil` if they have none.
+  /// The name of the column that assigns the images to groups, or `nil` if the images have no groups.
   package var group: String?
 
   package init(columns: [ScreenedColumn] = [], group: String? = nil) {
@@ -24,7 +25,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     self.group = group
   }
 
-  /// Tests all columns, also those that a study file dismisses: that must not change the results of the others.
+  /// Tests all columns, including those listed in `not_shortcuts`, so that listing a column there does not change the
+  /// results for the other columns.
   /// - Parameter samples: all images, with their splits.
   init(_ codings: [ColumnCoding], unscreened: [String], samples: [Sample], classCount: Int) {
     let training = samples.filter { $0.fold != nil || $0.split == .training }
@@ -39,8 +41,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     let screened = concurrentMap(all.count, threads: AvailableCores.count) { index in
       let column = all[index].training
       var random = RandomGenerator(seed: 1)
-      // The user has chosen the counterexamples, and with them how many each class has. A property has passed
-      // a stricter test.
+      // The column that marks counterexamples is not tested, since the user has chosen how many each class has. Image
+      // properties are not tested either, since they have already passed a stricter test.
       let isAssociated =
         column.kind == .property
         || (column.values != CounterexampleGroup.names
@@ -54,8 +56,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     self.unscreened = unscreened
   }
 
-  /// The column that `heatsweep run FOLDER` makes the group; `nil` if none qualifies. Only the user knows whether a
-  /// property, such as color, is a true sign.
+  /// The column that `heatsweep run FOLDER` uses as the group, or `nil` if no column qualifies. Image properties, such
+  /// as color, never qualify, since only the user knows whether they are true signs of the class.
   package var proposedGroup: ScreenedColumn? { columns.first { $0.canBecomeGroup && $0.kind != .property } }
 
   /// Returns whether the dataset has a column, whether it was screened or not.
@@ -63,21 +65,23 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     !Set(columns.map(\.name) + unscreened).isDisjoint(with: [name, DocumentField.truncated(name)])
   }
 
-  /// The columns that reports show, with the same group.
+  /// A copy with only the columns that reports show: suspected shortcuts, the group column and the site.
   package var reported: ColumnScreening {
     ColumnScreening(columns: columns.filter { $0.isNamed || $0.name == group || $0.kind == .site }, group: group)
   }
 
-  /// Returns the line that leaves the decision about some columns to the user.
+  /// Returns the message that only the user can decide whether a column is a shortcut.
+  /// - Parameter name: the column to use in the message's example.
   package static func disclaimer(example name: String) -> String {
     """
-    heatsweep cannot know whether a column is a shortcut: it may be the class in other words, a true sign, or \
-    invisible in the images. To dismiss one, set `not_shortcuts: [\(YAMLText.scalar(name))]` in `data`.
+    heatsweep cannot know whether a column is a shortcut: it may restate the class, be a true sign of the class, or be \
+    invisible in the images. To declare that a column is not a shortcut, set `not_shortcuts: \
+    [\(YAMLText.scalar(name))]` in `data`.
     """
   }
 
-  /// Returns the screening with the group and the dismissed columns of a study file.
-  /// - Throws: `DatasetError` if it names other columns than these.
+  /// Returns a copy with the study file's `group` and `not_shortcuts` applied.
+  /// - Throws: `DatasetError` if these fields name an unknown column, or if the group column could not be screened.
   func applying(_ settings: DatasetSettings) throws -> ColumnScreening {
     let names = (columns.map(\.name) + unscreened).uniqued()
 
@@ -93,7 +97,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     }
 
     var screening = self
-    // A property is a column only for the labels that it reveals.
+    // In a multi-label dataset, an image property is a column only for the labels that it predicts, so it may be absent
+    // here.
     func isAbsentProperty(_ text: String) -> Bool {
       ImageProperty(rawValue: text) != nil && (try? name(text, in: "")) == nil
     }
@@ -139,7 +144,7 @@ extension ColumnScreening {
     let others = reported.columns.filter { !$0.isNamed }
     let lines = [
       line(
-        "Columns with a single value per class, so that nothing can be tested",
+        "Columns with a single value per class, which cannot be tested as shortcuts",
         columns.filter { $0.isNamed && !$0.variesWithinClass }.map(\.name)),
       line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
       line("Not shown to be associated with the class", unrelated.map(\.name)),
@@ -156,7 +161,8 @@ extension ColumnScreening {
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n")
   }
 
-  /// Returns a row per value, with the images of each class or, for many classes, of all.
+  /// Returns a table with one row per value of the column and the image count of each class. With many classes, only
+  /// the total count is shown.
   private func table(of column: ScreenedColumn, classes: [String], title: String, unit: String) -> String {
     let showsPatients = column.imageCounts != column.patientCounts
     let hasManyClasses = classes.count > Self.maxShownCount

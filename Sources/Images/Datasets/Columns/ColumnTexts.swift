@@ -3,16 +3,16 @@ import Documents
 import Foundation
 import Images
 
-/// The cells of a column, which it reduces to a few categories. `ColumnNumbers` does that for numbers and dates.
+/// The cells of a column, which can be reduced to a few categories. `ColumnNumbers` handles numbers and dates.
 struct ColumnTexts {
-  /// A text, and the images that have it.
+  /// A distinct cell text, and the indices of the images that have it.
   struct Entry {
     let text: String
 
     /// The text without spaces around it; `nil` if it stands for a missing value.
     var content: String?
 
-    /// The normalized value, which is the same for all its spellings; `nil` like `content`.
+    /// The normalized text, which is equal for all spellings of a value, or `nil` if the value is missing.
     var spelling: String?
 
     let images: [Int]
@@ -21,7 +21,7 @@ struct ColumnTexts {
   /// The maximum number of categories. Further ones become `ColumnValues.other`.
   static let maxCategoryCount = 30
 
-  /// A column with more texts has identifiers or free text.
+  /// A column with more distinct texts than this is assumed to contain identifiers or free text.
   private static let maxTextCount = 1_000
 
   /// Categories with fewer patients than this become `ColumnValues.other`.
@@ -33,7 +33,7 @@ struct ColumnTexts {
   let classes: [Int]
   let patients: [Int]
 
-  /// All arguments have an element per image.
+  /// Creates a column from arrays that each have one element per image.
   init(_ texts: [String], classes: [Int], patients: [Int]) {
     entries = Dictionary(grouping: texts.indices) { texts[$0] }.map { text, images in
       let spelling = TextNormalization.normalizedValue(text)
@@ -53,20 +53,21 @@ struct ColumnTexts {
     return texts.count > 1 && texts.isSubset(of: ["m", "f", "w", "male", "female", "man", "woman", "o", "other"])
   }
 
-  /// The categories of a site or a group, in which rare ones keep their names.
+  /// The categories for a site or group column. Unlike in `categories()`, categories with few patients are not merged.
   var allCategories: ColumnValues {
     let all = spellings
     return values(of: all, keeping: Array(all.indices.prefix(ColumnCoding.maxGroupCount)))
   }
 
-  /// Returns halves for many numbers or dates, and otherwise categories. The values are `nil` if the column has only
-  /// one, or has identifiers or free text.
+  /// Returns two categories split at the median for a column with many numbers or dates, and otherwise the column's
+  /// categories. `values` is `nil` if the column is constant or contains identifiers or free text.
   func values(of meaning: ColumnMeaning) -> (kind: ImageColumn.Kind, values: ColumnValues?) {
     guard meaning != .code, let numbers = ColumnNumbers(self) else { return (.category, categories()) }
     return numbers.values(of: meaning)
   }
 
-  /// Returns the texts with one spelling per number, as for `5 mm` and `0.5 cm`, or for all times of one day.
+  /// Returns a copy in which texts that denote the same number count as one category, such as `5 mm` and `0.5 cm`, or
+  /// different times on the same day.
   func respelled(as numberByText: [String: CellNumber]) -> ColumnTexts {
     var texts = self
     for (index, entry) in entries.enumerated() {
@@ -78,7 +79,9 @@ struct ColumnTexts {
     return texts
   }
 
-  /// Returns the frequent texts, however they are spelled; `nil` unless most images that have a text have one of these.
+  /// Returns the frequent categories, with different spellings merged and rare categories combined into
+  /// `ColumnValues.other`. Returns `nil` if the column is constant, or if the frequent categories cover less than half
+  /// of the images that have a value.
   func categories() -> ColumnValues? {
     let known = known
     guard Set(known.map(\.spelling)).count <= Self.maxTextCount else { return nil }
@@ -92,7 +95,8 @@ struct ColumnTexts {
     return values.names.count > 1 ? values : nil
   }
 
-  /// The spellings of each category. The most frequent category comes first, and so does its most frequent spelling.
+  /// The entries grouped by category. Both the categories and the spellings within each are sorted by decreasing
+  /// frequency.
   private var spellings: [[Entry]] {
     Dictionary(grouping: known, by: \.spelling).values
       .sorted { (-$0.imageCount, $0[0].images[0]) < (-$1.imageCount, $1[0].images[0]) }

@@ -1,20 +1,21 @@
 import Images
 import Statistics
 
-/// The association between a column and the labels of the training images. Only they can teach a shortcut. In a
-/// cross-validation, all images are training images.
+/// The association between a column and the class in the training images, which are the only images from which a model
+/// can learn a shortcut. In a cross-validation, all images count as training images.
 package struct ScreenedColumn: Codable, Sendable, Equatable {
   package let name: String
   package let kind: ImageColumn.Kind
   package let values: [String]
 
-  /// The numbers of training images, values x classes.
+  /// The number of training images, indexed by `[value][class]`.
   package let imageCounts: [[Int]]
 
-  /// The numbers of patients who have such images, values x classes. An image without a patient counts as one.
+  /// The number of patients with training images, indexed by `[value][class]`. An image without a patient counts as its
+  /// own patient.
   package let patientCounts: [[Int]]
 
-  /// The same for the patients of a separate test split; all 0 in a cross-validation.
+  /// The number of patients in the test split, indexed by `[value][class]`. All counts are 0 in a cross-validation.
   private var testPatientCounts: [[Int]]
 
   /// The result of the `AssociationTest`.
@@ -23,8 +24,9 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// Whether the study file says that the column is no shortcut.
   package internal(set) var isDismissed = false
 
-  /// The number of patients who have to contradict a column: an adjustment learns from them what else tells the classes
-  /// apart, and a test by groups finds the failures among them.
+  /// The minimum number of patients who must be exceptions to the association between a column and the class before the
+  /// column can be the group. An adjusted model learns from these patients what else distinguishes the classes, and
+  /// per-group metrics reveal failures on them.
   private static let minExceptionsOfGroup = 5
 
   /// - Parameters:
@@ -49,20 +51,22 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// The mutual information with the class over the training images, in bits.
   package var information: Double { mutualInformation(imageCounts) }
 
-  /// The index of the value which says that an image does not have something, such as a ruler; `nil` if there is none.
+  /// The index of the value that means "absent", such as `no` in a column `ruler`, or `nil` if there is no such value.
   package var absence: Int? {
     values.firstIndex {
       ["no", "n", "false", "0", "0.0", "none", "absent", ColumnValues.unknown].contains($0.lowercased())
     }
   }
 
-  /// Whether users are told that the column gives the class away.
+  /// Whether the column is reported as a possible shortcut: it is associated with the class, and not listed in
+  /// `not_shortcuts`.
   package var isNamed: Bool { isAssociated && !isDismissed }
 
   /// Whether no training image contradicts the column: each value has a single class, or each class a single value.
   package var determinesClass: Bool { patientCounts.exceptionCount == 0 }
 
-  /// Whether a class has two values among the training and test images. Otherwise, the column is the class itself.
+  /// Whether some class has at least two different values of the column among the training and test images. If not, the
+  /// column merely restates the class.
   package var variesWithinClass: Bool { allPatientCounts.transposed.contains { $0.count { $0 > 0 } > 1 } }
 
   /// Returns whether at least half of the training images of a class have values that no other class has.
@@ -71,19 +75,21 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
     return 2 * counts.filter { $0.own == $0.all }.map(\.own).reduce(0, +) >= counts.map(\.own).reduce(0, +)
   }
 
-  /// Whether heatsweep may make the column the group without being asked. Numbers are often findings, and sex and age
-  /// often belong to the disease.
+  /// Whether heatsweep may choose the column as the group automatically. Numeric and demographic columns are excluded:
+  /// numbers are often clinical findings, and sex and age are often truly related to the disease.
   package var canBecomeGroup: Bool {
     isNamed && kind != .number && kind != .demographic && isContradicted
   }
 
-  /// Whether enough patients of any split contradict the column to show what models do without it.
+  /// Whether enough training and test patients are exceptions to the column's association with the class to show how
+  /// models do when the column misleads.
   package var isContradicted: Bool { isContradicted(by: allPatientCounts) }
 
   /// Whether heatsweep may also train an arm that is adjusted for the column.
   package var canBeAdjustedFor: Bool { canBecomeGroup && isContradicted(by: patientCounts) }
 
-  /// Whether the column, which may come from a file, has counts for each value and class.
+  /// Returns whether the count tables have the shape `[values.count][classCount]` and plausible counts. A column that
+  /// was decoded from a file may not.
   package func isValid(classCount: Int) -> Bool {
     // Products of sums of larger counts could overflow.
     let allowed = 0...2_000_000
@@ -94,11 +100,12 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
 
   private var allPatientCounts: [[Int]] { zip(patientCounts, testPatientCounts).map { zip($0, $1).map(+) } }
 
-  /// Returns whether enough patients contradict the column.
-  /// - Parameter counts: values x classes.
+  /// Returns whether enough patients are exceptions to the column's association with the class.
+  /// - Parameter counts: patient counts, indexed by `[value][class]`.
   private func isContradicted(by counts: [[Int]]) -> Bool {
-    // A diagnosis in other words remains one if it is rare or missing for some. If only one class has a value, such as
-    // an `x` beside empty cells, the other images are needed.
+    // A column that restates the diagnosis still does so if its value is rare or missing for some patients, so `other`
+    // and `unknown` are not counted as exceptions. They are counted if only one class has actual values, such as an `x`
+    // beside empty cells.
     let named = zip(values, counts).filter { ![ColumnValues.unknown, ColumnValues.other].contains($0.0) }.map(\.1)
     let hasSeveralClasses = named.transposed.count { $0.contains { $0 > 0 } } > 1
     let count = min(counts.exceptionCount, hasSeveralClasses ? named.countBesideMaxima : .max)
@@ -107,8 +114,8 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
 }
 
 extension ImageColumn {
-  /// Returns the numbers of different units, such as patients, values x classes.
-  /// - Parameter units: for each image, the number of its unit.
+  /// Returns the number of distinct units, such as patients, indexed by `[value][class]`.
+  /// - Parameter units: for each image, a number that identifies its unit.
   fileprivate func counts(classes: [Int], classCount: Int, of units: [Int]) -> [[Int]] {
     var counts = values.map { _ in [Int](repeating: 0, count: classCount) }
     var seen: Set<Int> = []
@@ -120,14 +127,14 @@ extension ImageColumn {
   }
 }
 
-/// Tables of counts, values x classes.
+/// Operations on tables of counts that are indexed by `[value][class]`.
 extension [[Int]] {
   fileprivate var transposed: [[Int]] { (first?.indices ?? 0..<0).map { column in map { $0[column] } } }
 
   /// The sum of the counts that are not the largest of their row.
   fileprivate var countBesideMaxima: Int { reduce(0) { $0 + $1.reduce(0, +) - ($1.max() ?? 0) } }
 
-  /// The count outside the most frequent class of each value or, if that is less, outside the most frequent value of
-  /// each class.
+  /// The number of exceptions to the association between value and class. It is the smaller of two totals: the counts
+  /// outside each value's most frequent class, and the counts outside each class's most frequent value.
   fileprivate var exceptionCount: Int { Swift.min(countBesideMaxima, transposed.countBesideMaxima) }
 }

@@ -4,10 +4,12 @@ import Foundation
 import Images
 import PixelProcessing
 
-/// What the files of a dataset were like before they were prepared, like the dataset fingerprint of nnU-Net (Isensee et
-/// al., 2021). A model stores it, and `FileConversion` compares new files with it. It says nothing about single files.
+/// Statistics of a dataset's files before preparation, similar to the dataset fingerprint of nnU-Net (Isensee et al.,
+/// 2021). A model stores the fingerprint, and `FileConversion` compares new files with it. The fingerprint contains no
+/// information about individual files.
 package struct DatasetFingerprint: Codable, Sendable, Equatable {
-  /// The fraction of colored pixels from which a file counts as having colors. A small logo has fewer.
+  /// A file counts as a color image if at least this fraction of its pixels is not gray. A small logo stays below this
+  /// threshold.
   static let minColorFraction = 0.001
 
   package let planes: SlicePlanes
@@ -15,29 +17,30 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// Whether all files state their orientation.
   let isAlwaysOriented: Bool
 
-  /// Whether the transform of all files is the identity, so that their true orientation is unknown.
+  /// Whether the affine transform of every file is the identity, in which case the true orientation is unknown.
   let areAllAffinesIdentity: Bool
 
-  /// The fractions of the pixels of a file that are not gray.
+  /// The range, over all files, of the fraction of pixels that are not gray.
   let colorFractions: ClosedRange<Double>
 
   /// The backdrop of the first transparent file; `nil` if no file is transparent.
   let backdrop: Backdrop?
 
-  /// The kinds of intensities, the most frequent one first.
+  /// One profile per combination of bit depth and scaling, the most frequent first.
   let intensities: [IntensityProfile]
 
-  /// The distances of rows and of columns in millimeters; `nil` if no file states them.
+  /// The range of the pixel spacings (between rows and between columns) in millimeters, or `nil` if no file states a
+  /// spacing.
   let spacings: ClosedRange<Double>?
 
-  // The sides of the files in pixels, after they were reoriented.
+  // The ranges of the files' heights and widths in pixels, after reorientation.
   let rows: ClosedRange<Int>
   let columns: ClosedRange<Int>
 
-  /// The widths of the files divided by their heights.
+  /// The range of the files' aspect ratios, width / height.
   let aspectRatios: ClosedRange<Double>
 
-  /// The values in the masks; `nil` if none are listed or named.
+  /// The values in the mask files, or `nil` if no mask values are listed or named.
   let masks: MaskProfile?
 
   init(_ images: StoredImages, _ settings: DatasetSettings) {
@@ -55,7 +58,8 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     aspectRatios = stacks.map(\.fullSize.aspectRatio).bounds ?? 1...1
   }
 
-  /// The reason why files cannot be converted to this fingerprint, which may come from a file; `nil` if they can.
+  /// The reason why the fingerprint is invalid, or `nil` if it is valid. A fingerprint decoded from a model file can
+  /// have an unusable display window.
   var rejectionReason: String? { intensities.lazy.compactMap { $0.window?.rejectionReason }.first }
 
   /// Whether no file has colors, however many channels they have.
@@ -98,7 +102,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
 }
 
 extension PixelStack {
-  /// The distances of rows and of columns in millimeters; empty if the file states none.
+  /// The pixel spacing in millimeters as `[between rows, between columns]`, or an empty array if the file states none.
   var distances: [Double] {
     (spacing.map { [$0.rows, $0.columns] } ?? []).filter(\.isFinite)
   }

@@ -3,10 +3,11 @@ import PixelProcessing
 
 /// The settings that make a new file like the training files of a model, and the differences that remain.
 struct FileConversion {
-  /// The fraction of colored pixels from which a new file clearly has colors.
+  /// A new file clearly counts as a color image if at least this fraction of its pixels is not gray.
   private static let clearColorFraction = 10 * DatasetFingerprint.minColorFraction
 
-  // The factors by which a file must be beyond all training files to be reported.
+  // A new file is reported if its spacing or size lies outside the range of the training files by more than these
+  // factors.
   private static let maxSpacingFactor = 1.25
   private static let maxSizeFactor = 1.5
 
@@ -18,9 +19,10 @@ struct FileConversion {
     self.settings = settings
   }
 
+  /// Compares a new file with the training files, and derives the settings for preparing it.
   /// - Parameters:
   ///   - file: a file that has been reoriented to the planes of the fingerprint.
-  ///   - settings: those of the training files.
+  ///   - settings: the settings with which the training files were prepared.
   init(of file: SourceFile, to fingerprint: DatasetFingerprint, _ settings: DatasetSettings) {
     self.settings = settings
     comparePlanes(file.stack, fingerprint)
@@ -66,8 +68,8 @@ struct FileConversion {
     remark(
       .orientation,
       """
-      is reoriented from \(orientation.axisCodes) to \(planes.text), although the transform of all training files is \
-      the identity, which programs write if they know no position
+      is reoriented from \(orientation.axisCodes) to \(planes.text), although the orientation of the training files \
+      may be unknown: their affine transform is the identity, which programs write if they know no position
       """)
   }
 
@@ -114,7 +116,7 @@ struct FileConversion {
     guard settings.spacing == nil,
       own.lowerBound * factor < spacings.lowerBound || own.upperBound > spacings.upperBound * factor
     else { return }
-    remark(.spacing, "has pixels of \(own.text) mm, and the training files of \(spacings.text) mm")
+    remark(.spacing, "has pixels of \(own.text) mm, but the training files have pixels of \(spacings.text) mm")
   }
 
   private mutating func compareSizes(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {

@@ -2,9 +2,10 @@ import DatasetSources
 import Images
 import PixelProcessing
 
-/// The intensities of those files of a dataset that have one depth, and become gray levels in one way.
+/// Intensity statistics of the files in a dataset that have the same bit depth and are mapped to gray levels in the
+/// same way.
 struct IntensityProfile: Codable, Sendable, Equatable {
-  /// The source of the intensities that become black and white.
+  /// How the intensities that are mapped to black and to white are determined.
   enum Scaling: String, Codable {
     /// Numbers that are equal for all files: the limits of their type, or the `range` of the study file.
     case fixed
@@ -21,34 +22,35 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     let scaling: Scaling
   }
 
-  /// The way in which a new file gets gray levels like these files.
+  /// How a new file can be mapped to gray levels that match the files of this profile.
   enum Conversion {
-    /// By this value of `DatasetSettings.intensities`.
+    /// The file matches if `DatasetSettings.intensities` is set to this value.
     case scaling(IntensityScaling?)
 
-    /// In no known way, for this reason.
+    /// No matching conversion is known. The associated value is the reason.
     case mismatch(String)
   }
 
-  /// The factor by which the span of a file may differ from those of all training files. Other units, such as 0 to 1
-  /// for 0 to 255, differ by more.
+  /// The factor by which a new file's span (maximum minus minimum intensity) may lie outside the range of the training
+  /// files' spans. A change of units, such as 0 to 1 instead of 0 to 255, exceeds this factor.
   private static let maxSpanFactor = 10.0
 
   /// An intensity between air and tissue in Hounsfield units.
   private static let maxAirIntensity = -500.0
 
-  /// The distance below the lowest intensity of all files from which Hounsfield units are taken for padding.
+  /// A new file is assumed to contain padding if its minimum is more than this many Hounsfield units below the minimum
+  /// of all training files.
   private static let minPaddingDistance = 500.0
 
   let kind: Kind
 
-  /// The lowest intensities of the files.
+  /// The range of the files' minimum intensities.
   private let minima: ClosedRange<Double>
 
   /// The highest intensity of all files.
   private let maximum: Double
 
-  /// The differences between the highest and the lowest intensity of a file; `nil` if all files are constant.
+  /// The range of the files' spans (maximum minus minimum intensity), or `nil` if all files are constant.
   private let spans: ClosedRange<Double>?
 
   private let hasOnlyVolumes: Bool
@@ -56,7 +58,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// Whether most files have a `SourceFile.whiteLevel`.
   private let usesWholeDepth: Bool
 
-  /// The window in which all files were displayed; `nil` if there are several or none. A table would be too large.
+  /// The display window that all files share, or `nil` if they have different windows or none. Also `nil` for a lookup
+  /// table, which would be too large to store.
   let window: DisplayWindow?
 
   /// Whether all files are CT files with a window.
@@ -87,8 +90,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     isCT = kind.scaling == .window && files.allSatisfy(\.stack.isCT)
   }
 
-  /// Returns the conversion of a new file.
-  /// - Parameter settings: those with which the files of this profile were prepared.
+  /// Returns how to map a new file to gray levels that match the files of this profile.
+  /// - Parameter settings: the settings with which the files of this profile were prepared.
   func conversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
     switch kind.scaling {
     case .relative:
@@ -100,20 +103,24 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the reasons why a new file may get other gray levels than these files, although it is converted.
-  /// - Parameter settings: those with which the new file is prepared.
+  /// Returns the reasons why a new file's gray levels may still differ from the training files after conversion.
+  /// - Parameter settings: the settings with which the new file is prepared.
   func doubts(about file: SourceFile, _ settings: DatasetSettings) -> [FileRemark] {
     guard kind.scaling != .relative else { return doubtsAboutOwnScale(of: file) }
     guard settings.intensities == nil, let own = file.stack.displayWindows(settings)?.first(where: { $0 != window })
     else { return [] }
     let text = "is displayed in its own window, \(own)"
-    if isCT, let window { return [FileRemark(.window, "\(text), and all training files in another one, \(window)")] }
-    // Other files are made to be seen in their window, but a CT file may state that of any tissue.
+    if isCT, let window {
+      return [FileRemark(.window, "\(text), but all training files were displayed in another window, \(window)")]
+    }
+    // Other modalities are meant to be viewed in the window that the file states, but a CT file may state the window
+    // for any kind of tissue.
     guard kind.scaling == .fixed, file.stack.isCT else { return [] }
-    return [FileRemark(.window, "\(text), and the training files do not state theirs")]
+    return [FileRemark(.window, "\(text), and the training files do not state a window")]
   }
 
-  /// If each file is scaled by its own values, its gray levels depend on what else is in it.
+  /// Returns the remarks for a file that is scaled by its own percentiles or extremes. The gray level of a tissue then
+  /// depends on what else the file contains.
   private func doubtsAboutOwnScale(of file: SourceFile) -> [FileRemark] {
     var remarks: [FileRemark] = []
     if hasOnlyVolumes, !file.stack.isVolume {
@@ -137,7 +144,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
       guard isCT, file.stack.isCT, isLinear, case .linear(let black, let white)? = window else { return .scaling(nil) }
       return hasSameOffset(file) ? .scaling(.range(low: black, high: white)) : scaleMismatch(of: file)
     }
-    // An export shows what a viewer has displayed.
+    // An exported image, such as a PNG file, already has the viewer's window applied.
     if let white = file.whiteLevel { return .scaling(.range(low: 0, high: white)) }
     guard case .linear(let black, let white)? = window else {
       return .mismatch(
@@ -149,19 +156,20 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   private func fixedConversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
     let stack = file.stack
     if stack.bitDepth == kind.depth {
-      // Any contrast is possible in 8 bits.
+      // An 8-bit image can have any contrast, so its intensity range is not compared.
       return kind.depth == .uint8 || hasSameScale(file) ? .scaling(settings.intensities) : scaleMismatch(of: file)
     }
     let scaling = IntensityScaling.resolved(settings.intensities, for: kind.depth)
     let hasStatedRange = scaling == settings.intensities
-    // The training files may be exports of such files.
+    // The 8-bit training files may have been exported from DICOM files like this file, so its own window is used.
     if kind.depth == .uint8, !hasStatedRange, stack.displayWindows(settings) != nil { return .scaling(nil) }
     if let white = file.whiteLevel, let whiteLevel, case .range(let low, let high) = scaling {
       let bounds = [low, high].map { $0 * white / whiteLevel }
-      // A damaged model can have any range.
+      // A damaged model file can contain any range, so the bounds may overflow.
       if bounds.allSatisfy(\.isFinite) { return .scaling(.range(low: bounds[0], high: bounds[1])) }
     }
-    // Numbers that were copied from one type to another keep their meaning, unless they were squeezed into bytes.
+    // Intensities keep their meaning when they are stored in another numeric type, unless they were rescaled to fit
+    // into 8 bits.
     let areBytes = [file.intensities, intensities].allSatisfy { $0.lowerBound >= 0 && $0.upperBound <= 255 }
     let areComparable = areBytes || (stack.bitDepth != .uint8 && kind.depth != .uint8)
     return hasStatedRange && areComparable && hasSameScale(file) ? .scaling(scaling) : scaleMismatch(of: file)
@@ -178,7 +186,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
 
   private var intensities: ClosedRange<Double> { minima.lowerBound...max(maximum, minima.lowerBound) }
 
-  /// Returns whether the intensities of a file can be in the unit of these files. A constant image has no scale.
+  /// Returns whether a file's intensities are plausibly in the same units as the files of this profile. Returns `true`
+  /// for a constant image, whose scale cannot be judged.
   private func hasSameScale(_ file: SourceFile) -> Bool {
     guard file.span > 0, let spans else { return true }
     // A slice at the end of a volume can be almost empty.
@@ -190,8 +199,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// Whether all files seem to have Hounsfield units.
   private var hasAir: Bool { minima.upperBound < Self.maxAirIntensity }
 
-  /// Returns `false` if the file has no intensity in the range of these files, or if one side has Hounsfield units, and
-  /// the other has them shifted so that air is 0.
+  /// Returns `false` if the file's intensity range does not overlap the range of this profile, or if one of the two
+  /// uses Hounsfield units while the other is shifted so that air is 0.
   private func hasSameOffset(_ file: SourceFile) -> Bool {
     let minimum = file.intensities.lowerBound
     let lacksAir = hasAir && minimum >= 0

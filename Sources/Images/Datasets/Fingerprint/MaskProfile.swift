@@ -1,8 +1,8 @@
 import DatasetSources
 import PixelProcessing
 
-/// The values and colors in the mask files of a dataset. They keep their meaning in the masks of new images, also those
-/// that belong to no region, which the prepared masks lack.
+/// The values and colors that occur in a dataset's mask files, stored so that they have the same meaning in the masks
+/// of new images. This includes values that belong to no region, which the prepared masks no longer contain.
 struct MaskProfile: Codable, Sendable, Equatable {
   /// The settings with which the files are read, including the colors of a `labelmap.txt`.
   private(set) var maskValues: MaskValues
@@ -10,16 +10,17 @@ struct MaskProfile: Codable, Sendable, Equatable {
   /// The values that the files have with these settings.
   private(set) var values: [UInt8]
 
-  /// Fails unless the masks are files of labels, of which some are listed or named.
+  /// Returns `nil` unless the masks are label images in which some values are named or are listed in the study file.
   init?(_ images: StoredImages, _ settings: DatasetSettings) {
     let hasNames = !settings.maskValues.labels.isEmpty
     guard settings.annotations == nil, images.maskEncoding == .labels, hasNames || !settings.explicitMaskValues.isEmpty
     else { return nil }
     maskValues = settings.maskValues
-    // The value of the boxes is not one of the files. `TargetFormat` chooses it again.
+    // The mask value for `irrelevant_boxes` does not occur in the files. `TargetFormat` chooses it again for new masks.
     maskValues.irrelevantBoxValue = nil
     values = images.masks.presentValues
-    // All unlisted colors share 255. As a part of the background, they stay distinct from the white of a new mask.
+    // All unlisted colors are read as the value 255. Recording them as background (0) keeps them distinct from white,
+    // which is also 255, in a new mask.
     let colors = images.masks.otherColorNames(maskValues)
     let regions = maskValues.regionByValue
     guard hasNames, !colors.isEmpty, regions[255] == regions[0] else { return }

@@ -23,7 +23,7 @@ extension DatasetLayout {
     return layout
   }
 
-  /// The layout of the same images if their labels are not needed, so that any may be missing or invalid.
+  /// A copy of the layout that ignores labels, for listing images whose labels may be missing or invalid.
   var withoutLabels: DatasetLayout {
     var layout = self
     layout.table?.columns["label"] = nil
@@ -39,15 +39,16 @@ extension DatasetLayout {
     return layout
   }
 
-  /// Returns the patterns that find patients and views at the ends of the paths of new files, which are named like the
-  /// images of this layout, but may be anywhere, lack their labels, and have other extensions.
+  /// Returns patterns that extract the patient and the view from the end of a new file's path. New files are assumed to
+  /// be named like the images of this layout, but they may be in any folder, lack the label, and have another
+  /// extension.
   /// - Parameters:
   ///   - stated: the patterns of the field `patients`.
-  ///   - entries: the images of this layout. Patterns that do not give their patients and views are omitted.
+  ///   - entries: the images of this layout. Patterns that do not reproduce their patients and views are omitted.
   func patternsForNewFiles(stated: [WildcardPattern], entries: [ManifestEntry]) -> [WildcardPattern] {
     let sample = entries.evenlySpacedSample(of: Self.sampleSize)
     let labels = Set(entries.map(\.label)).filter { !$0.contains("{") && !$0.contains("}") }.sorted()
-    // A label in a path is told from a part of the patient's name by its spelling.
+    // The label field matches only known labels, so that it cannot match a part of the patient's name.
     let label = WildcardPattern.Part.field(
       "label", constraint: "(?i:\(labels.map(NSRegularExpression.escapedPattern).joined(separator: "|")))")
     let patterns = images.filter { $0.fields.contains("patient") || $0.fields.contains("view") }.flatMap { pattern in
@@ -57,7 +58,7 @@ extension DatasetLayout {
       let ending = components.drop { parts in !parts.contains { $0.name == "patient" || $0.name == "view" } }
       let depths = Self.spannedFolderCounts(of: Array(ending), in: sample)
       guard depths.count == 1 else {
-        // Only the folder of a class shows where the patient's is, if the depth differs.
+        // If the images lie at different depths, the patient's folder can be located only relative to the class folder.
         let labeled = Array(components.drop { !$0.contains(label) })
         return labeled.count < ending.count ? [] : depths.reversed().map { Self.pattern(labeled, spanning: $0) }
       }
@@ -67,7 +68,8 @@ extension DatasetLayout {
     return (patterns + stated).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }
 
-  /// Returns how many folders lie before the file's name, beside those of some components, in the paths of the images.
+  /// Returns the numbers of extra folders (0 to `maxSpannedFolders`) that must be inserted before the file name in
+  /// `components` for the pattern to reproduce the patients and views of the entries.
   private static func spannedFolderCounts(of components: [[WildcardPattern.Part]], in entries: [ManifestEntry]) -> [Int]
   {
     var remaining = entries
@@ -88,7 +90,8 @@ extension DatasetLayout {
     return WildcardPattern(parts: Array(all.joined(separator: [.literal("/")])))
   }
 
-  /// Removes a field from the parts of a name, with the separator before or else after it.
+  /// Removes a field from the parts of a pattern, together with the separator before it or, if there is none, the
+  /// separator after it.
   private static func removing(_ field: WildcardPattern.Part, from parts: [WildcardPattern.Part]) -> [WildcardPattern
     .Part]
   {

@@ -2,32 +2,34 @@ import DatasetSources
 import Documents
 import Foundation
 
-/// A folder or a part of the name in the paths of images, which could be their patient.
+/// A component of the image paths (a folder or a part of the file name) that might identify the patient.
 struct PathField {
   /// The pattern that finds the field, as `{patient}`, at the end of a path.
   let pattern: WildcardPattern
 
-  /// The value in each path; `nil` if the pattern does not match.
+  /// The field's value for each path. An element is `nil` if the pattern does not match that path.
   let values: [String?]
 
   let distinctValues: Set<String>
 
-  /// The word before the field's number, such as `case` for `case_07` and `Case07`; empty if the paths differ in it.
+  /// The word before the field's number, such as `case` for `case_07` and `Case07`. Empty if the paths have different
+  /// words there.
   private let word: String
 
-  /// The number of forms of names that are divided into fields.
+  /// The maximum number of file name formats (sequences of words and separators) that are searched for fields.
   private static let maxForms = 3
 
-  /// The number of folders above a file that are fields.
+  /// The maximum number of folder levels above a file that are considered as fields.
   private static let maxFolders = 3
 
-  /// Whether a word such as `patient` or `video` says what the field is.
-  var isAnnounced: Bool { PathKeywords.patientsAndGroups.contains(word) }
+  /// Whether the field's number follows a keyword for a patient or a group of images, such as `patient` or `video`.
+  var hasPatientKeyword: Bool { PathKeywords.patientsAndGroups.contains(word) }
 
   /// Whether a word such as `slice` or `site` says that the field is no patient.
   var hasOtherMeaning: Bool { (PathKeywords.slices + PathKeywords.sites).contains(word) }
 
-  /// Whether the values have digits or a fixed length, unlike words.
+  /// Whether the values look like identifiers rather than words: all of them contain a digit, or all have the same
+  /// length.
   var hasIdentifiers: Bool {
     Set(distinctValues.map(\.count)).count == 1 || distinctValues.allSatisfy { $0.contains(where: \.isNumber) }
   }

@@ -6,16 +6,17 @@ import PixelProcessing
 import Processes
 import Randomness
 
-/// Splits the paths of images into fields, and tests each field with repeated values for being the patient.
-///
-/// The result is only proposed for the study file, or named in a warning. It never changes a dataset.
+/// Splits the paths of images into fields, and tests whether each field with repeated values identifies the patient.
+/// The result is only proposed for the study file or mentioned in a warning. It never changes a dataset.
 struct PatientFinder: Sendable {
   /// The reason for which a field seems to be the patient, from the weakest to the strongest.
   enum Evidence: Comparable, Sendable {
-    /// Its images look alike, but its values are words of any length, which may also be breeds or places.
+    /// Images with the same value look alike, but the values are words rather than identifiers, so they may also be
+    /// breeds or places.
     case similarKinds
 
-    /// It begins the names, and each value has so few images that keeping them together costs nothing.
+    /// The field is at the start of the file names, and each value has so few images that keeping them in one split
+    /// costs nothing.
     case smallGroups
 
     case counter
@@ -26,7 +27,7 @@ struct PatientFinder: Sendable {
   /// The patterns for the field `patients`. There are several if paths have several forms.
   private(set) var patterns: [WildcardPattern] = []
 
-  /// The weakest evidence for one of the patterns.
+  /// The weakest evidence among the fields that `patterns` extract.
   private(set) var evidence = Evidence.word
 
   /// The patient of each image; `nil` if no pattern matches.
@@ -37,10 +38,10 @@ struct PatientFinder: Sendable {
 
   private static let minPatients = Identifier.minCount
 
-  /// The numbers of patients, and of images of each, that are read to test a field.
+  /// The maximum number of presumed patients, and of images per patient, that are read to test a field.
   private static let sampleSize = (patients: 24, images: 6)
 
-  /// The number of standard deviations by which images of a patient must be more alike than random ones.
+  /// The z-score that the similarity within patients must exceed, relative to random groupings of the same images.
   private static let minScore = 5.0
 
   /// Returns a finder for each field that seems to be the patient, the outermost first.
@@ -81,11 +82,12 @@ struct PatientFinder: Sendable {
 
   var identifier: Identifier { Identifier(name: "", cells: patients.map { $0 ?? "" }) }
 
-  /// Returns the outermost field that a word such as `patient` names, or else all that pass the tests.
+  /// Returns the outermost field that follows a keyword such as `patient`. If there is none, returns all fields whose
+  /// images look alike, are numbered per value, or form small groups.
   private static func candidates(in entries: [ManifestEntry]) -> [(PathField, Evidence)] {
     let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
-    for (index, field) in fields.enumerated() where field.isAnnounced {
-      // A number such as that of `video1` may start again for each value of an earlier field.
+    for (index, field) in fields.enumerated() where field.hasPatientKeyword {
+      // A number such as the 1 in `video1` may restart for each value of an earlier field, and is then not unique.
       if fields[..<index].allSatisfy({ $0.distinctValues.count <= field.distinctValues.count }) {
         return [(field, .word)]
       }
@@ -94,7 +96,7 @@ struct PatientFinder: Sendable {
       let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
         .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
       let matchedCount = field.values.count { $0 != nil }
-      // A value that a third of the images have is a prefix such as `IMG`.
+      // A value that occurs in a third of the images or more is a prefix such as `IMG`, not a patient.
       guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
       if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
       guard field.hasIdentifiers else { return nil }
@@ -103,7 +105,8 @@ struct PatientFinder: Sendable {
     }
   }
 
-  /// Whether values recur within the classes, and say more than the class, split, site, view or group does.
+  /// Returns whether the field's values repeat within classes, and are not determined by the class, split, site, view
+  /// and group.
   private static func isRepeated(_ field: PathField, in entries: [ManifestEntry]) -> Bool {
     // A volume may have an entry per slice.
     let matched = zip(field.values, entries).filter { $0.0 != nil }.uniqued(by: \.1.path)
@@ -114,8 +117,8 @@ struct PatientFinder: Sendable {
     return known.values.contains { Set($0.map(\.0)).count > 1 }
   }
 
-  /// Whether all names begin with a field whose values have at most two images on average. Other parts of names can
-  /// also be equal by chance, as those of hashes are.
+  /// Returns whether the field is in the common prefix of the file names that share a value, and has at most two images
+  /// per value on average. Later parts of names, such as parts of hashes, can be equal by chance.
   private static func areSmallAndLeading(_ field: PathField, in entries: [ManifestEntry]) -> Bool {
     let groups = Dictionary(grouping: zip(field.values, entries), by: \.0)
     let shared = groups.filter { $1.count > 1 }
@@ -126,7 +129,8 @@ struct PatientFinder: Sendable {
     }
   }
 
-  /// Whether the last numbers in the names of nearly every group count from 0 or 1.
+  /// Returns whether, in at least 90 % of the groups with several images, the last number in the file names is a
+  /// counter that starts at 0 or 1.
   private static func areCounted(_ groups: [[ManifestEntry]]) -> Bool {
     let several = groups.filter { $0.count > 1 }
     let countedCount = several.count { group in
@@ -136,7 +140,8 @@ struct PatientFinder: Sendable {
     return several.count >= 2 * minPatients && 10 * countedCount >= 9 * several.count
   }
 
-  /// Whether the images of a group look more alike than others of their class, by a permutation test.
+  /// Returns whether images in the same group look more alike than random images of the same class, using a permutation
+  /// test.
   private static func lookAlike(_ groups: [[ManifestEntry]]) -> Bool {
     let sampled = groups.filter { $0.count > 1 }.evenlySpacedSample(of: sampleSize.patients)
     let all = sampled.enumerated().flatMap { group, entries in
@@ -152,7 +157,8 @@ struct PatientFinder: Sendable {
       return (groups: images.map(\.group), descriptors: images.map { normalized($0.descriptor - mean) })
     }
 
-    // The sum of the correlations within the groups of each class, if its images are rearranged.
+    // The test statistic: the sum of the correlations within groups, after the images of each class are permuted by
+    // `order`.
     func similarity(order: (Int) -> [Int]) -> Double {
       classes.reduce(0) { total, images in
         var sums = [SIMD64<Float>](repeating: .zero, count: sampled.count)
@@ -167,12 +173,13 @@ struct PatientFinder: Sendable {
     let chance = (0..<50).map { _ in similarity { random.permutation(of: $0) } }
     let mean = chance.reduce(0, +) / Double(chance.count)
     let deviation = (chance.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(chance.count - 1)).squareRoot()
-    // Without the lower limit, rounding would decide if the order makes no difference.
+    // The lower bound of 0.1 prevents rounding errors from deciding the test if all permutations give the same
+    // similarity.
     return similarity { Array(0..<$0) } > mean + minScore * max(deviation, 0.1)
   }
 
-  /// Returns the brightness of 8 x 8 parts of an image or of a middle slice, with mean 0 and length 1; `nil` if the
-  /// file cannot be read, which the study reports.
+  /// Returns an 8 x 8 grayscale thumbnail of an image, or of a volume's middle slice, normalized to mean 0 and L2 norm
+  /// 1. Returns `nil` if the file cannot be read; the study reports such files later.
   private static func descriptor(of entry: ManifestEntry) -> SIMD64<Float>? {
     var entry = entry
     entry.mask = nil

@@ -12,14 +12,16 @@ extension PatientFormat {
     patterns = layout?.patternsForNewFiles(stated: settings.patients.patterns, entries: named).map(\.text) ?? []
     let patients = Dictionary(grouping: entries, by: \.patient).values
     maxFileCount = patients.map { Set($0.map(\.pixels)).count }.max() ?? 0
-    // The slices of a single volume belong together without a name. Findings belong to images, and not to patients.
+    // A model needs patients only if they have several files and one class each. The slices of a single volume belong
+    // together without a patient name, and in a multi-label dataset the findings belong to images, not to patients.
     isRequired =
       settings.label == nil && Self.canLearn(from: Set(entries.map(\.pixels)).count, ofPatients: patients.count)
       && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
     if isRequired { views = Self.views(among: entries.compactMap(\.view)) }
   }
 
-  /// Says what new images lack, and how to supply it; `nil` if the model can classify their patients.
+  /// Returns an error message if the new images lack the patients or views that the model needs, with advice on how to
+  /// supply them. Returns `nil` if nothing is missing.
   func problem(with entries: [ManifestEntry]) -> String? {
     // A single file is a whole patient, and is classified like any image.
     guard isRequired, Set(entries.map(\.pixels)).count > 1 else { return nil }

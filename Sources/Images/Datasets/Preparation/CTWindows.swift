@@ -3,12 +3,11 @@ import Documents
 import Foundation
 import Images
 
-/// The windows that the CT files of a dataset state.
-///
-/// Hounsfield units mean the same in every file, whereas a window shows what a radiologist looked for. If the windows
-/// differ, they would reveal that, and so one of them serves all files.
+/// The display windows that the CT files of a dataset state. Hounsfield units mean the same in every file, whereas a
+/// file's window shows what a radiologist was looking for. Different windows could therefore reveal the class, so the
+/// most frequent window is applied to all files.
 struct CTWindows {
-  /// The number of files per window, most frequent first; `nil` for files that state none.
+  /// The number of files per window, the most frequent window first. The `window` is `nil` for files that state none.
   private let counts: [(window: DisplayWindow?, count: Int)]
 
   init(_ entries: [ManifestEntry]) {

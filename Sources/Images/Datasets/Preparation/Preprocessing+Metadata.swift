@@ -1,7 +1,7 @@
 import DatasetSources
 import PixelProcessing
 
-/// The steps in words and as code, for the metadata of exported files.
+/// Descriptions of the preprocessing steps, as text and as NumPy code, for the metadata of exported files.
 extension Preprocessing {
   /// A NumPy expression that normalizes `pixels`, the values of a file or volume. It may use `is_8_bit`, `is_16_bit`
   /// and `window`, which is `None` or the intensities of black and white that a DICOM file states. For CT files, it

@@ -4,11 +4,11 @@ import Images
 import PixelProcessing
 
 extension Preprocessing {
-  /// Reads and prepares new images, with their masks in the values of the training masks. Unusable files are left out,
-  /// and named in the result, which the caller has to check.
+  /// Reads and prepares new images, and converts their masks to the values of the training masks. Unusable files are
+  /// left out and listed in the result's `unusableFiles`, which the caller must check.
   /// - Parameters:
-  ///   - allowsMismatch: whether files that cannot be converted to the fingerprint are usable.
-  ///   - progress: receives a line from time to time. Its errors stop the reading.
+  ///   - allowsMismatch: whether to use files that cannot be converted to match the training files.
+  ///   - progress: periodically receives a progress message. If it throws, reading stops.
   package func read(
     _ list: ImageList, allowsMismatch: Bool = false, progress: (String) throws -> Void = { _ in }
   ) throws -> NewImages {
@@ -40,7 +40,8 @@ extension Preprocessing {
       let sample = slices[slices.startIndex]
       let masked = slices.filter { $0.maskPosition != nil }
       let stack = sample.file.stack
-      // In a dataset, small images were enlarged for the training as well, and healthy patients have empty masks.
+      // Small images and empty masks are reported only for predictions. In a test set they are normal: small images
+      // were enlarged in training too, and healthy patients have empty masks.
       var problems = [sizeWarning(for: stack, includesSmallImages: list.purpose == .prediction)].compactMap(\.self)
       if let loss = slices.compactMap(\.maskLoss).first, masked.allSatisfy({ $0.maskLoss != nil }) {
         problems.append("\(loss.step(settings)) empties the mask")
@@ -56,7 +57,8 @@ extension Preprocessing {
     }
   }
 
-  /// Warns if resizing stretches the image, or enlarges it to more than double, and did so to no training file.
+  /// Returns a warning if resizing distorts the image's aspect ratio or enlarges it more than twofold, unless the same
+  /// happened to training files.
   private func sizeWarning(for stack: PixelStack, includesSmallImages: Bool) -> String? {
     guard settings.crop == nil, knowsTrainingImages else { return nil }
     let size = stack.fullSize
@@ -84,7 +86,7 @@ extension Preprocessing {
 
 /// The result of `Preprocessing.read`.
 package struct NewImages {
-  /// The images, in the order of their list. Images without a label have the first class.
+  /// The images, in the order of the `ImageList`. Images without a label have the class index 0.
   package let images: ImageDataset
 
   /// The files that were left out.

@@ -14,7 +14,7 @@ package struct Preprocessing: Codable, Sendable, Equatable {
   /// Whether the shape of the training images is known, so that a stretched image is known to be unusual.
   private(set) var knowsTrainingImages = true
 
-  /// The labels of all models that share the images; empty for a single model.
+  /// The labels of the single-label models that share this preprocessing, or an empty array for a single model.
   private(set) var labels: [String] = []
 
   private enum CodingKeys: CodingKey {
@@ -28,7 +28,7 @@ package struct Preprocessing: Codable, Sendable, Equatable {
 
   package var width: Int { format.width }
 
-  /// The label that the model detects; `nil` unless it is one of several in its dataset.
+  /// The label that the model detects, or `nil` unless the model was trained on a multi-label dataset.
   package var label: String? { settings.label }
 
   /// Returns whether two models detect different labels in images that are prepared in the same way.
@@ -37,7 +37,8 @@ package struct Preprocessing: Codable, Sendable, Equatable {
       && fingerprint?.line == other.fingerprint?.line
   }
 
-  /// The same preprocessing for the models of all labels of the dataset, which can then share the images.
+  /// Returns a preprocessing that is shared by the models for all `labels`, so that images are read only once for all
+  /// of them.
   package func shared(byLabels labels: [String]) -> Preprocessing {
     var preprocessing = self
     preprocessing.settings.label = nil
@@ -75,7 +76,8 @@ package struct Preprocessing: Codable, Sendable, Equatable {
     knowsTrainingImages = false
   }
 
-  /// The reason why no images can be read with this preprocessing, which may come from a file; `nil` if they can.
+  /// The reason why this preprocessing is invalid, or `nil` if it is valid. It can be invalid if it was decoded from a
+  /// damaged model file.
   package var rejectionReason: String? {
     if let error = format.rejectionReason ?? settings.validationMessage ?? fingerprint?.rejectionReason { return error }
     let hasSize = settings.size == PixelSize(rows: format.height, columns: format.width)

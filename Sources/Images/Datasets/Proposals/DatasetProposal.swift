@@ -2,9 +2,9 @@ import DatasetSources
 import Documents
 import Images
 
-/// A `DatasetReading` as a study file needs it, without the list of its images.
+/// A summary of a `DatasetReading` with what is needed to write a study file, but without the list of images.
 package struct DatasetProposal: Sendable {
-  /// What tells the proposal from the others, such as ``Labels from column `grade`: 1 (20), 2 (22)``.
+  /// A name that distinguishes this proposal from the others, such as ``Labels from column `grade`: 1 (20), 2 (22)``.
   package let name: String
 
   package let settings: DatasetSettings
@@ -17,7 +17,7 @@ package struct DatasetProposal: Sendable {
 
   package let imageCount: Int
 
-  /// The number of the dataset's own folds; `nil` if it has none.
+  /// The number of folds that the dataset itself defines, or `nil` if it defines none.
   package let foldCount: Int?
 
   /// Whether the files define the splits.

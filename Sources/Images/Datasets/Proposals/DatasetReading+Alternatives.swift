@@ -2,9 +2,10 @@ import DatasetSources
 import Documents
 import Images
 
-/// The ways to complete a reading whose labels are known. Each method returns all that fit, or else the reading itself.
+/// Methods that complete a reading whose labels are known. Each returns all variants of the reading that fit the files,
+/// or `[self]` if none does.
 extension DatasetReading {
-  /// Returns the reading with each source of annotations, unless it has masks.
+  /// Returns one variant of the reading per source of annotations, or `[self]` if the images already have masks.
   func withAnnotations(from sources: () -> [String]) -> [DatasetReading] {
     guard !manifest.entries.hasMasks else { return [self] }
     return orSelf(
@@ -15,7 +16,8 @@ extension DatasetReading {
       })
   }
 
-  /// Returns the reading with each column whose values are names of splits or, without one, with each column of folds.
+  /// Returns one variant of the reading per column whose values are split names. If there is no such column, returns
+  /// one variant per column of folds.
   func withSplits() -> [DatasetReading] {
     guard manifest.randomSplits == DatasetSplit.allCases else { return [self] }
     let columns = manifest.otherColumns
@@ -41,12 +43,11 @@ extension DatasetReading {
     ).indices
   }
 
-  /// The fold of each image; `nil` unless the dataset has its own.
+  /// The fold of each image, or `nil` unless a column of the dataset defines the folds.
   var folds: [Int]? { if case .column(let name) = settings.folds { folds(in: name) } else { nil } }
 
-  /// Returns the reading with each column or part of the paths that may be the patient.
-  ///
-  /// Patients that no study could keep in one split are not proposed. Preparing the dataset warns of them.
+  /// Returns one variant of the reading per column or path field that may identify the patient. A candidate is not
+  /// proposed if its patients cannot each be kept in one split; preparing the dataset warns about such candidates.
   func withPatients() -> [DatasetReading] {
     guard manifest.columnNames.patient.map(ColumnMeaning.namesPatient) != true else { return [self] }
     let known = manifest.patients
@@ -65,7 +66,8 @@ extension DatasetReading {
       field.unmatchedCount == 0 && field.evidence > .similarKinds && canKeepTogether(field.identifier)
         && !columns.contains { $0.contains(field.identifier) && canKeepTogether($0) }
     }
-    // Without a table, the outermost field is taken, which is on the safe side.
+    // Without a table, only the outermost field is proposed. It forms the largest groups, so it is the safest against
+    // leakage between splits.
     let ofPaths = (layout.table == nil ? fields.prefix(1) : fields[...]).map { field in
       changing(to: "the patient in the paths: \(field.description)") { settings, _ in
         settings.patients = .patterns(field.patterns)

@@ -10,15 +10,15 @@ struct DatasetReading {
   /// Where the labels come from, such as ``column `grade`: 1 (20), 2 (22)``.
   var name: String
 
-  /// What else was chosen, such as ``the patient in column `ID` ``.
+  /// Descriptions of the choices made besides the labels, such as ``the patient in column `ID` ``.
   private(set) var choices: [String] = []
 
   var kind = LabelCandidates.Kind.unnamed
   private(set) var settings: DatasetSettings
   private(set) var manifest: DatasetManifest
 
-  /// Lists the images.
-  /// - Throws: `DatasetError`, which names the settings, if these do not fit the files.
+  /// Creates a reading by listing the images that the settings describe.
+  /// - Throws: `DatasetError` if the settings do not fit the files.
   init(_ settings: DatasetSettings, name: String, kind: LabelCandidates.Kind = .unnamed) throws {
     self.name = name
     self.kind = kind
@@ -41,8 +41,8 @@ struct DatasetReading {
   /// The layout of the files, which the settings for a folder always have.
   var layout: DatasetLayout { settings.source.layout ?? .folder("") }
 
-  /// Returns the reading with other settings; `nil` if they do not fit the files.
-  /// - Parameter choice: the change in words, if other readings may differ in it.
+  /// Returns a copy of the reading with changed settings, or `nil` if the new settings do not fit the files.
+  /// - Parameter choice: a description of the change, to distinguish this reading from its alternatives.
   func changing(to choice: String? = nil, _ change: (inout DatasetSettings, inout DatasetLayout) -> Void)
     -> DatasetReading?
   {
@@ -78,7 +78,7 @@ struct DatasetReading {
     }
   }
 
-  /// Returns the labels in this reading and in another, for each image that both have.
+  /// Returns `[label in this reading, label in other]` for each image that both readings contain.
   func commonLabels(with other: DatasetReading) -> [[String]] {
     let labels = Dictionary(manifest.entries.map { ($0.pixels, $0.label + $0.labels.key) }) { first, _ in first }
     return other.manifest.entries.compactMap { entry in
@@ -86,18 +86,20 @@ struct DatasetReading {
     }
   }
 
-  /// Returns whether this has most images of another reading.
+  /// Returns whether this reading contains more than half of the images of `other`.
   func covers(_ other: DatasetReading) -> Bool {
     2 * commonLabels(with: other).count > other.manifest.entries.count
   }
 
-  /// Returns whether this has most images of another reading, and divides them into the same classes.
+  /// Returns whether this reading contains most images of `other` and divides them into the same classes, whatever the
+  /// classes are called.
   func agrees(with other: DatasetReading) -> Bool {
     let pairs = Set(commonLabels(with: other))
     return covers(other) && [0, 1].allSatisfy { side in Set(pairs.map { $0[side] }).count == pairs.count }
   }
 
-  /// Returns whether this finds more images than a reading with the same labels, or else more about them.
+  /// Returns whether this reading finds more images than `other` or, if both find equally many, more masks, splits or
+  /// other metadata.
   func findsMore(than other: DatasetReading) -> Bool {
     other.counts.lexicographicallyPrecedes(counts)
   }
@@ -114,8 +116,8 @@ struct DatasetReading {
     layout.hasMasksOfLabels || settings.maskFolder.flatMap { PathKind(of: "\($0)/../labelmap.txt") } != nil
   }
 
-  /// Returns the reading with the masks in a folder of a usual name, or else with those that are recognized by their
-  /// pixels; `nil` if there are none, or if the settings have their own.
+  /// Returns the reading with masks from a folder with a common name (see `maskFolders`), or else with masks that are
+  /// recognized by their pixels. Returns `nil` if no masks are found, or if the settings already specify masks.
   func withMaskFiles() -> DatasetReading? {
     guard !manifest.entries.hasMasks || layout.recognizesMasks, settings.annotations == nil else { return nil }
     for path in Self.maskFolders.map({ "\(layout.root)/\($0)" }) where PathKind(of: path) == .directory {

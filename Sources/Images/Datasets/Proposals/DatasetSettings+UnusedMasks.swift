@@ -2,8 +2,8 @@ import DatasetSources
 import Documents
 
 extension DatasetSettings {
-  /// Returns the lines of a study file, such as `masks: auto`, of which each would give the images masks.
-  /// - Parameter searchesAnnotations: whether the folder has files that may be annotations. Reading all takes a while.
+  /// Returns alternative lines for the study file, such as `masks: auto`, each of which would give the images masks.
+  /// - Parameter searchesAnnotations: whether to also search the folder for annotation files, which is slow.
   package func linesForUnusedMasks(searchesAnnotations: Bool) -> [String] {
     guard maskSearch == nil, let root = source.layout?.root, let reading = try? DatasetReading(self, name: "") else {
       return []

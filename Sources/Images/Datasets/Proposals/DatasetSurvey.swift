@@ -18,7 +18,7 @@ package struct DatasetSurvey: Sendable {
   /// The median height and width of the images.
   package let size: PixelSize
 
-  /// The median longer side for the class with the smallest images, and for that with the largest ones.
+  /// The smallest and the largest of the per-class medians of the images' longer side, in pixels.
   package let sides: (smallest: Int, largest: Int)
 
   package let subject: ImageSubject
@@ -35,14 +35,14 @@ package struct DatasetSurvey: Sendable {
   /// The reasons why tables, masks or annotations in or beside the folder are not used.
   package let notes: [String]
 
-  /// The size of the sample of all images.
+  /// The approximate number of images that are read as a sample of the dataset.
   private static let sampleSize = 60
 
   /// The maximum size of a file that counts as quick to read, in bytes. Larger files take long to read, and so only
   /// `minClassSample` of them are read per class.
   private static let maxQuickBytes = 500_000
 
-  /// The smallest sample of a class for `sides`.
+  /// The minimum number of sampled images that a class needs to be included in `sides`.
   private static let minClassSample = 5
 
   package init(folder: String) throws {
@@ -98,12 +98,13 @@ package struct DatasetSurvey: Sendable {
       .codings.contains { $0.kind != .number && $0.kind != .demographic }
   }
 
-  /// The first proposal with several labels, whose arms suit all others too, or else the first of all.
+  /// The first multi-label proposal, since arms that suit it also suit all other proposals. If there is none, the first
+  /// proposal.
   package var main: DatasetProposal { proposals.first { !$0.labels.isEmpty } ?? proposals[0] }
 
   package subscript<Value>(dynamicMember path: KeyPath<DatasetProposal, Value>) -> Value { main[keyPath: path] }
 
-  /// Names the folders and files beside a folder that are called like its masks.
+  /// Returns a note for each folder or file next to `folder` whose name suggests that it contains the masks.
   private static func notes(onMasksBeside folder: String) -> [String] {
     let siblings = DatasetReading.maskFolders.map { "\(folder.parentFolder)/\($0)" }
     let paths = siblings + ["_masks", "-masks", ".json"].map { folder + $0 }

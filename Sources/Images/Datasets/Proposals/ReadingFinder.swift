@@ -3,11 +3,10 @@ import Documents
 import Foundation
 import Images
 
-/// Finds all readings that fit a folder. If there are several, the user chooses.
-///
-/// Labels can be in a table, in the names of folders or files, or in annotations. If something is called a label, as a
-/// column `diagnosis` or the folders `benign` and `malignant` are, other columns and parts of file names are taken for
-/// metadata. A folder per class is always offered. Readings that give the images the same labels count as one.
+/// Finds all ways to read a folder as a dataset. If there are several, the user chooses one. Labels can come from a
+/// table, from folder or file names, or from annotations. If a source is evidently a label, such as a column
+/// `diagnosis` or the folders `benign` and `malignant`, other columns and parts of file names are treated as metadata.
+/// A layout with one folder per class is always offered. Readings that give the images the same labels are merged.
 final class ReadingFinder {
   private let folder: String
   private let tables: [String]
@@ -50,7 +49,8 @@ final class ReadingFinder {
     let likely = usable.filter { $0.kind != .unlikely }
     if likely.isEmpty, let unusable = remaining.first(where: { $0.kind != .unlikely }) { return [unusable] }
     guard !usable.isEmpty else { return [try unlabeled()] }
-    // A column that is called a label may only lack a setting, such as a threshold.
+    // A column whose name marks it as a label is offered even if it is unusable, since it may only need a setting such
+    // as a threshold.
     let incomplete = named.contains(where: \.hasUsableLabels) ? [] : named.prefix(1)
     return incomplete
       + Self.distinct(likely.isEmpty ? usable : likely).flatMap { $0.withSplits() }.flatMap { $0.withPatients() }
@@ -70,7 +70,8 @@ final class ReadingFinder {
     ]
   }
 
-  /// Merges the readings that agree. A table stays, since it may also have the patients and the splits.
+  /// Merges readings that give the images the same labels. A reading with a table is never replaced by a reading
+  /// without a table, since the table may also contain patients and splits.
   private static func distinct(_ readings: [DatasetReading]) -> [DatasetReading] {
     readings.reduce(into: []) { kept, reading in
       guard let index = kept.firstIndex(where: { $0.isSame(as: reading) }) else { return kept.append(reading) }
@@ -90,7 +91,7 @@ final class ReadingFinder {
 
   private func labeledReadings() throws -> [DatasetReading] {
     let all = tableSettings.flatMap(readings)
-    // A table of boxes beside one of labels has only the annotations.
+    // If there is a table of labels, a table of bounding boxes provides only annotations, not labels.
     let ofBoxes = tables.filter(CSVTable.seemsToHaveBoxes)
     let others = all.filter { !ofBoxes.contains($0.layout.table?.path ?? "") }
     let ofTables = others.contains { $0.kind == .named } ? others : all
@@ -98,7 +99,7 @@ final class ReadingFinder {
     if let reading = try? folders.get() { return ofTables + [reading] }
     let tableProblem = problems.first
     let ofAnnotations = ofTables.contains { $0.kind == .named } ? [] : annotationReadings()
-    // Why folders or a table cannot be read matters only if the labels are nowhere else.
+    // Errors from reading the class folders or a table are thrown only if no other source has labels.
     if ofTables.isEmpty, ofAnnotations.isEmpty {
       _ = try folders.get()
       if let tableProblem { throw tableProblem }
@@ -106,7 +107,7 @@ final class ReadingFinder {
     return ofTables + pathReadings() + ofAnnotations
   }
 
-  /// Returns the patterns of images for which no labels were found.
+  /// Returns a reading without labels, as a fallback if no usable labels were found.
   private func unlabeled() throws -> DatasetReading {
     if let layout = proposers.last?.layout(naming: .candidates), let reading = try? DatasetReading(unlabeled: layout) {
       return reading
@@ -127,7 +128,8 @@ extension ReadingFinder {
     let all = (listing + proposers.dropFirst().map { $0.layout(naming: .nothing) }).map {
       DatasetSettings(source: .files($0))
     }
-    // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the columns of the former.
+    // Tables such as `train.csv` and `test.csv` are the splits of one dataset if they have the columns of the training
+    // table.
     guard var merged = listing.first(where: { DatasetSplit(inNameOf: $0.path) == .training }),
       let training = ColumnDetector(path: merged.path)
     else { return all }
@@ -151,7 +153,8 @@ extension ReadingFinder {
     }
     let listed = results.compactMap { try? $0.get() }
     guard let first = listed.first else { return results.prefix(1).compactMap { attempt($0.get) } }
-    // All readings of a table have the same files, and each search for masks lists them again.
+    // All readings of a table have the same files, and searching for masks is slow. If the first reading has no masks,
+    // the others are not searched.
     let masked = first.withMaskFiles().map { [$0] + listed.dropFirst().map { $0.withMaskFiles() ?? $0 } }
     return (masked ?? listed).map(withMasksOfLabels)
   }
@@ -176,7 +179,7 @@ extension ReadingFinder {
     return reading.withMaskFiles() ?? reading
   }
 
-  /// Returns the reading that finds the most, among one and some others that agree with it.
+  /// Returns the reading that finds the most images and metadata, among `reading` and the `others` that agree with it.
   private func fullest(_ reading: DatasetReading, among others: [DatasetReading]) -> DatasetReading {
     others.reduce(reading) { $1.agrees(with: $0) && $1.findsMore(than: $0) ? $1 : $0 }
   }
@@ -206,7 +209,7 @@ extension ReadingFinder {
     } catch let error as DatasetError
       where error.hasNoLabels || pattern?.layout.images[0].text.hasPrefix("{label}/") == false
     {
-      // The objection is to folders that the patterns do not take for classes.
+      // The error is ignored, since it concerns folders that the patterns do not treat as classes.
     }
     guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
     let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
@@ -226,7 +229,8 @@ extension ReadingFinder {
     return (all.first ?? []).map { fullest($0, among: Array(all.dropFirst().joined())) }
   }
 
-  /// The categories of objects are classes if nearly every image has exactly one, and otherwise labels.
+  /// Returns readings whose labels are the categories of annotated objects. The categories become classes if nearly
+  /// every image has exactly one category. Otherwise, the dataset is multi-label.
   private func annotationReadings() -> [DatasetReading] {
     guard let layout = proposers.first?.layout(naming: .nothing).withoutExplicitMasks else { return [] }
     return annotations.compactMap { path in
@@ -244,13 +248,15 @@ extension ReadingFinder {
 }
 
 extension DatasetReading {
-  /// Annotations of the same objects in two formats are two readings, since they may be boxes or outlines.
+  /// Returns whether two readings are duplicates. Readings with different annotation files never are, since one file
+  /// may have boxes and the other outlines of the same objects.
   fileprivate func isSame(as other: DatasetReading) -> Bool {
     Set([self, other].compactMap(\.settings.annotations)).count < 2 && agrees(with: other) && other.covers(self)
   }
 
-  /// Whether this lacks most images of some patterns, or has them all in one class, while its other classes are a few
-  /// other images, such as the figures in a repository.
+  /// Returns whether this reading mistakes stray images, such as the figures in a repository, for classes. That is
+  /// assumed if it lacks most images of `other`, or if it puts all of them in one class and its remaining classes are
+  /// tiny.
   fileprivate func takesStraysForClasses(beside other: DatasetReading) -> Bool {
     let names = Set(other.manifest.entries.map(\.name))
     let labels = manifest.entries.filter { names.contains($0.name) }.map(\.label)

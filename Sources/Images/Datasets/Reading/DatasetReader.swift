@@ -39,10 +39,10 @@ struct DatasetReader {
     assumptions = StorageAssumptions(settings.maskValues)
   }
 
-  /// Reads all entries, whatever the number of unusable ones.
-  /// - Parameter progress: receives a line from time to time. Its errors stop the reading.
-  /// - Throws: `UnusableFiles` for a dataset, unless its settings leave them out. For new images, which may be read in
-  ///   chunks, the caller checks them.
+  /// Reads all entries, continuing past unusable files.
+  /// - Parameter progress: periodically receives a progress message. If it throws, reading stops.
+  /// - Throws: `UnusableFiles` if a study's dataset has unusable files and the settings do not skip them. For new
+  ///   images, which may be read in chunks, the caller must check for unusable files.
   func read(progress: (String) throws -> Void) throws -> StoredImages {
     var reader = self
     while true {
@@ -106,8 +106,8 @@ struct DatasetReader {
 
   private static let totalMemory = AvailableMemory().total
 
-  /// The number of files to read at once: about two seconds of work, so that progress is reported, and at first fewer,
-  /// since the first files can be unusual.
+  /// Returns the number of files to read in the next batch. A batch is about two seconds of work, so that progress is
+  /// reported regularly. Early batches are smaller, since the first files may not be typical.
   private static func batchSize(after files: [SourceFile], _ duration: Duration) -> Int {
     // A quarter of the memory may be used. Each thread needs about four copies of a file's pixels.
     let pixelBytes = files.map(\.pixelBytes).max() ?? 1
@@ -146,7 +146,7 @@ extension DatasetReader {
     return images
   }
 
-  /// Gives the masks of a stack the values that are stored, and returns those that they had.
+  /// Converts the masks of a stack to the values that are stored, and returns a histogram of their original values.
   private func convertMasks(of stack: inout PixelStack) -> MaskHistogram {
     var histogram = MaskHistogram()
     histogram.add(stack)
@@ -203,7 +203,8 @@ extension DatasetReader {
       unusable: unusable)
   }
 
-  /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.
+  /// Returns the converted masks of a stack, with the `irrelevant_boxes` drawn in. If masks mark the irrelevant region,
+  /// an image without a mask gets an empty mask, so that all of it is relevant.
   private func masks(of stack: PixelStack) -> [[UInt8]]? {
     let emptyMasks = settings.maskValues.marksIrrelevantRegion ? stack.emptyMasks : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
@@ -240,12 +241,13 @@ extension DatasetReader {
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
       (try draft.add(bytes), StoredPixels.duplicateDigests(bytes, size: format.size))
     }
-    // The slices of different volumes may be equal, such as empty ones.
+    // Slices get no hash of their own pixels, since different volumes can have equal slices, such as empty ones.
     let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])
     return Sample(
       image, of: entry, pixelPosition: pixelPosition,
       maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
-      // New images can lack a class, and those with several labels get one for each.
+      // Index 0 is a placeholder for unlabeled new images, and for multi-label images, which later get a class per
+      // label.
       classIndex: classes.firstIndex(of: entry.label) ?? 0,
       name: file.stack.isVolume ? "\(entry.name) slice \(slice)" : entry.name, digests: digests, hashes: hashes,
       file: file)

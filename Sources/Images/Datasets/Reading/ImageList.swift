@@ -7,8 +7,7 @@ import Foundation
 package struct ImageList {
   private(set) var entries: [ManifestEntry] = []
 
-  /// A sentence for each reason for which images were not listed, with their number, and for names that were taken for
-  /// one patient.
+  /// Messages that say how many images were left out and why, and which different names were treated as one patient.
   package private(set) var omissions: [SensitiveText] = []
 
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
@@ -21,23 +20,23 @@ package struct ImageList {
   package private(set) var labels: [String] = []
 
   enum Purpose {
-    /// The entries have their true classes, and may be a part of what a table lists.
+    /// The entries have ground-truth classes. Images that a table lists may be missing.
     case test
 
-    /// The entries have no classes, and every listed file asks for a prediction.
+    /// The entries have no classes, and a prediction is expected for every listed file.
     case prediction
   }
 
   let purpose: Purpose
 
-  /// The number of files, of rows of tables, and of images in arrays.
+  /// The number of entries. Each is a file, a table row, or an image in an array.
   package var count: Int { entries.count }
 
   /// The number of patients whom a pattern or a table names.
   package var patientCount: Int { Set(entries.compactMap(\.patient.name)).count }
 
-  /// Returns the list of some entries.
-  /// - Parameter choose: returns their indices, given a number for the label of each entry.
+  /// Returns a list with a subset of the entries.
+  /// - Parameter choose: receives a class number for each entry, and returns the indices of the entries to keep.
   package func sample(by choose: (_ classes: [Int]) -> [Int]) -> ImageList {
     let numbers = Dictionary(uniqueKeysWithValues: zip(entries.map(\.label).uniqued(), 0...))
     var sample = self
@@ -133,7 +132,8 @@ package struct ImageList {
     self.purpose = purpose
   }
 
-  /// Divides the list into parts of about `size` entries, which bound the memory. No patient is in two parts.
+  /// Divides the list into chunks of about `size` entries, to limit memory use. All entries of a patient are in the
+  /// same chunk.
   package func chunks(ofSize size: Int) -> [ImageList] {
     let lastIndices = Dictionary(entries.enumerated().map { ($1.patient, $0) }) { $1 }
     var chunks: [ImageList] = []
@@ -155,7 +155,8 @@ package struct ImageList {
     }
   }
 
-  /// Lists all images below a folder or, if only a table has the patients that the model needs, those of that table.
+  /// Lists all images below a folder. If the model needs patients and the paths do not provide them, lists the images
+  /// in the folder's table instead, using the layout of the training images.
   private static func manifest(
     ofFolder path: String, _ patients: PatientRule, _ preprocessing: Preprocessing
   ) throws -> DatasetManifest {

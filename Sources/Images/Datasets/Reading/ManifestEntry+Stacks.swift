@@ -2,7 +2,7 @@ import DatasetSources
 import Images
 
 extension ManifestEntry {
-  /// Returns the entry, or one for each image if it is an array of images.
+  /// Returns one entry per image if the entry's file is an array of images, and otherwise `[self]`.
   func unstacked(for source: DatasetSource) throws -> [ManifestEntry] {
     let names = if case .archive(_, let names) = source { names } else { ArrayLocations() }
     guard let images = try Self.stack(pixels, name: names.images ?? "images", allowsColor: true) else {
@@ -26,7 +26,8 @@ extension ManifestEntry {
     }
   }
 
-  /// Returns the array of images in a file, which has a name in archives; `nil` if the file has a single image.
+  /// Returns the array of images in a NumPy file, or `nil` if the file holds a single image.
+  /// - Parameter name: the name of the array if the file is an `.npz` archive.
   private static func stack(_ source: PixelSource, name: String, allowsColor: Bool) throws -> ImageArray? {
     if let file = source.files.first, file.pathExtension.lowercased() == "npz" {
       let array = try withErrorLocation(file.path) { try NumPyArchive(contentsOf: file).array(name) }

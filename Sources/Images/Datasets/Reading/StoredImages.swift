@@ -8,7 +8,7 @@ struct StoredImages {
   /// The images, in the order of the manifest.
   var samples: [Sample] = []
 
-  /// The other slices of the volumes, which models are tested on but do not learn from.
+  /// The slices of the volumes that `slices` does not select. They are used for evaluation, but not for training.
   var unselectedSlices: [Sample] = []
 
   var files: [SourceFile] = []
@@ -21,13 +21,13 @@ struct StoredImages {
   var masks = MaskHistogram()
   var maskEncoding = MaskEncoding.labels
 
-  /// The masks of `Sample.byLabel`.
+  /// For each label, the histogram of the masks in `Sample.byLabel`.
   var masksByLabel: [String: MaskHistogram] = [:]
 
   /// The entries from which the images were read.
   var entries: [ManifestEntry] = []
 
-  /// The other entries, and the images that the manifest already knew to be unusable.
+  /// The entries that could not be read, and the images that the manifest had already marked as unusable.
   var unusable: [UnusableFile] = []
 
   var unusableFiles: UnusableFiles { UnusableFiles(unusable, usableCount: entries.count) }
@@ -46,8 +46,8 @@ struct StoredImages {
     unusable += other.unusable
   }
 
-  /// Returns whether masks that name no label are far more frequent with a finding than without, as masks of lesions
-  /// are, and those of an organ are not.
+  /// Returns whether masks that are not assigned to a label occur almost only in images with a finding. This is true
+  /// for lesion masks, but not for organ masks.
   func haveMasks(onlyWith findings: Set<String>) -> Bool {
     func healthyCount(_ samples: [Sample]) -> Double {
       Double(samples.count { findings.isDisjoint(with: $0.labels.present) })
@@ -55,12 +55,13 @@ struct StoredImages {
 
     let masked = samples.filter { $0.maskPosition != nil }
     let expected = healthyCount(samples) * Double(masked.count) / Double(max(samples.count, 1))
-    // Of three that are expected, chance leaves none in 5 % of the datasets.
+    // If 3 masked images without a finding are expected, there are none by chance in 5 % of datasets (e^-3).
     return masksByLabel.isEmpty && expected >= 3 && healthyCount(masked) < expected / 10
   }
 
-  /// Gives each mask to the only finding of its image. With several, it could lead a model to the wrong lesion.
-  /// - Returns: the names of the images whose masks are not used.
+  /// Assigns each mask to its image's finding if the image has exactly one. Other masks are removed, since with several
+  /// findings a mask could point a model to the wrong lesion.
+  /// - Returns: the names of the images whose masks were removed.
   mutating func assignMasks(to findings: Set<String>) -> [String] {
     var unused: [String] = []
     for (index, sample) in samples.enumerated() where sample.maskPosition != nil {

@@ -2,11 +2,11 @@ import DatasetSources
 import Images
 import PixelProcessing
 
-/// The format of a model's training images, into which `DatasetReader` brings new images and their masks.
-///
-/// Another source may mark the same region with 1 instead of 255, or with smooth edges.
+/// The format of a model's training images, to which `DatasetReader` converts new images and their masks. Masks need
+/// converting because another source may mark the same region with 1 instead of 255, or with smooth edges.
 struct TargetFormat: Sendable {
-  /// A mask with more values was resized or compressed, unless the training masks have as many.
+  /// A mask with more distinct values than this is assumed to have been resized or compressed, unless the training
+  /// masks also have that many.
   private static let maxLabels = 16
 
   /// The format of the training images, without their subgroups. If they had no masks, nonzero values mark the region.
@@ -15,7 +15,7 @@ struct TargetFormat: Sendable {
   /// The settings with which new images are read.
   let settings: DatasetSettings
 
-  /// The value in the training masks for each of the 256 values in a file.
+  /// A lookup table from each of the 256 values in a new mask file to the corresponding value in the training masks.
   private let trainingValues: [UInt8]
 
   private let hasManyLabels: Bool
@@ -49,7 +49,8 @@ struct TargetFormat: Sendable {
     let known = Set(profile?.values ?? format.segments.map(\.value)).union([0])
     trainingValues = (0...UInt8.max).map { value in
       if drawn != nil, let marked { return value == 0 ? 0 : marked }
-      // If the study file selects some values, others stand for other structures, except for white.
+      // Unknown values count as marked, unless the study file selects specific values. In that case, unknown values
+      // other than white (255) stand for other structures.
       let isMarked = settings.maskValues.allowsThresholding || value == 255
       return isMarked && !known.contains(value) ? marked ?? value : value
     }
@@ -101,9 +102,9 @@ struct TargetFormat: Sendable {
     }
   }
 
-  /// Returns the settings that read mask files for a model whose training masks were drawn or had names for unknown
-  /// colors; `nil` for other files. Since users do not know the values of such masks, `marked` replaces all nonzero
-  /// values.
+  /// Returns the settings for reading new mask files if heatsweep itself chose the values of the training masks (for
+  /// annotations, boxes or named colors), and otherwise `nil`. Users do not know these values, so every nonzero value
+  /// in a new mask is replaced by `marked`.
   private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings, marked: UInt8) -> MaskValues?
   {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion

@@ -3,8 +3,9 @@ import Documents
 import Foundation
 import Images
 
-/// All images of a dataset, or of a list of new images, that cannot be used. Every command collects them while it reads
-/// all files, and then calls `check`, which throws this value or lets the command continue without them.
+/// The images in a dataset, or in a list of new images, that cannot be used. Every command collects them while it reads
+/// all files, and then calls `check`, which either throws this value as an error or lets the command continue without
+/// them.
 package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   /// The number of images per defect that `summary` names.
   private static let maxExamples = 3
@@ -12,7 +13,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   /// The images, in the order in which they were found.
   package private(set) var files: [UnusableFile]
 
-  /// The number of the other images, with a volume counted once unless its slices are listed.
+  /// The number of usable images. A volume counts once, unless its slices are listed individually.
   package private(set) var usableCount: Int
 
   package init(_ files: [UnusableFile] = [], usableCount: Int = 0) {
@@ -35,7 +36,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
     if areFatal(skipping: skipping) { throw self }
   }
 
-  /// A sentence that counts the images that were left out by their defect; `nil` if there are none.
+  /// A sentence with the number of left-out images per kind of defect, or `nil` if no image was left out.
   package var summary: SensitiveText? {
     guard !files.isEmpty else { return nil }
     let counts = groups.map { defect, files -> SensitiveText in
@@ -46,7 +47,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
     return "Left out \(fraction) that cannot be used: \(list)."
   }
 
-  /// A line for each image with its problem, ordered by defect. Slices with the same problem share one.
+  /// One line per image with its problem, ordered by defect. Slices of a volume with the same problem share a line.
   package var lines: [String] { groups.flatMap(\.files).map(\.line).uniqued() }
 
   /// The summary followed by all lines, for the terminal; `nil` if no image was left out.
@@ -63,7 +64,8 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
 }
 
 extension UnusableFiles: CustomStringConvertible, LocalizedError {
-  /// The error: the images, and then their numbers and remedies, which thus stay visible below a long list.
+  /// The error message. It lists the images first and the counts and remedies last, so that the remedies stay visible
+  /// below a long list.
   package var description: String {
     if usableCount == 0, files.count == 1 { return files[0].line }
     let remedies = groups.map { "\($0.files.count) \($0.defect.text.phrase): \($0.defect.text.remedy)." }
@@ -80,7 +82,7 @@ extension UnusableFiles: CustomStringConvertible, LocalizedError {
 }
 
 extension UnusableFile {
-  /// The message, with the name in front if it has only the line of a table.
+  /// The message, prefixed with the image's name unless the message already contains the name.
   fileprivate var line: String {
     [name, name.safeForLine].contains(where: message.contains) ? message : "\(name.safeForLine): \(message)"
   }

@@ -2,26 +2,28 @@ import DatasetSources
 import Images
 import PixelProcessing
 
-/// Named patients who share a duplicate, directly or through others. A random split treats them as one patient, whereas
-/// they keep their names, and are classified separately.
+/// Named patients who are linked because they share a duplicate image, directly or through other patients. A random
+/// split keeps linked patients together as if they were one patient, but they keep their own names and are classified
+/// separately.
 struct LinkedPatients {
-  /// The samples before the split, each with the first of the patients that its own is linked to.
+  /// The samples before splitting, with each patient replaced by the first patient of its linked group.
   private let merged: [Sample]
 
-  /// The samples as the patients alone split them.
+  /// The samples after a split by patient that ignores the links.
   private let separate: [Sample]
 
   /// The indices of the samples that the dataset assigns to no split.
   private let open: [Int]
 
-  /// Fails if the split by patients divides no linked ones.
+  /// Returns `nil` if splitting by patient already keeps all linked patients together.
   /// - Parameters:
-  ///   - samples: the samples before the split.
-  ///   - groups: a number for each sample, which is equal for related ones.
+  ///   - samples: the samples before splitting.
+  ///   - groups: for each sample, a number that related samples have in common.
   init?(_ samples: [Sample], splitByPatients separate: [Sample], groups: [Int], areFoldsSites: Bool) {
     guard samples.contains(where: { if case .named = $0.patient { true } else { false } }) else { return nil }
     let open = samples.indices.filter { samples[$0].split == nil }
-    // No patient can follow a duplicate to another site.
+    // If the folds are sites, only patients of the same site are linked, since a patient cannot move to another site's
+    // fold.
     let linked = Dictionary(grouping: open) { [groups[$0], areFoldsSites ? separate[$0].fold : nil] }.values
     let pairs = linked.flatMap { members in members.map { (member: $0, first: members[0]) } }
     guard pairs.contains(where: { !separate[$0.member].sharesSplits(with: separate[$0.first]) }) else { return nil }
@@ -44,7 +46,8 @@ struct LinkedPatients {
     return samples
   }
 
-  /// Whether one group has most patients of a class, so that the splits could not have their sizes.
+  /// Whether one linked group contains more than half of the patients of some class, so that the splits could not have
+  /// their intended sizes.
   private var linksMostOfAClass: Bool {
     Dictionary(grouping: open) { merged[$0].classIndex }.values.contains { members in
       let groups = Dictionary(grouping: members) { merged[$0].patient }.values

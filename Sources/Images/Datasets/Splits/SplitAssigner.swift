@@ -10,7 +10,7 @@ struct SplitAssigner {
   let classes: [String]
   let columnNames: ColumnNames
 
-  /// The labels of a multi-label dataset, by all of which it is stratified.
+  /// The labels of a multi-label dataset. The split is stratified by all of them.
   let labels: [String]
 
   private var location: String { settings.source.path }
@@ -37,7 +37,8 @@ struct SplitAssigner {
           samples[index].split = randomSplits[split]
         }
       }
-      // The counterexamples of a patient who has other images follow those, or the patient would be in two splits.
+      // Counterexamples of a patient who also has other images get the split of those images, so that no patient is in
+      // two splits.
       let others = samples.filter { stratum(of: $0) < classes.count }
       let splits = Dictionary(others.map { ($0.patient, $0.split) }) { first, _ in first }
       for index in samples.indices where stratum(of: samples[index]) >= classes.count {
@@ -88,8 +89,8 @@ struct SplitAssigner {
     throw DatasetError(
       location,
       "images of \(samples[first].patient.description) are in several splits: \(names.list("and"))"
-        + (others.isEmpty ? "" : ". So are those of \(others.count) more: \(listed.list("and"))")
-        + ". Keep each in one split, or describe the images without their splits")
+        + (others.isEmpty ? "" : ". So are the images of \(others.count) more: \(listed.list("and"))")
+        + ". Keep each patient in one split, or describe the images without their splits")
   }
 
   /// Assigns all samples to folds, fewer than `maxCount` if a class has fewer patients. A patient who
@@ -118,15 +119,16 @@ struct SplitAssigner {
     }
   }
 
-  /// Returns a negative number for each label that an image is known to have or to lack.
+  /// Returns one stratum number for each label that is known to be positive or negative in an image. The numbers are
+  /// negative, to distinguish them from class indices.
   private func labelStrata(of sample: Sample) -> [Int] {
     labels.enumerated().compactMap { index, label in
       sample.labels[label].classIndex.map { -1 - 2 * index - $0 }
     }
   }
 
-  /// Makes each site a fold. A fifth of its patients are for validation while other sites are tested, so that models
-  /// are trained on all other sites, and two sites suffice.
+  /// Makes each site a fold (leave-one-site-out). One fifth of each site's patients are used for validation whenever
+  /// another site is tested. No site is needed just for validation, so two sites suffice.
   private func assignSites(_ samples: inout [Sample], seed: UInt64) throws {
     if let sample = samples.first(where: { $0.site == nil }) {
       throw DatasetError(
@@ -145,7 +147,7 @@ struct SplitAssigner {
         location,
         """
         `split.folds`: \(quoted(samples[index].name)) and \(quoted(samples[firsts[index]].name)) are from different \
-        sites, but show one patient or are copies. If each site has its own numbers, make the site a part of the \
+        sites, but show one patient or are copies. If each site numbers its own patients, make the site a part of the \
         patient's name
         """)
     }
@@ -187,14 +189,17 @@ struct SplitAssigner {
     }
   }
 
-  /// The index of the class or, for its counterexamples, another number. Each part of a dataset gets images of both.
+  /// Returns the stratum of a sample: its class index, plus the number of classes if it is a counterexample. Each split
+  /// thus gets both ordinary images and counterexamples.
   private func stratum(of sample: Sample) -> Int {
     let isCounterexample =
       settings.counterexampleFolder != nil && sample.group == CounterexampleGroup.counterexamples.name
     return sample.classIndex + (isCounterexample ? classes.count : 0)
   }
 
-  /// Assigns each sample without a split to a part of the dataset with one of these fractions and names.
+  /// Randomly assigns the samples that have no split to parts (splits or folds), by patient and stratified by class.
+  /// `fractions` and `names` have one element per part, and the result has an index in `samples` and a part index for
+  /// each assigned sample.
   private func randomAssignment(
     _ samples: [Sample], _ fractions: [Double], names: [String], seed: UInt64
   ) throws -> [(sample: Int, part: Int)] {
@@ -234,15 +239,16 @@ struct SplitAssigner {
 }
 
 /// Assigns patients to splits at random, so that each split gets its fraction of every class, by iterative
-/// stratification (Sechidis et al., "On the Stratification of Multi-label Data", 2011): patients of the rarest class
-/// come first, each goes to the split that lacks most images of the class, or preferably has none.
+/// stratification (Sechidis et al., "On the Stratification of Multi-label Data", 2011). Classes are processed from the
+/// rarest to the most frequent. Each patient goes to a split that has no image of the class yet, or else to the split
+/// that is furthest below its target count for the class.
 package enum StratifiedPatientSplit {
   /// An attempt can leave a split without images of some class if patients have images of several classes.
   private static let maxAttempts = 100
 
-  /// The split of each patient; `nil` if no attempt gave every split every class.
-  /// - Parameter counts: for each patient, the number of images of each class that it has. A split may lack classes
-  ///   with negative numbers.
+  /// Returns each patient's split as an index in `fractions`, or `nil` if no attempt gave every split every class.
+  /// - Parameter counts: for each patient, the number of images keyed by class. Negative keys are used for
+  ///   stratification, but a split is allowed to lack them.
   package static func splits(counts: [[Int: Int]], fractions: [Double], seed: UInt64) -> [Int]? {
     for attempt in 0..<maxAttempts {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "split", "\(attempt)"))

@@ -23,7 +23,8 @@ struct DatasetBuilder {
   let pixels: StoredPixels
   var related: RelatedImages
 
-  /// The images whose label is unknown. They stay in the file's list, so that all labels share their features.
+  /// The images whose value for the selected label is unknown. They stay in the dataset file's image list, so that all
+  /// labels have the same images and can share computed features.
   var unlabeled: [Sample] = []
 
   let measurements = PropertyTest.Measurements()
@@ -44,7 +45,8 @@ struct DatasetBuilder {
     return builder
   }
 
-  /// An uncertain label may be replaced for training, but a model is only judged by labels that are known.
+  /// Returns the splits in which a sample may be used. An image with an uncertain label may be used for training, but
+  /// never for validation or testing.
   private func uses(of sample: Sample) -> ImageUses {
     settings.label.map { sample.labels[$0] } == .uncertain ? .training : .all
   }
@@ -76,7 +78,8 @@ struct DatasetBuilder {
     let splits = splits(seed: seed)
     let firstByPatient = Dictionary(
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
-    // Other images are only related, possibly by identifiers in DICOM files, which must not be displayed.
+    // Inferred patients are not named, since they may come from identifiers in DICOM files, which must not be
+    // displayed.
     let namesPatients = manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
@@ -145,7 +148,8 @@ struct DatasetBuilder {
     return LetterStamper(classIndex: index, pixels: pixels, draft: draft, seed: seed)
   }
 
-  /// The other slices of the volumes of some samples, with the patients and folds that these were given.
+  /// Returns the unselected slices of the volumes to which `samples` belong. Each gets the patient, split and fold of
+  /// its volume's selected slices.
   private func unselectedSlices(besides samples: [Sample]) -> [Sample] {
     let byFile = Dictionary(samples.map { (ObjectIdentifier($0.file), $0) }) { first, _ in first }
     return images.unselectedSlices.compactMap { slice in
@@ -180,7 +184,7 @@ struct DatasetBuilder {
     // Value 0 has a region only if masks mark the irrelevant region. It is then included even if no pixel has it, since
     // `ImageFormat.masksMarkIrrelevantRegion` looks for it.
     let values = images.masks.preparedValues.union([0])
-    // Of weights, only the largest has a name.
+    // If mask values are weights, only the largest weight (255) becomes a named segment.
     let named = images.maskEncoding == .weights ? values.filter { $0 == 255 || regions[Int($0)] == .marker } : values
     return named.sorted().compactMap { value in
       guard let region = regions[Int(value)] else { return nil }

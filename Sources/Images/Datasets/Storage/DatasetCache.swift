@@ -2,8 +2,9 @@ import Files
 import Foundation
 import Images
 
-/// Prepared datasets in files that are mapped into memory, so that all processes of a machine share them. Files are
-/// named by `datasetKey`, and linked by `PreparedDataset.fileDigest`, which names files from other machines.
+/// A disk cache of prepared datasets. Its files are memory-mapped, so that all processes on a machine share them. A
+/// locally prepared file is named by its `datasetKey`, with a symbolic link named by its `PreparedDataset.fileDigest`.
+/// A file received from another machine is named by its digest.
 package struct DatasetCache: Sendable {
   private let directory: CacheDirectory
   let build: @Sendable () -> String
@@ -114,7 +115,8 @@ package struct DatasetCache: Sendable {
     return dataset
   }
 
-  /// Removes the least recently used datasets, until the others take at most a fifth of the space that will be free.
+  /// Evicts the least recently used datasets until the remaining datasets take at most a fifth of the space that will
+  /// be free after writing `size` bytes.
   private func makeRoom(for size: Int, key: String) throws {
     func freeBytes() -> Int {
       let attributes = try? FileManager.default.attributesOfFileSystem(forPath: directory.url.path)

@@ -15,10 +15,11 @@ package struct PreparedDataset: Sendable {
   /// The columns of the training, validation and test images, in this order; see `ImageSets.positions(of:)`.
   package let columns: [ImageColumn]
 
-  /// The digest of the images and their columns, by which the file is found. Without columns, it is that of the images.
+  /// The digest of the images and their columns, by which the file is looked up. Without columns, it equals the digest
+  /// of the images.
   package var fileDigest: String { index.digest }
 
-  /// The summary in the file, which knows no group and no dismissed column.
+  /// The summary as stored in the file, before the study file's `group` and `not_shortcuts` are applied.
   private let storedSummary: DatasetSummary
 
   private let index: DatasetIndex
@@ -30,7 +31,7 @@ package struct PreparedDataset: Sendable {
   /// All labels of a multi-label dataset; empty for others.
   package var labelSummaries: [LabelSummary] { index.labels }
 
-  /// What was read as what.
+  /// An overview of how the files were interpreted and what was left out.
   package var account: DatasetAccount { index.account }
 
   /// A CSV table with the split or fold of each image, in the form that `split: {table: FILE}` reads.
@@ -69,8 +70,8 @@ package struct PreparedDataset: Sendable {
   /// The column whose values are the groups of the images; `nil` if they have none.
   package var group: ImageColumn? { columns.first { $0.name == summary.screening.group } }
 
-  /// Returns the dataset with the label, the positive class, the group and the dismissed columns of some settings.
-  /// None of these is a part of the file, so that changing them reads no image again.
+  /// Returns the dataset with the label, positive class, group and dismissed columns of `settings` applied. These
+  /// settings are not stored in the dataset file, so changing them does not require reading the images again.
   /// - Throws: `DatasetError` if the settings name a class or columns that the dataset does not have.
   package func applying(_ settings: DatasetSettings) throws -> PreparedDataset {
     if let name = settings.label, name != label {
@@ -107,7 +108,8 @@ struct DatasetMetadata: Codable {
 
 /// The table of contents of a dataset file.
 struct DatasetIndex: Codable {
-  /// A `DatasetMetadata`: the only one, or that of a label. Only those that are needed are decoded.
+  /// The location of a `DatasetMetadata` in the file. A multi-label dataset has one per label, which is decoded only
+  /// when needed.
   struct Part: Codable {
     let label: String?
     let range: Range<Int>
@@ -126,8 +128,9 @@ struct DatasetIndex: Codable {
   var digest: String { parts.count == 1 ? parts[0].digest : sha256(parts.map { Array($0.digest.utf8) }) }
 }
 
-/// The format of dataset files: the pixels and masks of all images in any order, with `DatasetMetadata` and at last a
-/// `DatasetIndex` as JSON. A header of 128 bytes has lines with the name of the format and the position of the index.
+/// The format of dataset files. A 128-byte text header has one line with the format name and one with the byte offset
+/// of the index. It is followed by the pixels and masks of all images in any order, the `DatasetMetadata` as JSON, and
+/// finally the `DatasetIndex` as JSON.
 enum DatasetFile {
   static let headerSize = 128
   private static let formatName = "heatsweep dataset 11"
@@ -162,7 +165,7 @@ final class DatasetDraft: Sendable {
   private struct State {
     var end = DatasetFile.headerSize
 
-    /// The positions in the file, by the digest of pixels or a mask. Equal ones are stored once.
+    /// The byte offset of each stored image or mask, keyed by its digest, so that equal contents are stored only once.
     var positions: [String: Int] = [:]
 
     var parts: [DatasetIndex.Part] = []
@@ -174,7 +177,8 @@ final class DatasetDraft: Sendable {
   /// The file on disk; `nil` if the file is in memory.
   private let file: DraftFile?
 
-  /// Throws an error if a size is too large: the expected size and, if the file is in memory, that with each image.
+  /// Throws if there is no space for a number of bytes. It is called with the expected total size and, if the file is
+  /// in memory, with the new size whenever an image is added.
   let checkSpace: @Sendable (Int) throws -> Void
 
   private let state = Mutex(State())
@@ -237,7 +241,8 @@ final class DatasetDraft: Sendable {
     }
   }
 
-  /// Hashes the known digests of pixels and masks, so that they are not read again for each label.
+  /// Returns a digest per split, computed from the known digests of its images and masks, so that the pixels are not
+  /// read again for each label.
   private func indirectDigests(of metadata: DatasetMetadata) throws -> [String] {
     let known = state.withLock { Dictionary(uniqueKeysWithValues: $0.positions.map { ($1, $0) }) }
     let format = [UInt8](try JSONEncoder.stable.encode(metadata.format))

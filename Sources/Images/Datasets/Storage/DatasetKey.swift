@@ -11,7 +11,7 @@ func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: 
   hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
   var manifestWithoutEntries = manifest
   manifestWithoutEntries.entries = []
-  // A note counts them.
+  // Missing files need not be hashed, since one of the manifest's notes counts them.
   manifestWithoutEntries.missingFiles = []
   hash.add("\(manifestWithoutEntries)")
   // The arrays in an archive are not files of their own, so the archive itself is added.

@@ -4,7 +4,8 @@ import Foundation
 import Processes
 import Synchronization
 
-/// Provides prepared datasets: from those that it has opened before, from the machine's cache, or from their files.
+/// Provides prepared datasets. It reuses a dataset that is already open or in the machine's cache, and otherwise
+/// prepares it from the image files.
 package final class DatasetStore: Sendable {
   /// The cache on disk; `nil` to keep datasets in memory, where each process has its own copy.
   private let cache: DatasetCache?
@@ -20,7 +21,7 @@ package final class DatasetStore: Sendable {
     let seed: UInt64
   }
 
-  /// The open datasets, whose files remain in the cache. `request` is `nil` for those that were found by digest.
+  /// The open datasets, whose files remain in the cache. `request` is `nil` for datasets that were looked up by digest.
   private let opened = Mutex<[(dataset: PreparedDataset, request: Request?)]>([])
 
   package init(
@@ -59,7 +60,7 @@ package final class DatasetStore: Sendable {
 
   private func keep(_ dataset: PreparedDataset, for request: Request?) {
     opened.withLock { opened in
-      // At most one dataset without a file is kept, since only these take memory.
+      // At most one in-memory dataset is kept. Datasets that are mapped from files take no memory of their own.
       opened.removeAll { $0.dataset.path == nil }
       opened.append((dataset, request))
     }
@@ -92,7 +93,8 @@ package final class DatasetStore: Sendable {
     return try dataset.applying(settings)
   }
 
-  /// The dataset with this `fileDigest`, from the cache or else from `remote`; `nil` if that is no dataset.
+  /// Returns the dataset with this `fileDigest` from the cache, or else downloads it from `remote`. Returns `nil` if
+  /// the received data is not a valid dataset.
   package func dataset(
     digest: String, progress: (String) throws -> Void, remote: RemoteData
   ) throws -> PreparedDataset? {
@@ -123,8 +125,9 @@ package final class DatasetStore: Sendable {
 
   private static let maxMemoryFraction = 0.5
 
-  /// Returns a function that throws if images of some bytes do not fit into the memory. It may be called for each
-  /// image, whereas finding the size of the memory takes longer than reading a small one.
+  /// Returns a function that throws if a number of bytes exceeds `maxMemoryFraction` of the memory. The memory size is
+  /// looked up only once, since the function may be called for each image and the lookup is slower than reading a small
+  /// image.
   static func memoryCheck(location: String) -> @Sendable (Int) throws -> Void {
     let memory = Double(AvailableMemory().total)
     return { size in

@@ -1,10 +1,10 @@
 import DatasetSources
 import PixelProcessing
 
-/// Assumptions about images that have not been read yet, by which the first images are stored. If one turns out to be
-/// wrong, the revised assumptions are thrown, and reading starts again.
+/// Assumptions about the images that have not been read yet, which determine the storage format of the first images. If
+/// an assumption turns out to be wrong, the revised assumptions are thrown as an error, and reading starts again.
 struct StorageAssumptions: Error {
-  /// The number of files after which masks are checked for the first time, so that reading usually starts again early.
+  /// The number of files after which the mask encoding is first checked, so that any restart usually happens early.
   static let maskSampleSize = 20
 
   /// The minimum numbers of channels and bits with which all images are stored, since at least one image needs them.
@@ -30,7 +30,8 @@ struct StorageAssumptions: Error {
     throw revised
   }
 
-  /// - Throws: the revised assumptions if the histogram, of all masks if `isComplete`, contradicts `maskEncoding`.
+  /// Throws the revised assumptions if the histogram contradicts `maskEncoding`.
+  /// - Parameter isComplete: whether the histogram covers all masks of the dataset.
   func check(_ histogram: MaskHistogram, isComplete: Bool, _ settings: DatasetSettings) throws {
     let encoding = MaskEncoding(settings.maskValues, histogram)
     // Until all masks are known, the encoding can only change once, so that it does not alternate.

@@ -45,7 +45,7 @@ struct LocalWorkers {
     let capacity = usesGPU ? device.gpuCount * launch.options.workersPerGPU : max(1, AvailableCores.count / threads)
     let fitting = memory.fitting(capacity, usingGPU: usesGPU, into: AvailableMemory().total)
     self.count = count ?? fitting.count
-    memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets their number" } : nil
+    memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets the number of workers" } : nil
     if usesGPU {
       reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
     } else {

@@ -27,7 +27,11 @@ enum ConfounderCheck {
   private static func backgroundPredictsClass(in sets: ImageSets) -> Bool {
     guard let explained = RelatedObjects(sets.all).varianceExplainedByBackground else { return false }
     let percent = Int(100 * max(explained, 0))
-    Logger.console.info("the area outside the masks explains \(percent) % of the variance of the class")
+    Logger.console.info(
+      """
+      shortcut check: predicting the class from the image area outside the masks gives an R² of \(percent) % (0 % is \
+      no better than guessing, and 100 % is a perfect prediction)
+      """)
     return explained > shortcutThreshold
   }
 
@@ -37,7 +41,7 @@ enum ConfounderCheck {
     let consequence =
       column.canBeAdjustedFor
       ? "the arm `\(draft.adjustedArmName)` adjusts for it"
-      : "there are too few bias-conflicting training images to adjust for it"
+      : "the training set has too few bias-conflicting images (exceptions to this association) to adjust for it"
     Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
     return column
   }

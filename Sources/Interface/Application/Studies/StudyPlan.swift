@@ -52,7 +52,7 @@ struct StudyPlan {
     let memoryLine = "Memory on the CPU: \(note ?? "about \(memory.withCPU.formattedBytes) per worker")"
     var lines = [heading, memoryLine] + study.foldNotes + searchNotes
     if trials.contains(where: { !$0.arm.rungs.isEmpty }) {
-      lines.append("These figures are without pruning, which usually saves more than half.")
+      lines.append("These figures are without pruning, which usually saves more than half of the time.")
     }
     lines += [""] + table.lines
     let disk = DiskSpace(directory: URL(filePath: StudyDirectory.defaultName(study: study.name)))

@@ -92,7 +92,7 @@ extension StudyRun {
     let lacksMasks = dataset.format.segments.isEmpty && dataset.format.backgroundClass == nil
     let lines =
       lacksMasks ? settings.linesForUnusedMasks(searchesAnnotations: unused.contains { !$0.files.isEmpty }) : []
-    let fix = "To use them, add \(lines.map { "`\($0)`" }.list("or")) to `data`; otherwise, `masks: none`"
+    let fix = "To use them, add \(lines.map { "`\($0)`" }.list("or")) to `data`; otherwise, set `masks: none`"
     let hasOtherMasks = !lines.isEmpty || !lacksMasks || settings.maskSearch == .disabled
     let ofLabels = unused.filter { files in
       settings.source.layout?.table == nil

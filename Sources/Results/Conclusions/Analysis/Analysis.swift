@@ -9,15 +9,17 @@ package struct Analysis: Sendable {
 
   package let counts: TrialCounts
 
-  /// The experiments of the study file. The first one that compares arms comes first, and answers the study's question.
+  /// The experiments of the study file, in the file's order, except that the experiment which answers the study's main
+  /// question comes first. This is the first experiment that compares arms, or else the first that has a model.
   package private(set) var tasks: [TaskAnalysis]
 
-  /// The conclusion of each task, in the same order.
+  /// `conclusions[i]` is the conclusion of `tasks[i]`.
   package private(set) var conclusions: [Conclusion] = []
 
   /// - Parameters:
-  ///   - plan: `nil` to regard all comparisons as planned.
-  ///   - titles: returns the titles in figures for the arms of an experiment.
+  ///   - plan: the record of which comparisons were planned before their results were known; `nil` to regard all
+  ///     comparisons as planned.
+  ///   - titles: takes the arms of an experiment, and returns the title that each arm has in figures.
   package init(
     study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]
   ) {
@@ -49,7 +51,8 @@ package struct Analysis: Sendable {
             isFinished: isFinished)
         })
     }
-    // Removing a comparison when its result is known must not make the others significant.
+    // Comparisons that the user removed after seeing their results still count in Holm's correction. Otherwise,
+    // removing them could make the remaining comparisons significant.
     let removedCount = plan?.removedComparisons(from: study).count ?? 0
     replaceComparisons(
       by: comparisons.decided(margin: study.equivalenceMargin, otherCount: removedCount, isFinished: isFinished))
@@ -60,14 +63,16 @@ package struct Analysis: Sendable {
     conclusions = tasks.map { [counts] in Conclusion(of: $0, counts: counts) }
   }
 
-  /// The experiments and labels, in the order of the `tasks`.
+  /// The analyses of all experiments, in the order of the `tasks`. A multi-label experiment has one analysis per label.
   package var experiments: [ExperimentAnalysis] { tasks.flatMap(\.experiments) }
 
   package var comparisons: [ArmComparison] {
     tasks.flatMap { $0.meanComparisons + $0.experiments.flatMap(\.comparisons) }
   }
 
-  /// Returns the names of the arms by their mean validation score over some labels, the best first.
+  /// Returns the names of the arms, sorted by the sum of their labels' validation scores, the best arm first. The
+  /// lower validation loss breaks a tie.
+  /// - Parameter labels: one leaderboard per label of an experiment.
   private static func rankedArms(in labels: [Leaderboard]) -> [String] {
     let best = labels.flatMap { $0.ranking.configurations.uniqued(by: \.arm.name) }
     func key(of name: String) -> (Double, Double, String) {

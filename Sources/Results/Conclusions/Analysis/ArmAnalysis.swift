@@ -3,20 +3,22 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The trials of an arm, and the values of the models that represent it. A search is represented by its winner.
+/// The trials of an arm, and the metrics of the models that represent the arm in comparisons. If the arm is a
+/// hyperparameter search, only the models of the winning configuration represent it.
 package struct ArmAnalysis: Sendable {
   package let settings: Arm
   package let legend: Legend
   package let records: [TrialRecord]
 
-  /// The name of the external test set that external metrics refer to; `nil` for the mean over all of them.
+  /// The name of the external test set on which external metrics are computed. If it is `nil`, external metrics are
+  /// means over all external test sets.
   package let testSet: String?
 
-  /// The label and style of an arm in figures. No decision depends on it.
+  /// The label and style of an arm in figures. They do not affect any statistic or verdict.
   package struct Legend: Sendable {
     package let title: String
 
-    /// The number of the color and the marker, which arms of the same name have in all experiments.
+    /// The index of the arm's color and marker. Arms with the same name have the same index in all experiments.
     package let styleIndex: Int
   }
 
@@ -26,17 +28,19 @@ package struct ArmAnalysis: Sendable {
   /// The trials that represent the arm, in any state.
   package let representatives: [TrialRecord]
 
-  /// Those of them whose models are compared.
+  /// The `representatives` whose models are included in comparisons; see `TrialRecord.isIncluded`.
   package let included: [TrialRecord]
 
   package let counts: TrialCounts
   package let testSets: TestSets
   package let source: ImageSource
 
-  /// The metrics of which the score is made. They are the same for all arms of an experiment.
+  /// The metrics from which the metric `score` is computed: `(2 * accuracy + lowest of worstCases) / 3`. They are the
+  /// same for all arms of an experiment.
   var scoreMetrics: (accuracy: Metric, worstCases: [Metric]) = (Metric(.balancedAccuracy), [])
 
-  // Many tables and figures ask for the same values. Each takes a pass over all models, or over all patients.
+  // These caches exist because many tables and figures need the same values, and computing a value takes a pass over
+  // all models or all patients.
   private let modelValues = MetricCache<[Double?]>()
   private let modelScores = MetricCache<ModelScores>()
   private let estimates = MetricCache<Estimate?>()
@@ -60,51 +64,57 @@ package struct ArmAnalysis: Sendable {
 
   package var name: String { settings.name }
 
-  /// Whether final trials represent the arm. These have the same seeds in all arms.
+  /// Whether the arm is represented by final trials (`final_trials`), which have the same seeds in all arms.
   package var isFinal: Bool { representatives.first?.trial.isFinal == true }
 
-  /// Whether the models have won a search on the images that test them, as they do in a cross-validation.
+  /// Whether the arm's test results are biased upward because its models won a search on the same images that they are
+  /// tested on. This happens in a cross-validation, where the validation images are also the test images.
   package var isOptimistic: Bool { winner != nil && testSet == nil && source.foldCount != nil }
 
-  /// Whether `Arm.usesPredictedRegion` holds with any of the arm's choices.
+  /// Whether `Arm.usesPredictedRegion` is true for at least one of the configurations that the arm can train.
   package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.usesPredictedRegion) }
 
-  /// Returns the values of the included models that have one.
+  /// Returns the metric's value for each included model, leaving out the models for which it is undefined.
   package func values(of metric: Metric) -> [Double] { valuesByModel(of: metric).compactMap(\.self) }
 
-  /// Returns a value for each model of `included`, which is `nil` if it is undefined or not finite.
+  /// Returns an array whose element `i` is the metric's value for the model `included[i]`, or `nil` if that value is
+  /// undefined or not finite.
   package func valuesByModel(of metric: Metric) -> [Double?] {
     modelValues.value(for: metric) {
       let values = included.map { Self.value(of: metric, in: $0) }
-      // If the edited images were unusable for most models, they are doubtful for the others too.
+      // If a metric on edited images is missing for at least half of the models, it is doubtful for the remaining
+      // models too, and so it is dropped for all.
       let isEdited = metric.quantity.changesMaskedRegions || metric.quantity.isSwapTestMetric
       return isEdited && 2 * values.count { $0 != nil } <= values.count ? values.map { _ in nil } : values
     }
   }
 
-  /// If only an upper bound of the robust accuracy is known, it stands for the value, and the report warns of that.
+  /// Returns a metric's value for one model; `nil` unless it is finite. If only an upper bound of the robust accuracy
+  /// is known, the bound is returned as the value, and the report warns about it.
   private static func value(of metric: Metric, in record: TrialRecord) -> Double? {
     let bound = metric == .robustAccuracy ? record.result?.robustness?.maxRobustAccuracy : nil
     return (metric.value(of: record) ?? bound).flatMap { $0.isFinite ? $0 : nil }
   }
 
-  /// Returns whether only an upper bound of a metric is known for some model.
+  /// Returns whether, for at least one included model, the metric's value is only an upper bound of the true value.
   package func isUpperBound(_ metric: Metric) -> Bool {
     guard metric.quantity != .score else { return scoreMetrics.worstCases.contains(where: isUpperBound) }
     return zip(included, valuesByModel(of: metric)).contains { metric.value(of: $0) == nil && $1 != nil }
   }
 
-  /// Returns whether several models have values of their own.
-  package func hasScatter(in metric: Metric) -> Bool {
+  /// Returns whether the arm has separate values of the metric for at least two models. This is false for a metric that
+  /// is pooled over the folds of a cross-validation, since the folds share one value.
+  package func hasSeveralValues(in metric: Metric) -> Bool {
     values(of: metric).count > 1 && (source.foldCount == nil || !Metric.pooledOverFolds.contains(metric))
   }
 
-  /// The reason why the robust accuracy of a model is unknown or only an upper bound; `nil` if there is none.
+  /// The reason why the robust accuracy is unknown or only an upper bound, for the first included model that has such a
+  /// reason; `nil` if no model has one.
   package var unreliability: Robustness.Unreliability? {
     included.lazy.compactMap(\.result?.robustness?.unreliability).first
   }
 
-  /// Returns the values of the included models, with the influence of each patient.
+  /// Returns the metric's value for each included model, together with each test patient's influence on that value.
   package func scores(of metric: Metric) -> ModelScores {
     modelScores.value(for: metric) {
       guard metric.quantity == .score else {
@@ -118,19 +128,23 @@ package struct ArmAnalysis: Sendable {
     }
   }
 
-  /// Returns the metric in which the arm has the lowest mean; `nil` if it has a value in none.
+  /// Returns the one of the given metrics for which the arm's mean is lowest; `nil` if the arm has no value for any of
+  /// them.
   func lowest(of metrics: [Metric]) -> Metric? {
     metrics.compactMap { metric in mean(of: metric).map { (metric, $0) } }.min { $0.1 < $1.1 }?.0
   }
 
-  /// Returns the arm's value of a metric, which all sentences, tables and figures show: the mean of all its included
-  /// models. It is `nil` if `values(of:)` is empty.
+  /// Returns the mean of a metric over the arm's included models; `nil` if `values(of:)` is empty. All sentences,
+  /// tables and figures show this mean as the arm's result.
   package func mean(of metric: Metric) -> Double? {
     estimate(of: metric)?.value
   }
 
-  /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
-  /// The winner of a search has no interval on the images that have chosen it, where none would hold.
+  /// Returns `mean(of:)` with its 95 % confidence interval. The interval reflects the sampling of test patients if
+  /// `ImageSource.countsPatients(in:)` is true, and otherwise the variation between the models.
+  ///
+  /// If the arm `isOptimistic`, only metrics of external test sets get an interval, since an interval would be invalid
+  /// on the images that selected the winner of the search.
   package func estimate(of metric: Metric) -> Estimate? {
     estimates.value(for: metric) {
       let scores = scores(of: metric)
@@ -140,12 +154,14 @@ package struct ArmAnalysis: Sendable {
     }
   }
 
-  /// Returns the balanced accuracy on the validation images; `nil` without models.
-  /// - Parameter testCount: the number of configurations of which this arm was the best, and perhaps the luckiest.
+  /// Returns the mean balanced validation accuracy of the included models, with its interval; `nil` without models.
+  /// - Parameter testCount: the number of configurations from which this arm was selected as the best. The interval is
+  ///   widened by Bonferroni's method, since the best configuration may only have been lucky.
   func validationAccuracy(testCount: Int = 1) -> Estimate? {
     let values = included.map { $0.result?.selectedEpoch.map { $0.balancedAccuracy ?? $0.validationAccuracy } }
     var validation = included.scores(values)
-    // The validation patients are not stored, and so they are taken to have as many images as the test patients.
+    // The number of validation patients is not stored. It is estimated by assuming that validation patients have as
+    // many images each as test patients do.
     let test = scores(of: Metric(.balancedAccuracy))
     let patientsPerImage = test.observationCount > 0 ? test.effectiveCount / Double(test.observationCount) : 1
     let imageCount = included.first?.trial.experiment.images.validation ?? 0
@@ -153,28 +169,29 @@ package struct ArmAnalysis: Sendable {
     return validation.mean(testCount: testCount)
   }
 
-  /// The fraction of empty heatmaps above which the arm's metrics of heatmaps say little. A few empty heatmaps, such as
+  /// The fraction of empty heatmaps above which an arm's heatmap metrics are unreliable. A few empty heatmaps, such as
   /// for misclassified images, are normal.
   package static let maxEmptyMapFraction = 0.1
 
-  /// Whether at least a quarter of the models is excluded, and fewer of another arm. Cancelled trials do not count.
+  /// Returns whether this arm has lost at least a quarter of its models, and more models than `other` has. A model is
+  /// lost if its trial diverged, failed or missed a minimum accuracy. Cancelled trials do not count.
   func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
     let own = TrialCounts(representatives)
     return own.lost > TrialCounts(other.representatives).lost && own.lost * 4 >= own.lost + own.included
   }
 
-  /// Returns the predictions of a model for the images of this test set; `nil` if they are not stored.
+  /// Returns a model's predictions for this arm's test set (see `testSet`); `nil` if they are not stored.
   package func tested(_ record: TrialRecord, scope: Metric.Scope = []) -> TestSets.Tested? {
     testSets.tested(record, scope: testSet == nil ? scope : scope.union(.external)).first
   }
 
-  /// Returns the metrics of a model on this test set.
+  /// Returns a model's metrics on this arm's test set (see `testSet`); `nil` if the model was not tested there.
   package func predictionMetrics(of record: TrialRecord) -> PredictionMetrics? {
     guard let testSet else { return record.result?.predictionMetrics }
     return testSets.external.first { $0.name == testSet }?.metrics[record.trial.id]
   }
 
-  /// Returns the confusion matrix of the included models on this test set; `nil` without predictions.
+  /// Returns the mean confusion matrix of the included models on this arm's test set; `nil` without predictions.
   /// - Parameter scope: `patients` to count patients, or empty to count images.
   package func confusion(scope: Metric.Scope = []) -> MeanConfusion? {
     func matrix(of record: TrialRecord) -> ConfusionMatrix? {
@@ -186,14 +203,14 @@ package struct ArmAnalysis: Sendable {
         classCount: source.format.classes.count, trueClasses: result.trueClasses, predictedClasses: result.predictions)
     }
 
-    // The models of all folds have classified all images of an external test set.
+    // On an external test set, every model has classified every image, so all models are treated as one fold.
     let folds = Dictionary(grouping: included) { testSet == nil ? $0.trial.fold ?? 0 : 0 }.valuesInKeyOrder
     let matrices = folds.map { $0.compactMap(matrix) }.filter { !$0.isEmpty }
     return matrices.isEmpty ? nil : MeanConfusion(folds: matrices)
   }
 
-  /// The classes that the models almost never find in this test set. On external images, their mean counts, as in
-  /// `heatsweep predict`.
+  /// The classes for which the models have a sensitivity near 0 on this arm's test set. On an external test set, the
+  /// predictions come from the ensemble of the models, as in `heatsweep predict`.
   package var missedClasses: [MissedClass] {
     let classes = source.format.classes
     guard testSet != nil else {
@@ -206,7 +223,8 @@ package struct ArmAnalysis: Sendable {
     return sets.first.map { MissedClass.all(in: MeanConfusion($0.predictions.confusion), classes: classes) } ?? []
   }
 
-  /// Returns the fraction of heatmaps without positive values.
+  /// Returns the fraction of a method's test heatmaps that have no positive value, over all included models; `nil` if
+  /// the method has no heatmaps.
   package func emptyMapFraction(_ method: AttributionMethodKind) -> Double? {
     let maps = included.compactMap { $0.result?.test?[method] }
     let images = maps.reduce(0) { $0 + $1.imageCount }
@@ -220,8 +238,9 @@ extension ImageSource {
   /// Whether a shortcut was planted so that it indicates a wrong class in the unchanged test images.
   package var hasMisleadingTestImages: Bool { description.hasMisleadingTestImages || stampedClass != nil }
 
-  /// Whether the uncertainty of a metric includes that from the test images. Demo datasets can have any number of
-  /// these, and are compared over models, as in the paper (see `README.md`).
+  /// Returns whether the interval of a metric accounts for the sampling of test patients. It does not for a demo
+  /// dataset's own test images, since any number of them can be generated. Their intervals reflect only the variation
+  /// between models, as in the paper (see `README.md`).
   package func countsPatients(in metric: Metric) -> Bool {
     customDataset != nil || !metric.scope.isEmpty
   }
@@ -241,6 +260,6 @@ extension TrialCounts {
 
   package var excluded: Int { finished - included - (pruned ?? 0) }
 
-  /// The number of excluded trials, except cancelled ones.
+  /// The number of trials that diverged, failed, or ended below a minimum accuracy.
   package var lost: Int { belowThreshold + diverged + failed }
 }

@@ -3,28 +3,33 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The comparison of two arms by a metric. Verdicts, means over labels and the choice of the model all come from here.
+/// The comparison of two arms by one metric. This type is used for verdicts, for comparing means over labels, and for
+/// choosing the model.
 package struct ArmComparison: Sendable {
   /// An arm and its reference, on one label and one test set.
   package typealias Pair = (arm: ArmAnalysis, reference: ArmAnalysis)
 
   /// The purpose of a comparison, which decides how its p-value is corrected.
   package enum Role: String, Encodable, Sendable {
-    /// A comparison that answers the study's question. It is corrected for the other primary ones.
+    /// A comparison that answers the study's main question. Its p-value is corrected only for the number of primary
+    /// comparisons.
     case primary
 
-    /// Any other comparison. It is corrected for all comparisons.
+    /// A comparison that is not about the study's main question. Its p-value is corrected for the number of all
+    /// comparisons.
     case secondary
 
-    /// A secondary comparison that was added to the study when its result was known.
+    /// A secondary comparison that was added to the study after its result was known.
     case exploratory
 
-    /// A comparison that chooses the model. It is about the models that were trained, and not about further models of
-    /// their methods. One model per arm therefore suffices, and so does the winner of a search.
+    /// A comparison by which the model for `heatsweep predict` is chosen. It compares the particular models that were
+    /// trained, and makes no claim about their training methods in general. It can therefore be decided with one model
+    /// per arm, and for the winner of a search.
     case choice
   }
 
-  /// The name of the experiment. For a mean over labels, it is the name in the study file.
+  /// The name of the experiment. For a comparison of means over labels, it is the experiment's name in the study file,
+  /// without a label.
   package let experiment: String
 
   package let metric: Metric
@@ -36,14 +41,15 @@ package struct ArmComparison: Sendable {
   /// The test of the arm's mean minus the reference's; `nil` if an arm has no values.
   package let test: PooledDifference?
 
-  /// The p-value after the correction for multiple comparisons; `nil` without a test, and until it is `decided`.
+  /// The p-value after the correction for multiple comparisons. It is `nil` if `test` is `nil`, and until
+  /// `decided(margin:otherCount:isFinished:)` has set it.
   package fileprivate(set) var adjustedP: Double?
 
   package fileprivate(set) var verdict = Verdict.undecided(.pending)
 
   private let pairs: [Pair]
 
-  /// - Parameter pairs: one, or one for each label to compare the means over the labels.
+  /// - Parameter pairs: a single pair of arms or, to compare the arms' means over several labels, one pair per label.
   package init(_ pairs: [Pair], by metric: Metric, experiment: String, role: Role) {
     self.pairs = pairs
     self.metric = metric
@@ -65,7 +71,7 @@ package struct ArmComparison: Sendable {
     return PooledDifference(arm, minus: reference, isMatched: isMatched)
   }
 
-  /// The two arms. In a mean over labels, they are those of the first label.
+  /// The two compared arms. If means over labels are compared, these are the arms of the first label.
   package var arm: ArmAnalysis { pairs[0].arm }
   package var reference: ArmAnalysis { pairs[0].reference }
 
@@ -77,7 +83,8 @@ package struct ArmComparison: Sendable {
   /// The name of an external test set; `nil` for the study's own test images.
   package var testSet: String? { arm.testSet }
 
-  /// The arm's value minus the reference's. An interval without a width is left out, since it would claim certainty.
+  /// The arm's mean minus the reference's mean; `nil` without a test. A confidence interval of zero width is omitted,
+  /// since it would suggest that the difference is known exactly.
   package var difference: Estimate? {
     test.map { $0.difference.interval?.hasWidth == true ? $0.difference : Estimate(value: $0.difference.value) }
   }
@@ -91,7 +98,8 @@ package struct ArmComparison: Sendable {
       return .undecided(.optimistic)
     }
     guard let modelVariance = test.modelVariance ?? (role == .choice ? 0 : nil) else { return .undecided(.fewModels) }
-    // An arm must not owe its lead to the models that it has lost, or to a value that is only an upper bound.
+    // An arm is not declared better if its lead may be due to the exclusion of its bad models, or to a value that is
+    // only an upper bound.
     let isBehind = gain < 0 && adjustedP < significanceLevel
     let ordered = pairs.map { (leader: isBehind ? $0.reference : $0.arm, other: isBehind ? $0.arm : $0.reference) }
     let hasLostModels = ordered.contains { $0.leader.hasLostManyMoreModels(than: $0.other) }
@@ -106,12 +114,14 @@ package struct ArmComparison: Sendable {
     guard let interval = test.difference.interval, -margin < interval.lower, interval.upper < margin else {
       return .undecided(modelVariance < test.patientVariance ?? 0 ? .fewPatients : .fewModels)
     }
-    // If none of n patients tells two arms apart, up to 3 in n others still may (the rule of three).
+    // Equivalence needs at least 3 / margin patients. Even if two arms agree on all n test patients, they may disagree
+    // on a fraction of up to 3 / n of the population (the rule of three).
     guard test.effectiveCount.rounded() >= (3 / margin).rounded() else { return .undecided(.fewPatients) }
     return hasLostModels ? .undecided(.lostModels) : .equivalent
   }
 
-  /// Whether the difference disappears or reverses without the empty heatmaps, which otherwise count as 0.
+  /// Whether the difference in a heatmap metric loses its significance or changes its sign when empty heatmaps are left
+  /// out. Normally, an empty heatmap counts with the value 0.
   private var isDueToEmptyHeatmaps: Bool {
     guard let method = metric.method else { return false }
     let filled = Self.test(pairs, isMatched: isMatched) { arm in
@@ -129,11 +139,13 @@ package struct ArmComparison: Sendable {
 extension [ArmComparison] {
   /// Returns the comparisons with Holm's correction and with their verdicts.
   ///
-  /// Primary comparisons are corrected only for each other, so that exploring the results does not change them. The
-  /// study's own test images are a family apart, so that a later external test does not change them either.
+  /// Primary comparisons are corrected only for the number of primary comparisons, so that adding exploratory
+  /// comparisons does not change their p-values. Comparisons on the study's own test images and comparisons on external
+  /// test sets are corrected separately, so that a later external test does not change earlier verdicts.
   /// - Parameters:
   ///   - margin: see `Study.equivalenceMargin`.
-  ///   - otherCount: the number of further tests of the same family, which count with p = 1.
+  ///   - otherCount: the number of additional tests that are not in this array but count in the correction, each with
+  ///     p = 1.
   ///   - isFinished: `false` while trials are pending, which leaves all comparisons undecided.
   package func decided(margin: Double, otherCount: Int, isFinished: Bool) -> [ArmComparison] {
     var decided = self
@@ -152,9 +164,9 @@ extension [ArmComparison] {
 extension ArmAnalysis {
   /// Returns whether models with the same replicate number differ only in the settings of the two arms.
   fileprivate func isMatched(with other: ArmAnalysis) -> Bool {
-    // The winners of two searches may be of different rounds.
+    // The winners of two searches may come from different `Trial.round`s, and then have different replicate numbers.
     let replicates = [self, other].map { Set($0.representatives.map(\.trial.replicate)) }
-    let areOfOtherRounds = (winner ?? other.winner) != nil && replicates[0] != replicates[1]
-    return (isFinal && other.isFinal) || (settings.isMatched(with: other.settings) && !areOfOtherRounds)
+    let roundsDiffer = (winner ?? other.winner) != nil && replicates[0] != replicates[1]
+    return (isFinal && other.isFinal) || (settings.isMatched(with: other.settings) && !roundsDiffer)
   }
 }

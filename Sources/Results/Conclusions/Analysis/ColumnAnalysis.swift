@@ -3,15 +3,18 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The accuracy of an experiment's arms by the values of a column, and whether their predictions follow the column.
+/// The accuracy of an experiment's arms for each value of a metadata column, and tests of whether the arms' predictions
+/// depend on that column.
 package struct ColumnAnalysis: Sendable {
-  /// The effect of a value of the column on how often an arm predicts the classes that are associated with it, among
-  /// images of the same true class.
+  /// The effect of one value of the column on an arm's predictions: how much more often the arm predicts the classes
+  /// associated with the value for images that have the value, compared with images of the same true class that do not
+  /// have it.
   package struct Effect: Encodable, Sendable {
     package let arm: String
     package let value: String
 
-    /// The change of the rate, from -1 to 1.
+    /// The rate at which the associated classes are predicted for images with the value, minus the rate for images
+    /// without the value. It ranges from -1 to 1.
     package let difference: Double
 
     /// The p-value after Bonferroni's correction for all values, columns, arms and labels that are tested.
@@ -20,28 +23,29 @@ package struct ColumnAnalysis: Sendable {
     package var isSignificant: Bool { p < significanceLevel }
   }
 
-  /// The test images of one class that have one value.
+  /// The test images that have one combination of true class and column value.
   package struct Cell: Encodable, Sendable, Equatable {
     package let className: String
     package let value: String
     package let imageCount: Int
     package let patientCount: Int
 
-    /// The accuracy by the name of the arm, for the arms that were tested on such images.
+    /// Each arm's accuracy on the cell's images, keyed by the arm's name. Arms that were not tested on any of these
+    /// images are missing.
     package let accuracies: [String: Double]
   }
 
   package let column: ScreenedColumn
 
-  /// The cells that have test images, by class and then by value.
+  /// The cells that have test images, sorted by class and then by column value.
   package let cells: [Cell]
 
-  /// The most significant effect on each tested arm. The list is empty if the column is not associated with the class,
-  /// or if no images that can be compared differ in their value.
+  /// For each tested arm, the effect with the smallest p-value. The list is empty if the column is not associated with
+  /// the class, or if no class has test images with different values of the column.
   package let effects: [Effect]
 
-  /// Returns the analyses of the stored columns.
-  /// - Parameter tested: the names of the arms whose predictions are tested.
+  /// Returns an analysis of each column whose values are known for the test images.
+  /// - Parameter tested: the names of the arms whose predictions are tested for a dependence on the columns.
   static func all(of columns: [ScreenedColumn], arms: [ArmAnalysis], tested: [String]) -> [ColumnAnalysis] {
     guard !columns.isEmpty else { return [] }
     let predictions = arms.map { (name: $0.name, pooled: PooledPredictions($0.included, in: $0.testSets)) }
@@ -52,7 +56,7 @@ package struct ColumnAnalysis: Sendable {
     }
   }
 
-  /// Fails if no model has predictions for images whose values are known.
+  /// Returns `nil` if no model has predictions for images whose values in the column are known.
   private init?(
     _ column: ScreenedColumn, of source: ImageSource, predictions: [(name: String, pooled: PooledPredictions)],
     tested: [String],
@@ -65,7 +69,7 @@ package struct ColumnAnalysis: Sendable {
         return (name: name, pooled: pooled, values: values, cells: cells)
       }
     }
-    // Failed trials leave an arm with fewer folds.
+    // An arm with failed trials lacks some folds, so the cells are taken from the arm with the most test images.
     guard let complete = arms.max(by: { $0.values.count < $1.values.count }) else { return nil }
     self.column = column
     cells = complete.cells.sorted { $0.key < $1.key }.map { key, images in
@@ -77,7 +81,8 @@ package struct ColumnAnalysis: Sendable {
       )
     }
     let contrasts = column.isNamed ? ColumnContrast.all(counts: column.imageCounts, absence: column.absence) : []
-    // The models of different sites have learned from different sites, and so differ even on equal images.
+    // If each fold holds out a site, the folds' models were trained on different sites and would differ even on
+    // identical images. Images are then compared only within the same fold.
     let foldStride = source.customDataset?.settings.folds == .sites ? source.format.classes.count : 0
     effects = arms.filter { tested.contains($0.name) }.compactMap { name, pooled, values, _ in
       let strata = zip(pooled.foldIndices, pooled.classes).map { $0 * foldStride + $1 }
@@ -93,8 +98,8 @@ package struct ColumnAnalysis: Sendable {
     }
   }
 
-  /// Returns the two cells of one class between which an arm's accuracy differs most clearly; `nil` if no class has
-  /// two.
+  /// Returns the two cells of the same class between which an arm's accuracy differs most clearly, judged by the
+  /// distance between their Wilson intervals; `nil` if no class has two cells.
   package func gap(of arm: String) -> (high: Cell, low: Cell)? {
     let known = cells.compactMap { cell in
       cell.accuracies[arm].map { (cell: cell, interval: wilsonInterval($0, observations: Double(cell.patientCount))) }

@@ -4,47 +4,52 @@ import Documents
 import Studies
 import TrialResults
 
-/// The arms of an experiment, or of one of its labels: their shortcuts, their comparisons, and the chosen model.
+/// The analysis of an experiment, or of one label of a multi-label experiment: its arms, the shortcuts that they rely
+/// on, their comparisons, and the chosen model.
 package struct ExperimentAnalysis: Sendable {
   package let leaderboard: Leaderboard
 
   /// The arms, of which there is at least one.
   package let arms: [ArmAnalysis]
 
-  /// The reported metrics that have a value.
+  /// The metrics that the report shows, restricted to those for which at least one arm has a value.
   package let metrics: [Metric]
 
-  /// The arms against which the others are judged: one, or those of a list, the best in validation first.
+  /// The arms against which the other arms are compared. There is usually one. If the study file expands the reference
+  /// into several arms by a list of values, they are sorted by validation score, the best first.
   private let references: [ArmAnalysis]
 
-  /// The columns and the shortcuts; empty while trials are pending.
+  /// The analyses of the metadata columns, and the shortcuts that were found. Both are empty while trials are pending.
   package private(set) var columns: [ColumnAnalysis] = []
   package private(set) var shortcuts: [Shortcut] = []
 
-  /// The columns that repeat the labels, and so are not tested: they have one value per class or, with several labels,
-  /// a value of their own for most labels.
+  /// The names of the columns that merely restate the labels, and are therefore not tested as shortcuts. Such a column
+  /// is constant within each class or, in a multi-label dataset, identifies the positive images of most labels; see
+  /// `ScreenedColumn.marks(classIndex:)`.
   package private(set) var labelCopies: [String] = []
 
-  /// The study's own test images, and then the external test sets from the oldest.
+  /// The study's own test images, followed by the external test sets, the oldest first.
   package private(set) var testSets: [TestSet] = []
 
-  /// On each test set, each arm against its reference by `TestSet.metric`, and then the other planned comparisons.
+  /// The comparisons on all test sets. For each test set, the list first compares each arm with its reference by
+  /// `TestSet.metric`, and then has the other planned comparisons.
   package internal(set) var comparisons: [ArmComparison] = []
 
-  /// Each other arm against the `defaultArm`, by the `selectionMetric`.
+  /// The comparisons by which the model is chosen: every other arm against the `defaultArm`, by the `selectionMetric`.
   package private(set) var challenges: [ArmComparison] = []
 
   /// The chosen model; `nil` if no arm has a model.
   package private(set) var choice: ModelChoice?
 
-  /// - Parameter ranked: the names of the arms, the best in validation first. All labels have the same order.
+  /// - Parameter ranked: the names of the arms, sorted by validation score, the best first. The same order is passed
+  ///   for all labels of an experiment.
   init(
     _ leaderboard: Leaderboard, arms unscored: [ArmAnalysis], ranked: [String], study: Study,
     planned: [PlannedComparison], plan: AnalysisPlan?,
     isFinished: Bool
   ) {
-    let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
-    let main = inTime.isEmpty ? planned : inTime
+    let prespecified = planned.filter { plan?.lateAddition(of: $0) == nil }
+    let main = prespecified.isEmpty ? planned : prespecified
     self.leaderboard = leaderboard
     arms = Self.scoring(unscored)
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
@@ -61,7 +66,7 @@ package struct ExperimentAnalysis: Sendable {
     if isFinished { findShortcuts(in: study) }
     testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : main.map(\.metric))
     comparisons = testSets.flatMap {
-      comparisons(on: $0, planned: planned, inTime: inTime, areDefaults: study.comparisons.isEmpty)
+      comparisons(on: $0, planned: planned, prespecified: prespecified, areDefaults: study.comparisons.isEmpty)
     }
   }
 
@@ -70,7 +75,7 @@ package struct ExperimentAnalysis: Sendable {
   package var source: ImageSource { settings.source }
   package var dataset: DatasetRecord? { mainReference.testSets.datasets.first { $0.experiment == name } }
 
-  /// The columns that are stored with the results, without those that do not fit the classes.
+  /// The stored screening of the metadata columns, without any column whose counts do not match the number of classes.
   package var screening: ColumnScreening {
     var screening = dataset?.screening ?? ColumnScreening()
     screening.columns.removeAll { !$0.isValid(classCount: source.format.classes.count) }
@@ -96,7 +101,8 @@ package struct ExperimentAnalysis: Sendable {
     shortcuts = Shortcut.all(of: tested, in: self)
   }
 
-  /// The properties that reveal the class with hardly any exception; empty if a shortcut was found, which says more.
+  /// The names of the image properties that predict the class with almost no exceptions. The list is empty if a
+  /// shortcut was found, since a shortcut is the more informative finding.
   package var confoundedProperties: [String] {
     guard shortcuts.isEmpty else { return [] }
     return columns.map(\.column).filter { $0.kind == .property && $0.isNamed && !$0.isContradicted }.map(\.name)
@@ -104,8 +110,9 @@ package struct ExperimentAnalysis: Sendable {
 
   // MARK: The choice of the model
 
-  /// Returns the arms with the metrics of their score. The worst case covers the group, the masks and the swap test.
-  /// An arm that lacks one of these metrics has no score, since leaving it out would favor that arm.
+  /// Returns the arms with their `scoreMetrics` set. The worst case of the score is the lowest of the worst-group
+  /// accuracy, the robust accuracy and the swap test's accuracy, as far as any arm has them. An arm that lacks a metric
+  /// which another arm has gets no score, since ignoring the missing metric would favor that arm.
   private static func scoring(_ arms: [ArmAnalysis]) -> [ArmAnalysis] {
     let source = arms[0].source
     let others =
@@ -119,10 +126,11 @@ package struct ExperimentAnalysis: Sendable {
     }
   }
 
-  /// The metrics whose lowest value is the worst case of the score.
+  /// The metrics whose minimum enters the score as its worst-case term.
   package var worstCaseMetrics: [Metric] { mainReference.scoreMetrics.worstCases }
 
-  /// The `SelectionMetric` on the study's own test images.
+  /// The test metric that corresponds to the experiment's `SelectionMetric`. It is computed on the study's own test
+  /// images.
   package var selectionMetric: Metric {
     let accuracy = mainReference.scoreMetrics.accuracy
     return switch settings.evaluation.metric {
@@ -134,8 +142,11 @@ package struct ExperimentAnalysis: Sendable {
     }
   }
 
-  /// The first arm with `mitigation: recommended`, or else the reference. Of a list of values, and if the arm has no
-  /// model, the best in validation is taken. It is `nil` if no arm has a model.
+  /// The arm whose model is used unless another arm is significantly better; `nil` if no arm has a model.
+  ///
+  /// It is the first arm with `mitigation: recommended` that has a model, or else the reference. If that arm was
+  /// expanded from a list of values, the list's best arm in validation is used. If none of these arms has a model, the
+  /// best of all arms in validation is used.
   package var defaultArm: ArmAnalysis? {
     let intended = arms.first { $0.settings.isAlwaysRecommended && !$0.included.isEmpty } ?? mainReference
     let names = arms.filter { $0.settings.baseName == intended.settings.baseName }.map(\.name)
@@ -143,22 +154,25 @@ package struct ExperimentAnalysis: Sendable {
     return best.flatMap { arms[named: $0.arm.name] }
   }
 
-  /// The arm of the choice or, without any model, the reference.
+  /// The arm of the chosen model, or the `mainReference` if no arm has a model.
   package var chosenArm: ArmAnalysis { choice.flatMap { arms[named: $0.arm] } ?? mainReference }
 
-  /// Returns the number of tests that some arms count for. A search in a cross-validation has tried each of its
-  /// configurations on the test images.
+  /// Returns the number of hypothesis tests that the given arms count as in a correction for multiple comparisons. An
+  /// arm normally counts as 1. A search in a cross-validation counts once per configuration, since every configuration
+  /// was evaluated on the test images.
   func testCount(of arms: [ArmAnalysis]) -> Int {
     arms.reduce(0) { $0 + ($1.isOptimistic ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
   }
 
-  /// Returns whether an arm is significantly better than guessing, with a correction for all that were tried.
+  /// Returns whether an arm is significantly better than guessing on a test set, with Bonferroni's correction for all
+  /// arms and configurations that were tested.
   package func isAboveChance(_ arm: String, on set: TestSet) -> Bool {
     set.arms[named: arm]?.scores(of: set.overall).isAboveChance(set.chance ?? 0, testCount: testCount(of: set.arms))
       == true
   }
 
-  /// Returns the number of configurations that an arm and the others of its list have tried.
+  /// Returns the total number of configurations tried by an arm and by the other arms that were expanded from the same
+  /// list of values.
   func searchedCount(with arm: Arm) -> Int {
     let listed = arms.filter { $0.settings.baseName == arms[named: arm.name]?.settings.baseName }
     return listed.reduce(0) { $0 + leaderboard.ranking.triedCounts[$1.name, default: 0] }
@@ -166,7 +180,7 @@ package struct ExperimentAnalysis: Sendable {
 
   // MARK: Comparisons
 
-  /// The reference whose shortcuts and results stand for those without a mitigation.
+  /// The first of the `references`. The report presents its shortcuts and results as the outcome without a mitigation.
   package var mainReference: ArmAnalysis { references[0] }
 
   private static func references(among arms: [ArmAnalysis], in planned: [PlannedComparison], ranked: [String])
@@ -174,25 +188,31 @@ package struct ExperimentAnalysis: Sendable {
   {
     let first = arms.first { $0.name == planned.first?.reference } ?? arms[0]
     let listed = arms.filter { $0.settings.baseName == first.settings.baseName }
-    // If the values of the list are compared with each other, the study has named the reference among them.
+    // If the arms that were expanded from one list are compared only with each other, the reference is the arm that the
+    // study file names, and not the best arm of the list.
     let ofOtherArms = planned.filter { listed[named: $0.arm] == nil }.map(\.reference)
     guard ofOtherArms.contains(first.name) else { return [first] }
     return (ranked + [first.name]).uniqued().filter(ofOtherArms.contains).compactMap { listed[named: $0] }
   }
 
-  /// Returns the best reference that has the arm's values of shared lists; `nil` for the `mainReference`.
+  /// Returns the reference against which an arm is compared; `nil` if the arm is the `mainReference`. If the arm and
+  /// the references sweep the same setting, this is the best reference with the same value of that setting.
   package func reference(for arm: ArmAnalysis) -> ArmAnalysis? {
     guard arm.name != mainReference.name else { return nil }
     return references.first { $0.name != arm.name && $0.settings.hasSameGridValues(as: arm.settings) } ?? mainReference
   }
 
-  /// Returns each of some arms, except the `mainReference`, with its reference among them.
+  /// Pairs each of the given arms, except the `mainReference`, with its reference. The references are looked up in the
+  /// same array, so that both arms of a pair are on the same test set.
   package func pairs(among arms: [ArmAnalysis]) -> [ArmComparison.Pair] {
     arms.compactMap { arm in reference(for: arm).flatMap { arms[named: $0.name] }.map { (arm, $0) } }
   }
 
-  /// The verdict is about the first metric that the study file names, or else about that of a shortcut which was found
-  /// or marked. Labels differ in their shortcuts, and so these do not count if there are several.
+  /// Returns the study's own test set and the external test sets, each with the metric that its verdicts are about.
+  ///
+  /// That metric is the first one that the study file names. If the file names none, it is the metric that measures
+  /// resistance to a shortcut which was found, or which masks mark. Multi-label experiments do not use the metrics of
+  /// shortcuts, since each label may have different shortcuts.
   private func makeTestSets(named: [Metric]) -> [TestSet] {
     let named = named + (settings.evaluation.metric == .score ? [] : [selectionMetric])
     let isMarked =
@@ -209,7 +229,7 @@ package struct ExperimentAnalysis: Sendable {
   }
 
   private func comparisons(
-    on set: TestSet, planned: [PlannedComparison], inTime: [PlannedComparison], areDefaults: Bool
+    on set: TestSet, planned: [PlannedComparison], prespecified: [PlannedComparison], areDefaults: Bool
   ) -> [ArmComparison] {
     let rows = pairs(among: set.arms).map {
       PlannedComparison(experiment: name, metric: set.metric, reference: $0.reference.name, arm: $0.arm.name)
@@ -217,7 +237,8 @@ package struct ExperimentAnalysis: Sendable {
     let others = planned.compactMap { original -> PlannedComparison? in
       let metric = original.metric
       guard set.name != nil else { return metric.scope.contains(.external) && testSets.count > 1 ? nil : original }
-      // An arm may gain sensitivity at another hospital only by losing specificity, so that all are compared there too.
+      // Every planned comparison of predictions is repeated on external test sets, because an arm may gain sensitivity
+      // at another hospital only by losing specificity.
       guard Quantity.predictionQuantities.contains(metric.quantity) else { return nil }
       var external = original
       external.metric = Metric(metric.quantity, scope: metric.scope.union(.external))
@@ -226,12 +247,12 @@ package struct ExperimentAnalysis: Sendable {
     return (rows + others).uniqued().compactMap { item in
       guard let arm = set.arms[named: item.arm], let reference = set.arms[named: item.reference] else { return nil }
       let isRowOfPlannedPair =
-        item.metric == set.metric && inTime.contains { $0.arm == item.arm && $0.reference == item.reference }
+        item.metric == set.metric && prespecified.contains { $0.arm == item.arm && $0.reference == item.reference }
       let role: ArmComparison.Role =
-        if planned.contains(item), !inTime.contains(item) {
+        if planned.contains(item), !prespecified.contains(item) {
           .exploratory
         } else {
-          isRowOfPlannedPair || (!areDefaults && inTime.contains(item)) ? .primary : .secondary
+          isRowOfPlannedPair || (!areDefaults && prespecified.contains(item)) ? .primary : .secondary
         }
       return ArmComparison([(arm, reference)], by: item.metric, experiment: name, role: role)
     }
@@ -260,7 +281,8 @@ package struct ExperimentAnalysis: Sendable {
 }
 
 extension ExperimentAnalysis {
-  /// The arms on one external test set, whose metrics are no longer means over several.
+  /// Returns copies of the arms whose external metrics refer to the given test set alone, instead of being means over
+  /// all external test sets.
   package func arms(on test: ExternalTest) -> [ArmAnalysis] {
     arms.map { arm in
       let testSets = arm.testSets.only(test)
@@ -270,7 +292,7 @@ extension ExperimentAnalysis {
     }
   }
 
-  /// Returns the models of an arm whose mean `heatsweep predict` uses.
+  /// Returns the models of an arm that `heatsweep predict` averages into an ensemble.
   package func members(of arm: ArmAnalysis) -> [TrialRecord] {
     leaderboard.ranking.best { $0.name == arm.name }?.members ?? []
   }

@@ -2,10 +2,14 @@ import Documents
 import Statistics
 import TrialResults
 
-/// Averages a metric over labels. All labels are tested on the same patients, so that their errors are correlated. Each
-/// label numbers its patients in its own way, and they are matched here by their name, or by their first image.
+/// Averages a metric over the labels of a multi-label experiment.
+///
+/// All labels are tested on the same patients, so their errors are correlated, and the interval of the mean must take
+/// that into account. Each label has its own numbering of the patients. This type therefore identifies patients across
+/// labels by their name or, if they have no name, by their alphabetically first image file.
 struct LabelMean {
-  /// `patients[label][number]` is the number that a patient of this label has in the mean.
+  /// `patients[label][number]` converts a patient's number within one label to a number that all labels share. For
+  /// example, `patients[1][0] == 7` means that patient 0 of label 1 is patient 7 in the mean.
   private var patients: [[Int]] = []
 
   /// - Parameter armsByLabel: for each label, the arms whose metrics will be averaged.
@@ -21,12 +25,13 @@ struct LabelMean {
         }
       }
       for key in keys.valuesInKeyOrder where numbers[key] == nil { numbers[key] = numbers.count }
-      // Numbers that no test patient has are without influence.
+      // A number that belongs to no test patient has no influence on any metric, so it can be mapped to 0.
       return (0..<(keys.keys.max() ?? -1) + 1).map { keys[$0].flatMap { numbers[$0] } ?? 0 }
     }
   }
 
-  /// Returns the mean of one metric per label; `nil` if a label has no model.
+  /// Returns the mean of a metric over the labels; `nil` if any label has no model.
+  /// - Parameter scores: the metric's values for each label, in the order of `armsByLabel`.
   func mean(of scores: [ModelScores]) -> ModelScores? {
     guard scores.count > 1 else { return scores.first }
     let renumbered = zip(scores, patients).map { original, patients in

@@ -1,11 +1,13 @@
 import Statistics
 
-/// A confusion matrix in which each image counts once, divided among the models that were tested on it.
+/// A confusion matrix that is averaged over models. Each image counts once in total: if 4 models were tested on an
+/// image, each of their predictions counts 1/4.
 package struct MeanConfusion: Sendable {
-  /// `counts[a][b]` images of class a were predicted to be of class b, on average over the models.
+  /// `counts[a][b]` is the number of images of class `a` that were predicted as class `b`, on average over the models.
   package let counts: [[Double]]
 
-  /// - Parameter folds: for each of one or more sets of images, the matrices of one or more models.
+  /// - Parameter folds: `folds[f][m]` is the confusion matrix of model `m` on the test images of fold `f`. There must
+  ///   be at least one fold, and at least one model per fold.
   package init(folds: [[ConfusionMatrix]]) {
     let classes = folds[0][0].counts.indices
     counts = classes.map { row in
@@ -26,7 +28,8 @@ package struct MeanConfusion: Sendable {
     Int(counts[classIndex].reduce(0, +).rounded())
   }
 
-  /// Returns the fraction of a class that is predicted to be of some class; `nil` if it has no images.
+  /// Returns the fraction of the images of `trueClass` that are predicted as `predictedClass`; `nil` if `trueClass` has
+  /// no images.
   package func fraction(of trueClass: Int, predictedAs predictedClass: Int) -> Double? {
     let count = observationCount(of: trueClass)
     return count > 0 ? counts[trueClass][predictedClass] / Double(count) : nil

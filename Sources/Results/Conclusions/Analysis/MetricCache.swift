@@ -1,12 +1,12 @@
 import Studies
 import Synchronization
 
-/// Values by metric, each computed when it is first needed.
+/// A thread-safe cache with one value per metric. Each value is computed when it is first needed.
 final class MetricCache<Value: Sendable>: Sendable {
   private let values = Mutex<[Metric: Value]>([:])
 
-  /// Returns the stored value, or else stores the result of `compute`. Two threads may both compute it, since no lock
-  /// is held meanwhile.
+  /// Returns the cached value for a metric, or else calls `compute`, and caches and returns its result. Two threads may
+  /// compute the same value, since the lock is not held during `compute`.
   func value(for metric: Metric, compute: () -> Value) -> Value {
     if let known = values.withLock({ $0[metric] }) { return known }
     let value = compute()

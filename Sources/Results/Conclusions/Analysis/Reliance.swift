@@ -4,13 +4,14 @@ import Studies
 /// The test of whether an arm relies on a region of the images: how far its accuracy falls if that region is edited to
 /// indicate a wrong class.
 package struct Reliance: Encodable, Sendable, Equatable {
-  /// The accuracy on the misleading images.
+  /// The metric that measures the accuracy on the images whose region indicates a wrong class.
   package let metric: Metric
 
-  /// The drop from the accuracy on comparable images that do not mislead. The arm relies on the region if it is large.
+  /// The accuracy on comparable images that do not mislead, minus the accuracy on the misleading images. A large drop
+  /// means that the arm relies on the region.
   package let drop: Drop
 
-  /// Fails if the arm has no such test.
+  /// Returns `nil` if the arm has no results on misleading images, or none on images to compare them with.
   package init?(of arm: ArmAnalysis) {
     let source = arm.source
     let variants = source.misleadingVariants.map { Metric(.accuracy(on: $0)) }
@@ -19,7 +20,8 @@ package struct Reliance: Encodable, Sendable, Equatable {
     let testCount = source.labelCount
     let control =
       if metric == .swapAccuracy {
-        // Both kinds of images have the same seams. This is the background gap of Xiao et al. (2021).
+        // The control images are pasted together like the swapped images, so both have the same editing artifacts. The
+        // difference of their accuracies is the background gap of Xiao et al. (2021).
         arm.scores(of: .swapControlAccuracy).mean(testCount: testCount)
       } else if source.hasMisleadingTestImages {
         arm.validationAccuracy(testCount: testCount)

@@ -2,13 +2,14 @@ import Documents
 import Statistics
 import Studies
 
-/// An experiment as the study file names it, on its latest test set. If it has several labels, each of them is an
-/// `ExperimentAnalysis`, and the values of an arm are means over the labels.
+/// The analysis of one experiment of the study file, on the most recently added test set. A multi-label experiment has
+/// one `ExperimentAnalysis` per label, and the metrics of its arms are means over the labels.
 package struct TaskAnalysis: Sendable {
-  /// One analysis, or one per label.
+  /// The analysis of each label. An experiment without labels has a single element.
   package internal(set) var experiments: [ExperimentAnalysis]
 
-  /// The test set of each label that has results on it, or else that of the first label.
+  /// The latest test set, once for each label that has results on it. If no label has results, the only element is the
+  /// first label's own test set.
   private let sets: [TestSet]
 
   /// The comparisons of the means over the labels; empty for a single label.
@@ -17,7 +18,8 @@ package struct TaskAnalysis: Sendable {
   init(_ experiments: [ExperimentAnalysis]) {
     self.experiments = experiments
     let all = experiments.flatMap(\.testSets)
-    // A stamped letter misleads only on the study's own test images, so that these answer the question.
+    // A stamped letter misleads the models only on the study's own test images, so external test sets are ignored in an
+    // experiment with a stamp.
     let external = experiments[0].source.stampedClass == nil ? experiments[0].mainReference.testSets.external : []
     let latest = external.map(\.name).last(where: all.map(\.name).contains)
     let tested = all.filter { $0.name == latest && $0.arms.haveValues(of: $0.metric) }
@@ -44,10 +46,10 @@ package struct TaskAnalysis: Sendable {
   package var name: String { experiments[0].settings.baseName }
   package var hasLabels: Bool { experiments.count > 1 }
 
-  /// The test set of the first label. Its name and its metrics are those of all labels.
+  /// The first of the `sets`. Its name and its choice of metrics apply to all labels.
   package var testSet: TestSet { sets[0] }
 
-  /// Returns the test set of a label; `nil` if it was not tested there.
+  /// Returns one label's results on the task's `testSet`; `nil` if the label was not tested on that set.
   package func testSet(of experiment: ExperimentAnalysis) -> TestSet? {
     experiment.testSets.first { $0.name == testSet.name }
   }
@@ -57,19 +59,20 @@ package struct TaskAnalysis: Sendable {
     ([experiments[0].mainReference] + experiments.flatMap(\.arms)).map(\.name).uniqued()
   }
 
-  /// The comparison of each other arm with its reference, by the metric of the test set.
+  /// The comparison of each arm, except the main reference, with its reference, by the metric of the `testSet`.
   package var verdicts: [ArmComparison] {
     hasLabels ? meanComparisons.filter { $0.metric == testSet.metric } : experiments[0].verdicts(on: testSet)
   }
 
-  /// Returns the values of an arm's models; `nil` if it lacks them for a label that another arm has.
+  /// Returns a metric's values for the models of the named arm, averaged over the labels. Returns `nil` if this arm has
+  /// no values for a label for which another arm has values.
   func scores(of name: String, by metric: Metric) -> ModelScores? {
     let tested = sets.filter { $0.arms.haveValues(of: metric) }
     let arms = tested.compactMap { $0.arms[named: name] }
     return arms.count == tested.count ? LabelMean(arms.map { [$0] }).mean(of: arms.map { $0.scores(of: metric) }) : nil
   }
 
-  /// Returns the value of an arm with its interval; `nil` if it has none.
+  /// Returns the named arm's mean of a metric, with its confidence interval; `nil` if the arm has no value.
   package func estimate(of name: String, by metric: Metric) -> Estimate? {
     let arm = testSet.arms[named: name]
     guard hasLabels else { return arm?.estimate(of: metric) }

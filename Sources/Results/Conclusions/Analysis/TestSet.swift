@@ -10,18 +10,19 @@ package struct TestSet: Sendable {
   /// The arms; at least one.
   package let arms: [ArmAnalysis]
 
-  /// The balanced accuracy or, if the images are all of one class, the accuracy. It counts patients if these have
-  /// several images and one class.
+  /// The balanced accuracy or, if all images are of one class, the plain accuracy. It is computed per patient instead
+  /// of per image if patients have several images and all images of a patient have the same class.
   package let accuracy: Metric
 
-  /// The metric that is compared with chance: the AUROC for the user's own images of two classes, or else `accuracy`.
+  /// The metric by which arms are compared with chance. It is the AUROC if the user's own dataset has two classes, and
+  /// `accuracy` otherwise.
   package let overall: Metric
 
-  /// The metric in which each arm gets a verdict.
+  /// The metric by which each arm is compared with its reference to give the arm's verdict.
   package let metric: Metric
 
-  /// - Parameter preferred: the metrics for the verdict, of which the first with any value is taken. Without one, that
-  ///   is `overall`.
+  /// - Parameter preferred: the candidates for `metric`. The first candidate for which any arm has a value is used, or
+  ///   `overall` if there is no such candidate.
   init(_ arms: [ArmAnalysis], preferred: [Metric] = []) {
     let source = arms[0].source
     let images: Metric.Scope = arms[0].testSet == nil ? [] : .external
@@ -39,8 +40,9 @@ package struct TestSet: Sendable {
     metric = preferred.first(where: arms.haveValues) ?? overall
   }
 
-  /// The highest value of `overall` that guessing can reach, which depends on the classes that each fold tests. It is
-  /// `nil` if the images are all of one class.
+  /// The value of the `overall` metric that a guessing model can reach: 0.5 for the AUROC, and otherwise
+  /// `1 / (number of classes among a fold's test images)`, averaged over the folds. It is `nil` if all images are of
+  /// one class.
   package var chance: Double? {
     guard overall.quantity != .auroc else { return 0.5 }
     guard let arm = arms.max(by: { $0.included.count < $1.included.count }) else { return nil }

@@ -3,12 +3,12 @@ import Files
 import Models
 import Statistics
 
-/// The words for the findings of an `Audit`.
+/// The sentences that describe the findings of an `Audit`.
 extension AuditReport {
   /// A sentence or two for each finding.
   var sentences: [String] { audit.findings.flatMap(sentences(about:)) }
 
-  /// The purpose of the next step as a phrase, and its command.
+  /// The recommended next step: a phrase that states its purpose, and the command to run.
   var nextStep: (purpose: String, command: String) {
     switch audit.findings[0] {
     case .inference(let finding):
@@ -28,7 +28,8 @@ extension AuditReport {
     }
   }
 
-  /// Returns the name of a class in a sentence, where a number alone would say nothing.
+  /// Returns a class name for use in a sentence. A numeric name is written as `class = 1`, since a bare number would be
+  /// unclear.
   func className(_ name: String) -> String {
     name.isNumeral ? name.written(withColumn: "class") : name
   }

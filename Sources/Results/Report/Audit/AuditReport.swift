@@ -7,7 +7,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The results of an `Audit` for a terminal, and as a page that has the parts of a study's report.
+/// The results of an `Audit`, formatted for a terminal or as an HTML page with sections like a study's report.
 package struct AuditReport {
   let audit: Audit
 
@@ -18,7 +18,7 @@ package struct AuditReport {
   /// The command that has run the audit.
   let command: String
 
-  /// Sentences about assumptions, and about images that do not count.
+  /// Notes about the assumptions made for the model, and about images that were left out.
   private let notes: [String]
 
   private let names: NameTable
@@ -83,7 +83,7 @@ package struct AuditReport {
       overline: "Audit of \(model) on \(testSet)", subtitle: "", sections: sections)
   }
 
-  /// The test set with the numbers of its classes, such as "“new” (images: 20 of a, 20 of b)".
+  /// The name of the test set with its count per class, such as "“new” (images: 20 of a, 20 of b)".
   private var testSetTitle: String {
     let classes = audit.format.classes
     let trueClasses = audit.counted.trueClasses
@@ -97,7 +97,8 @@ package struct AuditReport {
     return Metric.Quantity.predictionQuantities.compactMap { quantity in all[quantity].map { (quantity, $0) } }
   }
 
-  /// Returns the words after a metric that name its class; empty unless it is about the positive one of two.
+  /// Returns a suffix that names the positive class, such as " (malignant)", for the sensitivity, AUROC and average
+  /// precision of a binary task. Returns an empty string otherwise.
   private func positiveClass(of quantity: Metric.Quantity) -> String {
     let format = audit.format
     let isOfClass = format.classes.count == 2 && [.sensitivity, .auroc, .averagePrecision].contains(quantity)

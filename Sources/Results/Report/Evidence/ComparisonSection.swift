@@ -3,7 +3,8 @@ import Statistics
 import Studies
 
 extension StudyReport {
-  /// All comparisons, those by which the model was chosen, and the results of that model.
+  /// The section with all comparisons between arms, the comparisons that determined the chosen model, and that model's
+  /// results.
   var comparisonSection: Section {
     let margin = NumberText.short(study.equivalenceMargin * 100)
     let rules = """

@@ -3,7 +3,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// A test image that most of the models which were tested on it classify wrongly.
+/// A test image that is misclassified by more than half of the models that were tested on it.
 struct Misclassification {
   let file: String
   let trueClass: Int
@@ -12,7 +12,8 @@ struct Misclassification {
   /// The mean of the models' logits, one per class.
   let logits: [Float]
 
-  /// - Parameter sets: the predictions of at least one model for the same images.
+  /// Returns `nil` unless more than half of the models misclassify the image.
+  /// - Parameter sets: the predictions of one or more models for the same images.
   init?(image: Int, file: String, in sets: [ClassifierPredictions]) {
     let trueClass = sets[0].trueClasses[image]
     let wrong = sets.map { $0.predictedClasses[image] }.filter { $0 != trueClass }
@@ -45,7 +46,8 @@ extension [Misclassification] {
 }
 
 extension ExperimentAnalysis {
-  /// Returns the table of the files of a test set on which an arm errs most confidently; empty for demos.
+  /// Returns a table of the test files that an arm misclassifies with the highest confidence. The table is empty for
+  /// demos.
   func confidentErrors(of arm: ArmAnalysis, names: NameTable) -> Table {
     // The models of all folds have classified all images of an external test set.
     let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values

@@ -34,7 +34,8 @@ extension ExperimentAnalysis {
 
   private func panel(_ metric: Metric, _ comparisons: [ArmComparison]) -> Panel {
     let rowHeight = 30.0
-    // An arm with several references or test sets has a row for each, with a note that names it.
+    // An arm with several references or test sets has one row for each. The row's note names the reference or the test
+    // set.
     let notes = comparisons.map { row -> String? in
       let own = comparisons.filter { $0.arm.name == row.arm.name }
       var parts: [String] = []

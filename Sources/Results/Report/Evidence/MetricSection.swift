@@ -20,11 +20,11 @@ extension StudyReport {
 }
 
 extension ExperimentAnalysis {
-  /// The chosen arm on each test set.
+  /// The results of the chosen arm, one element per test set.
   fileprivate var chosenResults: [ArmAnalysis] { testSets.compactMap { $0.arms[named: chosenArm.name] } }
 
   fileprivate func metricTable(on set: TestSet) -> Table {
-    // The other metrics of labels are in results.csv.
+    // Multi-label studies show fewer metrics here. The remaining metrics are in results.csv.
     let all =
       source.labelCount > 1
       ? metrics.filter { !$0.scope.contains(.patients) }

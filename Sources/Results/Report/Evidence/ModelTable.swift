@@ -5,18 +5,17 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The threshold and the results of the model that a user takes away, for the page and for `summary.json`.
-///
-/// On an external test set, these are the results of the ensemble, and so differ from the mean of its single models.
+/// The decision threshold and the results of the model that `predict` uses, for the report and for `summary.json`. On
+/// an external test set, the results are measured for the ensemble, so they differ from the mean over its members.
 struct ModelTable: Encodable {
   struct Row: Encodable {
     /// The name of an external test set, or `internal`.
     let name: String
 
-    /// The estimates by the name of their quantity.
+    /// The estimates, keyed by `Quantity.rawValue`.
     let metrics: [String: Estimate]
 
-    /// The titles of the metrics, which tell whether they count patients.
+    /// The title of each metric, which says whether it is computed per patient.
     let titles: [Quantity: String]
 
     private enum CodingKeys: CodingKey { case name, metrics }
@@ -33,7 +32,7 @@ struct ModelTable: Encodable {
 
   let testSets: [Row]
 
-  /// Fails without a model.
+  /// Returns `nil` if the chosen arm has no trained model.
   init?(_ experiment: ExperimentAnalysis) {
     let chosen = experiment.chosenArm
     let members = experiment.members(of: chosen)

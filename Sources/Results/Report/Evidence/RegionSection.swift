@@ -4,10 +4,11 @@ import Studies
 import TrialResults
 
 extension StudyReport {
-  /// Returns the section that shows the regions that models have predicted; empty if no model predicts regions.
+  /// Returns the section that shows the regions that models have predicted. It is empty if no model predicts regions.
+  /// - Parameter names: the experiments whose example images are shown.
   func regionSection(showingImagesOf names: [String]) throws -> Section {
     let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
-      // Without masks, the regions of the study's own images stand beside the heatmaps.
+      // If the dataset has no masks, the heatmap figure already shows the predicted regions for the internal test set.
       let examples = regions.filter { example in
         names.contains(experiment.name) && example.experiment == experiment.name
           && (experiment.source.hasMasks || example.testSet != nil)
@@ -30,7 +31,7 @@ extension ExperimentAnalysis {
       func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
         guard let missing = arm.included.mean(of: { overlap($0)?.missingFraction }) else { return nil }
         let dice = arm.included.mean { overlap($0)?.dice }
-        // Without masks, there is only something to tell if regions are missing.
+        // Without masks there is no Dice score, so a row is useful only if no region was found in some images.
         guard dice != nil || missing > 0 else { return nil }
         let texts = [name, dice == nil ? "no masks" : NumberText.percent(dice), NumberText.percent(missing)]
         return [.arm(arm)] + texts.map { RichText($0) }
@@ -49,6 +50,7 @@ extension ExperimentAnalysis {
     )
   }
 
+  /// Returns a figure of the predicted regions, with one panel per arm.
   /// - Parameter examples: the examples of one test set.
   fileprivate func regionFigure(_ examples: [SavedExample], number: Int) throws -> Figure? {
     let format = source.format.markingRegion

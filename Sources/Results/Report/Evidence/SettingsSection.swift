@@ -6,7 +6,8 @@ import Statistics
 import Studies
 import TrialResults
 
-/// What a search has found: its best configurations, and the effects of its settings. Both describe; neither is a test.
+/// The results of a hyperparameter search: the best configurations, and the effects of the settings. Both are
+/// descriptive, without hypothesis tests.
 extension StudyReport {
   /// The section about the swept settings; empty without a search.
   var settingsSection: Section {
@@ -23,14 +24,15 @@ extension StudyReport {
   }
 }
 
-/// The trials of an experiment by the values of their settings.
+/// An experiment's trials, grouped by the values of their searched settings.
 private struct SweepAnalysis {
-  /// Finished trials with something in common.
+  /// Finished trials that share a configuration, or a value of one setting.
   struct Group {
     let name: String
     let records: [TrialRecord]
 
-    /// The metric of the ranking, in which missing models count; `nil` without trials.
+    /// The group's mean of the validation metric used for ranking, or `nil` if it has no trials. Diverged and failed
+    /// trials count as chance level.
     let validationValue: Double?
 
     var included: [TrialRecord] { records.filter(\.isIncluded) }
@@ -42,10 +44,11 @@ private struct SweepAnalysis {
   let experiment: ExperimentAnalysis
   private let records: [TrialRecord]
 
-  /// Whether trials are pending. Test results are then left out, so that they cannot decide when it ends.
+  /// Whether trials are still pending. If so, test results are left out, so that they cannot influence when the user
+  /// stops the study.
   private let isInterim: Bool
 
-  /// Fails if the experiment is no search, or has no model.
+  /// Returns `nil` if the experiment is not a search, or has no trained model.
   init?(_ experiment: ExperimentAnalysis, isInterim: Bool) {
     guard experiment.settings.isSearch, !experiment.leaderboard.ranking.configurations.isEmpty else { return nil }
     self.experiment = experiment
@@ -63,7 +66,8 @@ private struct SweepAnalysis {
 
   // MARK: Configurations
 
-  /// The table of the winners; `nil` unless several arms are compared, of which one has a search.
+  /// The table of each arm's winning configuration, or `nil` unless the experiment has several arms and at least one of
+  /// them is a search.
   var winners: Table? {
     let rows = leaderboard.winningSettings.map { [RichText($0.arm), RichText($0.fields)] }
     guard experiment.arms.count > 1, !rows.isEmpty else { return nil }
@@ -109,7 +113,8 @@ private struct SweepAnalysis {
       })
   }
 
-  /// Returns the trials of each listed value or, for a range, up to three groups from its lowest to its highest values.
+  /// Groups the trials by their value of a setting: one group per value of a categorical setting, or up to three groups
+  /// (low, middle, high) for a numeric range.
   private func groups(by setting: SearchDimension) -> [Group] {
     let values = records.map { $0.trial.value(of: setting) }
 
@@ -130,7 +135,8 @@ private struct SweepAnalysis {
     }
   }
 
-  /// A sentence after a space; empty if all models are included.
+  /// A sentence, with a leading space, that explains how pruned, excluded and failed trials are counted. Empty if all
+  /// models are included.
   private var missingModelNote: String {
     guard !records.allSatisfy(\.isIncluded) else { return "" }
     let kinds = records.contains { $0.state == .pruned } ? "a pruned or excluded" : "an excluded"
@@ -145,7 +151,8 @@ private struct SweepAnalysis {
       + testMetrics.map { .number($0.title(in: experiment.source).lowercasedStart) }
   }
 
-  /// - Parameter reference: adds the differences from this group, in percentage points.
+  /// Returns the cells with a group's mean validation and test metrics.
+  /// - Parameter reference: if not `nil`, each cell also shows the difference from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
     let values: [(Group) -> Double?] =
       [\.validationValue] + testMetrics.map { metric in { $0.included.mean(of: metric.value) } }

@@ -47,7 +47,8 @@ extension ExperimentAnalysis {
       })
   }
 
-  /// The columns that are associated with the class, except those that only repeat it.
+  /// The table of the dataset columns that are reported as possible shortcuts, with their effects on each arm's
+  /// predictions.
   fileprivate var columnTable: Table {
     let rows = columns.filter(\.column.isNamed)
       .flatMap { analysis -> [[RichText]] in
@@ -96,7 +97,8 @@ extension ExperimentAnalysis {
   fileprivate var siteTable: Table {
     let quantities: [Quantity] =
       [.balancedAccuracy, .auroc] + (source.format.classes.count == 2 ? [.sensitivity, .specificity] : [])
-    // A patient is at one site, but can have images in several groups.
+    // Results by site can be per patient, since each patient has one site. Results by group are per image, since a
+    // patient can have images in several groups.
     let rows = screening.columns.filter { $0.kind == .site || $0.name == screening.group }.flatMap { column in
       let scope = column.kind == .site ? testSets[0].accuracy.scope : []
       return arms.flatMap { arm in

@@ -1,7 +1,7 @@
 import Images
 
 extension Figure {
-  /// Creates the figure of misclassified images with their heatmaps; `nil` without any.
+  /// Creates the figure of misclassified images with their heatmaps, or returns `nil` if `errors` is empty.
   init?(errors: [ExampleMap], className: (String) -> String) throws {
     guard !errors.isEmpty else { return nil }
     let panels = try errors.map { example in

@@ -3,7 +3,8 @@ import Studies
 
 extension HeatmapFigures {
   /// Returns the figures of an experiment or a label.
-  /// - Parameter isMain: whether its heatmaps and its trade-off are already at the top of the page.
+  /// - Parameter isMain: whether this is the main experiment, whose heatmaps and trade-off figure are already at the
+  ///   top of the page.
   func blocks(isMain: Bool) throws -> [Block] {
     var figures = [isMain ? nil : try overlays(), experiment.rocCurves, experiment.trainingCurves]
     // Dozens of labels would not fit on the page with all their figures.
@@ -21,7 +22,8 @@ extension HeatmapFigures {
 }
 
 extension ExperimentAnalysis {
-  /// A figure of the experiment; `nil` without panels. Its name is unique within the experiment.
+  /// Returns a figure about this experiment, or `nil` if `panels` is empty. `name` must be unique within the
+  /// experiment.
   func figure(
     _ name: String, title: String, caption: String, legend: [ArmAnalysis] = [], panels: [Panel],
     rowLength: Int? = nil, data: DataTable
@@ -34,14 +36,15 @@ extension ExperimentAnalysis {
 }
 
 extension Figure {
-  /// Returns the figure with the words before its caption that say what it is about.
+  /// Returns the figure with `words` and a colon prepended to its caption.
   func introduced(by words: String, name: String? = nil) -> Figure {
     Figure(
       name: name ?? self.name, title: title, caption: RichText("\(words): ") + caption, legend: legend, panels: panels,
       rowLength: rowLength, data: data)
   }
 
-  /// Returns the figure as one about the internal test set of an experiment.
+  /// Returns the figure with the experiment's name prepended to its name, and with a caption that starts by naming the
+  /// experiment and its internal test set.
   func attributed(to experiment: String) -> Figure {
     introduced(by: "Experiment \(experiment), internal test set", name: "\(experiment)-\(name)")
   }

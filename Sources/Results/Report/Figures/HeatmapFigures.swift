@@ -38,7 +38,8 @@ struct HeatmapFigures {
     experiment.source.className(example.className)
   }
 
-  /// The examples of each arm. An arm that was not tested on the images of the first one is left out.
+  /// The example heatmaps of each arm. All arms must show the same images, so an arm whose images differ from the first
+  /// arm's is left out.
   private var examplesByArm: [(arm: ArmAnalysis, maps: [ExampleMap])] {
     let byArm = experiment.arms.map { arm in
       (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(TrialExamples.minCommonCount)))
@@ -177,7 +178,8 @@ struct HeatmapFigures {
 }
 
 extension [ExampleMap] {
-  /// The end of a caption that explains the maps by occlusion; empty if there are none.
+  /// A sentence, with a leading space, that explains the occlusion maps in a caption. Empty if there are no occlusion
+  /// maps.
   var occlusionSuffix: String { contains { $0.occlusionMap != nil } ? " \(ExampleMap.occlusionNote)" : "" }
 }
 
@@ -190,9 +192,9 @@ extension ExampleMap {
   /// Whether the heatmap has no positive value.
   var isEmpty: Bool { !map.contains { $0 > 0 } }
 
-  /// Whether there is a map by occlusion with a positive value.
+  /// Whether the example has an occlusion map with at least one positive value.
   var showsOcclusion: Bool { occlusionMap?.contains { $0 > 0 } ?? false }
 
-  /// The text below the map by occlusion.
+  /// The label below the occlusion map.
   var occlusionLabel: String { showsOcclusion ? "occlusion" : "occlusion: empty" }
 }

@@ -3,7 +3,8 @@ import Studies
 
 /// Metrics by hyperparameter, with a point per trial.
 extension ExperimentAnalysis {
-  /// Shows whether a difference between arms is due to their learning rates. `nil` if all are equal.
+  /// The figure of metrics against the learning rate, which shows whether a difference between arms is due to their
+  /// learning rates. `nil` if all trials have the same learning rate.
   var learningRates: Figure? { scatterPlots("learning-rates", title: "Learning rates", by: .learningRate, arms) }
 
   /// The figure of the results by the weight of the mitigation; `nil` if no arm searches its weight.
@@ -73,7 +74,7 @@ enum Hyperparameter: String {
   case learningRate = "learning rate"
   case mitigationWeight = "mitigation weight"
 
-  /// Returns the value with which a trial was trained; `nil` if it has none.
+  /// Returns the value of this hyperparameter in a trial, or `nil` if it does not apply or has not been sampled yet.
   func value(of trial: Trial) -> Double? {
     guard !trial.hasUnsampledValues else { return nil }
     return switch self {

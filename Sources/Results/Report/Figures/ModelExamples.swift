@@ -9,10 +9,10 @@ package struct ModelExamples: Sendable {
   package private(set) var images: [ExampleMap] = []
   package private(set) var maps: [ExampleMap] = []
 
-  /// The regions that a model of each arm predicts, for the arms that do.
+  /// Examples of predicted regions from one model per arm, for the arms that predict regions.
   package private(set) var regions: [SavedExample] = []
 
-  /// The images of the swap test of a model of each arm.
+  /// Example images from the background swap test, from one model per arm.
   package private(set) var swaps: [SavedExample] = []
 
   /// Warnings about files that couldn't be read, one line each; their images are missing.
@@ -37,7 +37,7 @@ package struct ModelExamples: Sendable {
       images += (shown.first ?? []).filter { $0.rank == nil }
       maps += shown.joined()
       for record in chosen {
-        // `read` has reported a file that cannot be read.
+        // Errors can be ignored here, since `read` has already added a warning for an unreadable file.
         let examples = try? TrialExamples(contentsOf: record.examplesFile(in: models), of: record.trial)
         let all = SavedExample.all(in: examples, of: record.trial)
         regions += all.filter { $0.example.role == .region }
@@ -58,15 +58,16 @@ package struct ModelExamples: Sendable {
     }
   }
 
-  /// Returns the maps of an experiment that a report shows beside a map by occlusion, if they have one: those of the
-  /// images that all arms have in common, and of the errors.
+  /// Returns the heatmaps that the report would show next to an occlusion map: the heatmaps of the images that all arms
+  /// have in common, and of the misclassified images.
   package func mapsForOcclusion(in experiment: String) -> [ExampleMap] {
     let unranked = maps.filter { $0.experiment == experiment && $0.rank == nil }
     let common = Dictionary(grouping: unranked.filter { $0.error == nil }, by: \.trialID)
     return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.error != nil }
   }
 
-  /// Returns the models of each arm's winner that have examples. A directory may have been copied without them.
+  /// Returns, for each arm, the included models that have an examples file, restricted to the winning configuration if
+  /// the arm has one. The files may be missing from a copied output directory.
   private static func candidates(in experiment: Experiment, records: [TrialRecord], study: Study, models: URL)
     -> [[TrialRecord]]
   {
@@ -80,7 +81,8 @@ package struct ModelExamples: Sendable {
     }
   }
 
-  /// The median model of each arm in the first fold that the most arms have, so that all show the same images.
+  /// Returns each arm's median model within a single fold, so that all arms show the same images. It uses the first of
+  /// the folds in which the most arms have a model.
   private static func modelsOfOneFold(_ arms: [[TrialRecord]]) -> [TrialRecord] {
     let folds = Set(arms.joined().map { $0.trial.fold ?? 0 }).sorted()
     let candidates = folds.map { fold in
@@ -168,7 +170,7 @@ package struct ClassHeatmap: Sendable {
   package let format: ImageFormat
   package let png: Data
 
-  /// Returns a heatmap for each of the first classes.
+  /// Returns one heatmap per class, for the classes that occur among the trial's saved examples.
   /// - Parameter models: the directory with a folder for each trained trial.
   package static func all(of record: TrialRecord, in models: URL) throws -> [ClassHeatmap] {
     var classes: Set<String> = []
@@ -206,8 +208,8 @@ extension ImageRenderer {
 
 /// Selections from an arm's included models, which are ordered by trial number.
 extension [TrialRecord] {
-  /// Models that together were tested on all images: the first of each fold or, without a cross-validation, the one
-  /// with the median accuracy (lower of two).
+  /// Models whose test sets together cover all test images: the first model of each fold or, without cross-validation,
+  /// the model with the median test accuracy (the lower median for an even count).
   fileprivate var modelsByFold: [TrialRecord] {
     guard let count = first?.trial.experiment.source.foldCount else {
       return [median(by: .testAccuracy)].compactMap(\.self)
@@ -216,7 +218,7 @@ extension [TrialRecord] {
   }
 
   /// The model with the median fraction of its HiResCAM heatmap inside the mask or, without masks, with the median test
-  /// accuracy (lower of two).
+  /// accuracy. For an even number of models, the lower median is used.
   package var medianModel: TrialRecord? { median(by: .hirescamInside) ?? median(by: .testAccuracy) }
 
   private func median(by metric: Metric) -> TrialRecord? {

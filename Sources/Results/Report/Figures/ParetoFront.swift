@@ -4,7 +4,8 @@ import Statistics
 import Studies
 
 extension StudyReport {
-  /// The figure with which the report of a sweep over the weight of a loss begins; `nil` for other studies.
+  /// The section with the trade-off figure near the top of the report, or `nil` unless the main experiment sweeps the
+  /// weight of a mitigation.
   var tradeOffSection: Section? {
     guard main.sweepsWeight, let figure = main.paretoFront else {
       return nil
@@ -13,7 +14,7 @@ extension StudyReport {
   }
 }
 
-/// The cost and the benefit of the mitigation for the models of one configuration.
+/// The accuracy and the benefit of the mitigation (see `benefitMetric`) for the models of one configuration.
 private struct TradeOff {
   let label: String
   let models: ArmAnalysis
@@ -28,7 +29,7 @@ private struct TradeOff {
 }
 
 extension ExperimentAnalysis {
-  /// Of more configurations, only those on the front have a label and intervals.
+  /// With more configurations than this, only the points on the Pareto front get a label and intervals.
   private static let maxLabeledCount = 14
 
   /// Whether a mitigation is trained with several weights.
@@ -40,8 +41,9 @@ extension ExperimentAnalysis {
   /// The metric that mitigations raise.
   private var benefitMetric: Metric { hasValues(.swapAccuracy) ? .swapAccuracy : .hirescamInside }
 
-  /// The means of the configurations in accuracy and in `benefitMetric`, with the Pareto front: those that no other one
-  /// exceeds in both. It is `nil` if there is no trade-off, since all are about as accurate, unless weights are swept.
+  /// A scatter plot of each configuration's mean accuracy against its mean `benefitMetric`, with the Pareto front of
+  /// the non-dominated configurations. `nil` if there are fewer than two configurations, or if no weight is swept and
+  /// all accuracies are within one percentage point.
   var paretoFront: Figure? {
     let points = tradeOffs
     let accuracies = points.map(\.accuracy.value)

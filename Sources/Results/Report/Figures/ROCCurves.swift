@@ -9,11 +9,13 @@ extension ExperimentAnalysis {
     let arm: ArmAnalysis
     let truePositiveRates: [Double]
 
-    /// The mean false and true positive rates of the models' decisions; `nil` unless there are two classes.
+    /// The mean `[false positive rate, true positive rate]` at the models' thresholds, or `nil` unless there are two
+    /// classes.
     let operatingPoint: [Double]?
   }
 
-  /// The mean curve of each arm on each test set; `nil` for demo datasets without an external test set.
+  /// The figure with each arm's mean ROC curve on each test set, or `nil` for demo datasets without an external test
+  /// set.
   var rocCurves: Figure? {
     let prefersPatients = testSets.contains { $0.metric.scope.contains(.patients) }
     let external = mainReference.testSets.externalTests(of: name).map(arms(on:))

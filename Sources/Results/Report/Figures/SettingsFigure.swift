@@ -5,7 +5,8 @@ import TrialResults
 
 /// The validation metric against each swept setting, with a point per finished trial.
 extension ExperimentAnalysis {
-  /// The maximum number of arms in the legend. Arms from lists of values differ in their positions.
+  /// The legend is omitted if there are more arms than this. Arms that were generated from lists of values can be told
+  /// apart by their positions on the axes.
   private static let maxLegendArms = 8
 
   /// The figure; `nil` unless several trials have finished.
@@ -35,11 +36,12 @@ extension ExperimentAnalysis {
         columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.columnName], rows: rows))
   }
 
-  /// A trial, or the first model of a configuration, and its validation metric; `nil` for a trial without a model.
+  /// A point in the plot: a trial with its validation metric or, if means over folds are plotted, a configuration's
+  /// first model with the mean. `value` is `nil` for a trial without a model.
   private typealias Point = (style: ArmStyle, record: TrialRecord, value: Double?)
 
   private var settingPoints: [Point] {
-    let means = leaderboard.plotsMeansOverFolds ? leaderboard.finalValues : nil
+    let means = leaderboard.plotsMeansOverFolds ? leaderboard.representativeValues : nil
     return arms.flatMap { arm in
       arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
         guard let means, record.state == .done else {
@@ -50,7 +52,8 @@ extension ExperimentAnalysis {
     }
   }
 
-  /// - Parameter all: the points of all panels, so that these have the same vertical axis.
+  /// Returns the scatter plot for one setting.
+  /// - Parameter all: the points of all panels, so that all panels have the same vertical axis.
   private func panel(of setting: SearchDimension, _ all: [Point]) -> Panel {
     let plot = Plot(height: 250)
     let metric = leaderboard.ranking.metric
@@ -86,7 +89,8 @@ extension SearchDimension {
     return distribution.isLogarithmic ? .logarithmic(numbers, on: ends) : .linear(numbers, on: ends)
   }
 
-  /// Returns the value on the axis. The trials of a category are spread out, since their results are often equal.
+  /// Returns the x coordinate for a setting's value. Trials with the same categorical value are jittered, since their
+  /// results are often equal.
   fileprivate func coordinate(of value: SettingValue, trialNumber: Int) -> Double {
     guard case .categorical(let categories) = distribution else { return value.number ?? 0 }
     return Double(categories.firstIndex(of: value) ?? 0) + Double(trialNumber * 3 % 7 - 3) * 0.06

@@ -17,8 +17,8 @@ extension ExperimentAnalysis {
         """)
   }
 
-  /// Shows, without heatmaps, whether models rely on the region that the variants of the test images change; `nil` if
-  /// no misleading variant changes a prediction.
+  /// The figure of how predictions change if a region of the test images is edited, which shows whether models rely on
+  /// that region without using heatmaps. `nil` if no misleading variant changes any prediction.
   var variantEffects: Figure? {
     let misleading = source.misleadingVariants.first { variant in
       arms.contains { $0.values(of: Metric(.flipRate(on: variant))).contains { $0 > 0 } }
@@ -34,7 +34,7 @@ extension ExperimentAnalysis {
   /// Returns a figure with a panel per metric; `nil` if no metric varies.
   private func stripPlots(_ metrics: [Metric], name: String, title: String, caption: String) -> Figure? {
     let varying = metrics.filter { metric in
-      Set(arms.flatMap { $0.values(of: metric) }).count > 1 && arms.contains { $0.hasScatter(in: metric) }
+      Set(arms.flatMap { $0.values(of: metric) }).count > 1 && arms.contains { $0.hasSeveralValues(in: metric) }
     }
     let plots = varying.map { StripPlot(metric: $0, source: source, arms: arms) }
     return figure(
@@ -52,7 +52,8 @@ struct StripPlot {
 
   private static let rowHeight = 34.0
 
-  /// A sentence about the lines that some plots of an experiment have.
+  /// Returns the sentence for a caption that explains the plots' lines: means, and confidence intervals if there are
+  /// any.
   static func legend(of plots: [StripPlot]) -> String {
     let isPooled = plots.contains { $0.source.countsPatients(in: $0.metric) }
     let hasIntervals = plots.contains { plot in
@@ -78,7 +79,8 @@ struct StripPlot {
     }
   }
 
-  /// Logarithmic for fractions on a named region if half of an arm's models have less than 1 % of the highest value.
+  /// Returns the x axis. It is logarithmic if the metric is a fraction on a named region and some arm's median is below
+  /// 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
     let intervals = arms.compactMap { $0.estimate(of: metric)?.interval }
     let values = arms.flatMap { $0.values(of: metric) } + intervals.flatMap { [$0.lower, $0.upper] }

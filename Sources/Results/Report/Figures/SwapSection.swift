@@ -19,8 +19,9 @@ extension StudyReport {
 }
 
 extension Figure {
-  /// Creates the figure of some objects of the swap test, each beside its original; `nil` without any.
-  /// - Parameter model: a phrase for the model whose predictions the labels are.
+  /// Creates a figure of example images from the swap test, each beside its original, or returns `nil` if there are
+  /// none.
+  /// - Parameter model: a phrase that names the model whose predictions are shown, such as "the model".
   init?(swaps: [TrialExamples.Example], format: ImageFormat, model: String, className: (Int) -> String) throws {
     let labeled = swaps.compactMap { example in example.swap.map { (example: example, label: $0) } }
     guard !labeled.isEmpty else { return nil }

@@ -33,7 +33,8 @@ extension ExperimentAnalysis {
         }))
   }
 
-  /// - Parameter results: the results of all panels, which have the same axes.
+  /// Returns the panel with one arm's validation curves.
+  /// - Parameter results: the results of all arms, so that all panels have the same axes.
   private func curvePanel(_ arm: ArmAnalysis, _ results: [TrialResult]) -> Panel {
     let plot = Plot(width: 262, height: 236)
     let threshold = settings.minValidationAccuracy

@@ -8,10 +8,10 @@ package struct RankingTable: Codable, Sendable {
   /// The titles of the columns, and a row per configuration.
   private let rows: [[String]]
 
-  /// A line with the settings of each arm's winner, as a study file has them.
+  /// One line per arm with the settings of its winning configuration, in the syntax of a study file.
   private let winners: [String]
 
-  /// Fails unless a search has several configurations.
+  /// Returns `nil` unless the experiment is a search with several configurations.
   package init?(_ leaderboard: Leaderboard) {
     rows = leaderboard.listedRows
     guard let title = leaderboard.title, !rows.isEmpty else { return nil }

@@ -20,7 +20,7 @@ extension StudyReport {
     return lists.joined().compactMap(\.self)
   }
 
-  /// The remarks about the images that are no `Warning`.
+  /// The notes about the datasets that are not serious enough to be a `Warning`.
   var datasetNotes: [String] { dataWarnings.filter { !$0.warning.canOverturnConclusion }.map(study.text) }
 
   private var sliceNote: String? {
@@ -63,7 +63,7 @@ extension StudyReport {
     }
   }
 
-  /// Lists the first trial IDs. The table of exclusions has all.
+  /// Returns a comma-separated list of the first 20 trial IDs. The table of exclusions lists all of them.
   private func ids(of records: [TrialRecord]) -> String {
     let listed = records.prefix(20).map(\.trial.id)
     return (listed + (records.count > listed.count ? ["…"] : [])).joined(separator: ", ")
@@ -125,7 +125,8 @@ extension StudyReport {
 
   // MARK: Limits of the design
 
-  /// The reason why the main experiment has no swap test although its images are in color.
+  /// The note that the swap test was skipped because the main experiment's images look like scans, skin or tissue, or
+  /// `nil` if it was not skipped for that reason.
   private var swapObstacle: String? {
     guard main.swapObstacle == .body else { return nil }
     return
@@ -135,8 +136,8 @@ extension StudyReport {
       """
   }
 
-  /// The note that the images have no masks. It is not a warning, since it applies to every honest collection of images
-  /// without masks, too.
+  /// The note that reliance on shortcuts cannot be measured because the images have no masks. It is not a warning,
+  /// since it also applies to datasets without any shortcut.
   private var missingMasks: String? {
     guard !main.source.hasMasks, analysis.counts.included > 0, !main.hasValues(.swapAccuracy) else {
       return nil
@@ -149,7 +150,8 @@ extension StudyReport {
       + "`irrelevant_boxes: [left, top, right, bottom]` in `data`."
   }
 
-  /// Merges identical texts of several experiments.
+  /// The limitations of all experiments' designs. A text that applies to several experiments appears once, with their
+  /// names.
   private var limitations: [String] {
     let experiments = analysis.experiments.map { (name: $0.name, texts: $0.limitations) }
     return experiments.flatMap { $0.texts }.uniqued().map { text in

@@ -3,8 +3,8 @@ import Documents
 import Statistics
 import Studies
 
-/// A published comparison, repeated with the study's models by the analysis of the paper (see `README.md`): models
-/// below the accuracy threshold are excluded, and the groups are compared as independent ones.
+/// A comparison from a publication, repeated with this study's models and the paper's analysis (see `README.md`):
+/// models below the accuracy threshold are excluded, and the two arms are compared as independent samples.
 private struct Replication {
   let published: PublishedComparison
   let experiment: ExperimentAnalysis
@@ -41,7 +41,8 @@ private struct Replication {
 
   var title: String { "\(published.metric.title(in: experiment.source)), experiment \(experiment.name)" }
 
-  /// The network and the number of images, which may both differ from those of the publication.
+  /// A phrase that names this study's network and number of training images, since both may differ from the
+  /// publication.
   var setup: String {
     let arms = [published.reference, published.treatment].compactMap { experiment.arms[named: $0.arm]?.settings }
     let networks = arms.flatMap(\.alternatives).map(\.model.name.inQuotes).uniqued().joined(separator: " or ")

@@ -42,8 +42,9 @@ extension [DatasetRecord] {
 }
 
 extension Study {
-  /// Returns the notes on the datasets that are printed before a run. If there are many, they are only counted.
-  /// - Parameter file: the study file; `nil` if it is unknown.
+  /// Returns the lines about the datasets that are printed before a run. More than three notes are replaced by a line
+  /// that counts them.
+  /// - Parameter file: the path of the study file, or `nil` if it is unknown.
   package func lines(forNotes warnings: [DataWarning], in file: String?) -> [String] {
     let minor = warnings.filter { !$0.isNotice }
     let notes: [String]
@@ -74,7 +75,8 @@ extension Study {
       let trials = experiment.comparedTrials.count.counted("trial")
       return "\(trials) per arm cannot show the variance between models. Set `\(experiment.comparedTrials.field): 5`."
     }
-    // The others are compared over the models alone, by p-values that have a minimum.
+    // Without a custom dataset, arms are compared over their models only, and the number of models limits how small a
+    // p-value can be.
     guard custom.isEmpty, !compared.isEmpty else { return nil }
     // By default, each pair of arms has one verdict.
     let planned =

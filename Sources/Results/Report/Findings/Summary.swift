@@ -11,7 +11,7 @@ struct Summary: Encodable {
   let firstScreen: FirstScreen
   let otherFindings: [String]
 
-  /// The conclusion of each experiment, beginning with the one that `finding` words.
+  /// The conclusion of each experiment. `finding` is the text of the first conclusion.
   let conclusions: [Conclusion]
 
   /// The chosen model of each experiment and label, and its results.
@@ -29,19 +29,19 @@ struct Summary: Encodable {
   let warnings: [Warning]
   let seed: UInt64
 
-  /// The limits of the subset that was run; `nil` if the full study was run.
+  /// The limits on trials and images if only a subset of the study was run, or `nil` if the full study was run.
   let subset: [String: Int]?
 
   let trials: TrialCounts
   let arms: [ArmSummary]
   let comparisons: [Difference]
 
-  /// The comparisons with the default arm by which the models were chosen.
+  /// The comparisons of each arm with the default arm, which determined the chosen models.
   let challenges: [Difference]
 
   let versions: SoftwareVersions
 
-  /// The results of an arm for one label or, without `label` and `experiment`, their means over the labels.
+  /// The results of an arm for one label. If `label` and `experiment` are `nil`, the results are means over all labels.
   struct LabelSummary: Encodable {
     let label: String?
     let experiment: String?
@@ -66,7 +66,7 @@ struct Summary: Encodable {
     }
   }
 
-  /// A column that is associated with the class, the group or the site.
+  /// The results for a dataset column that is associated with the class, or that is the group or site column.
   struct ColumnSummary: Encodable {
     let experiment: String
     let name: String
@@ -85,7 +85,8 @@ struct Summary: Encodable {
     /// The means of the included models and the ends of their 95 % intervals, by metric.
     let means: [String: [String: Double]]
 
-    /// Test images by true and predicted class, in the order of `classes`, as the mean of the models.
+    /// The number of test images, indexed by `[true class][predicted class]` in the order of `classes`, and averaged
+    /// over the models.
     let confusionMatrix: [[Double]]?
 
     let classes: [String]
@@ -142,7 +143,8 @@ struct Summary: Encodable {
 }
 
 extension Estimate {
-  /// Returns the value and, if there is an interval, its ends `lower` and `upper`.
+  /// Returns a dictionary with the value under `valueKey` and, if there is an interval, its bounds under `lower` and
+  /// `upper`.
   func fields(valueKey: String) -> [String: Double] {
     [valueKey: value, "lower": interval?.lower, "upper": interval?.upper].compactMapValues(\.self)
   }

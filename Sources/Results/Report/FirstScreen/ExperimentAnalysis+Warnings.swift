@@ -7,7 +7,9 @@ import TrialResults
 
 /// The rules for the warnings about one experiment.
 extension ExperimentAnalysis {
-  /// - Parameter shown: the test set whose verdicts are on the first screen; `nil` if that is about another experiment.
+  /// Returns the warnings about this experiment.
+  /// - Parameter shown: the test set whose verdicts are already on the first screen, or `nil` if the first screen is
+  ///   about another experiment.
   func warnings(besides shown: TestSet?, isFinished: Bool) -> [Warning] {
     let ofResults = isFinished ? harms(besides: shown) + optimism + omissions + untestedShortcuts + heatmapWarnings : []
     return setupWarnings + datasetWarnings + ofResults + mixedConditions
@@ -16,20 +18,31 @@ extension ExperimentAnalysis {
   private var setupWarnings: [Warning] {
     var texts: [String] = []
     if let arm = settings.alternatives.first(where: settings.freezesRandomWeights) {
-      texts.append("The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(arm.fixForRandomWeights).")
+      texts.append("The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(arm.randomWeightsAdvice).")
     }
     if let name = source.stampedClass {
       texts.append("Do not use these models on real images: a letter was stamped on the images of \(name.inQuotes).")
     }
     if source.preprocessing.needsMasks {
-      texts.append("These results hold only for images that come with masks, since all were cropped around them.")
+      texts.append(
+        "These results hold only for images that come with masks, since every image was cropped around its mask.")
+    }
+    for arm in arms {
+      guard let dice = arm.included.mean(of: { $0.result?.regionOverlap?.dice }), dice < RegionOverlap.minUsefulDice
+      else { continue }
+      texts.append(
+        """
+        \(arm.quotedName) has not learned to find the regions of the masks: its Dice coefficient is \
+        \(NumberText.percent(dice)). If the regions are small, raise `size` in `data`.
+        """)
     }
     return (dataset?.setupWarnings ?? []).map { Warning(.setup, $0.problem, details: $0.details) }
       + texts.map { Warning(.setup, $0) }
   }
 
   private var datasetWarnings: [Warning] {
-    // A shortcut that was found says more than the warning that the images permit it.
+    // If a column is already reported as a shortcut or a confounder, the weaker warning that it could be a shortcut is
+    // dropped.
     let found = shortcuts.compactMap(\.column) + confoundedProperties
     let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
     let external = mainReference.testSets.external.flatMap { test in
@@ -40,7 +53,7 @@ extension ExperimentAnalysis {
         guard let bias = warning.testSetBias else {
           return Warning(.dataset, warning.problem, details: warning.details)
         }
-        return Warning(.dataset, "Accuracy on images from elsewhere may be far lower: \(bias).", details: warning.text)
+        return Warning(.dataset, "Accuracy on an external test set may be far lower: \(bias).", details: warning.text)
       }
   }
 
@@ -75,7 +88,8 @@ extension ExperimentAnalysis {
     return (guessing + missed + drops + worse).map { Warning(.harm, $0) }
   }
 
-  /// Returns a metric by its name in the table, followed by its test set if there are several.
+  /// Returns a phrase with the metric's name as the result table shows it, followed by the test set if there are
+  /// several.
   /// - Parameter testSet: the name of an external test set; `nil` for the study's own test images.
   private func phrase(_ metric: Metric, on testSet: String?) -> String {
     let place = testSet?.inQuotes ?? "the study’s own test images"
@@ -87,13 +101,13 @@ extension ExperimentAnalysis {
     if choice?.isOptimistic == true, testSets.count == 1 {
       texts.append(
         """
-        The winner’s result is optimistic, since it was chosen on the images that test it. A second study on them \
-        would be too.
+        The winner’s result is optimistic, since the winner was chosen and tested on the same images. A second study \
+        on these images would also be optimistic.
         """
       )
     }
     if testSets.flatMap(verdicts).contains(where: { $0.role == .exploratory }) {
-      texts.append("A comparison was added when its result was known. Confirm it in a new study with another seed.")
+      texts.append("A comparison was added after its result was known. Confirm it in a new study with another seed.")
     }
     return texts.map { Warning(.optimistic, $0) }
   }
@@ -152,18 +166,18 @@ extension ExperimentAnalysis {
     let untestable = [
       ("These columns repeat the labels, and so cannot be tested as shortcuts", labelCopies),
       (
-        "Too few patients can show whether the models rely on these columns",
+        "Reliance on these columns cannot be tested, since too few patients break their association with the class",
         uncontradicted.map(\.name).filter { !shortcuts.map(\.column).contains($0) }
       ),
     ]
     texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
-    let lacksTest = reliance == nil && settings.scoresRobustness && choice != nil
+    let lacksTest = reliance == nil && settings.scoreIncludesRobustness && choice != nil
     if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
       ?? (lacksTest ? .noRegions : nil)
     {
       texts.append(
         """
-        The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than it was measured" : "is unknown"): \
+        The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"): \
         \(reason.text).
         """
       )
@@ -174,10 +188,11 @@ extension ExperimentAnalysis {
     return texts.map { Warning(.untested, $0) }
   }
 
-  /// The reason why the reference has no swap test; `nil` if it has one, or if the images are not in color.
+  /// The reason why the reference arm has no swap test, or `nil` if it has a swap test or none is expected for this
+  /// kind of images.
   var swapObstacle: SwapResult.Obstacle? {
     guard !mainReference.included.isEmpty, mainReference.mean(of: .swapAccuracy) == nil else { return nil }
-    // Reddish photographs pass for tissue, so that the report has to name this guess.
+    // Reddish photographs can be mistaken for tissue, so the report must say that this guess turned the test off.
     if source.subject == .tissue, settings.resolvedEvaluation.swapTest == .never { return .body }
     let isExpected = source.subject == .photographs && settings.resolvedEvaluation.swapTest != .never
     return mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first ?? (isExpected ? .notRun : nil)
@@ -198,7 +213,7 @@ extension ExperimentAnalysis {
     let records = arms.flatMap(\.records)
     let replicates = Dictionary(grouping: records, by: \.trial.replicate).values.map { $0.compactMap(\.result) }
     let searches = Dictionary(grouping: records) { "\($0.trial.arm.name) \($0.trial.fold ?? 0)" }.values
-    // Each item has the values within the sets of models that are compared with each other.
+    // For each condition, the values that it has within each set of models that are compared with each other.
     let conditions: KeyValuePairs<String, [[String]]> = [
       "training versions of heatsweep": [replicates.joined().map { "\($0.trainingVersion)" }],
       "builds of heatsweep": replicates.map { $0.compactMap(\.machine?.build) },
@@ -221,11 +236,11 @@ extension ExperimentAnalysis {
 }
 
 extension TrialRecord {
-  /// The metric by which the pruner or the sampler has compared the trial; `nil` if neither has. It differs between
-  /// trials if `evaluation` was edited during the search.
+  /// The name of the metric by which the pruner or the adaptive sampler ranked this trial, or `nil` if neither did. It
+  /// differs between trials if `evaluation` was edited during the search.
   fileprivate var objectiveOfSearch: String? {
     guard isValidated, let result else { return nil }
-    // For a pruner, the first epoch that it compares counts, since a new evaluation changes the last one.
+    // With a pruner, use the first prunable epoch, since evaluating a model again changes the score of its last epoch.
     let epoch =
       trial.arm.firstPrunableEpoch.map { result.epochs.dropFirst($0 - 1).first }
       ?? (trial.arm.isAdaptive ? result.selectedEpoch : nil)

@@ -4,9 +4,10 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The words for a `Finding`. Nothing is decided here.
+/// The sentences that describe a `Finding`. These methods only format findings; they make no decisions.
 extension TaskAnalysis {
-  /// Returns the sentences of the leading finding. If an arm is better in spite of it, a last sentence says so.
+  /// Returns the sentences for the leading finding. If a further finding is that an arm is better than its reference, a
+  /// sentence about that follows.
   func sentences(about conclusion: Conclusion) -> [String] {
     let leading = conclusion.findings[0]
     let remedies = conclusion.findings.dropFirst().filter {
@@ -19,7 +20,8 @@ extension TaskAnalysis {
     return ([leading] + remedies).flatMap { sentences(about: $0, advising: conclusion.advisedArm) }
   }
 
-  /// Returns a claim, which is followed by its evidence if that is not in the table.
+  /// Returns a sentence that states the finding, followed by sentences with its evidence unless the result table shows
+  /// it.
   func sentences(about finding: Finding, advising advisedArm: String? = nil) -> [String] {
     switch finding {
     case .incomplete(let trials):
@@ -38,7 +40,7 @@ extension TaskAnalysis {
         \(NumberText.shortPercent(chance)).
         """
       return ["\(claim) than chance\(hasLabels ? " in the mean over the labels" : "").", figures]
-        + (isBelow ? ["Usually, a shortcut misleads, or labels are swapped."] : [])
+        + (isBelow ? ["The usual causes are a shortcut that misleads the models, or swapped labels."] : [])
         + (finding.needsMoreTestImages ? ["The test set is too small to rule out luck."] : [])
     case .shortcut(let shortcut):
       return sentences(about: shortcut)
@@ -52,10 +54,10 @@ extension TaskAnalysis {
       ]
     case .confounded(let experiment, let properties):
       return [
-        claim("the result cannot be told from a shortcut.", about: experiment),
+        claim("the result may be due to a shortcut, which this study cannot rule out.", about: experiment),
         """
-        The classes differ in \(properties.list("and")), with too few exceptions to test whether the models see \
-        anything else.
+        The classes differ in \(properties.list("and")), with too few exceptions to test whether the models use \
+        anything besides this difference.
         """,
       ]
     case .comparison(let difference):
@@ -78,12 +80,12 @@ extension TaskAnalysis {
     arms.map { $0 == "baseline" ? "the baseline" : $0.inQuotes }.list("and")
   }
 
-  /// Returns the label of an experiment; `nil` unless there are several.
+  /// Returns the label that an experiment detects, or `nil` unless the task is multi-label.
   func label(of experiment: String) -> String? {
     hasLabels ? experiments.first { $0.name == experiment }?.source.label : nil
   }
 
-  /// Returns a sentence that begins with its label, if there are several.
+  /// Returns `text` as a sentence. In a multi-label task, it starts with "For the label …".
   private func claim(_ text: String, about experiment: String) -> String {
     label(of: experiment).map { "For the label \($0.inQuotes), \(text)" } ?? text.capitalizedStart
   }
@@ -111,7 +113,7 @@ extension TaskAnalysis {
         claim("\(start) \(object), a possible shortcut.", about: shortcut.experiment),
         """
         For \(source.className(high.className).inQuotes), \(model) gets \(counts[0]) images right \(values[0]), but \
-        \(counts[1]) \(values[1]).
+        \(counts[1]) right \(values[1]).
         """,
       ]
     }
@@ -135,8 +137,8 @@ extension TaskAnalysis {
 extension Reliance {
   func region(in source: ImageSource) -> String { metric == .swapAccuracy ? "the background" : source.shortcut }
 
-  /// Returns the two accuracies as a sentence.
-  /// - Parameter model: the subject, such as "it".
+  /// Returns a sentence with the accuracies when the region agrees with the class and when it points to another class.
+  /// - Parameter model: the subject of the sentence, such as "it".
   func evidence(about model: String, in source: ImageSource) -> String {
     """
     \(model.capitalizedStart) gets \(NumberText.percent(drop.before)) right if \(region(in: source)) agrees with the \
@@ -157,13 +159,13 @@ extension SwapResult.Obstacle {
     case .body: "the images look like scans, skin or tissue"
     case .noObjects: "most images have no object that stands out"
     case .notRun: "the swap test is off, or needs masks or a transformer"
-    case .fewImages: "two classes need two test images each"
+    case .fewImages: "the swap test needs two classes with at least two test images each"
     }
   }
 }
 
 extension [MissedClass] {
-  /// Returns what follows the subject in a sentence, such as "finds none of the 40 cases of “rust” in “field”".
+  /// Returns a verb phrase about the missed classes, such as "finds none of the 40 cases of “rust” in “field”".
   func clause(place: String, className: (String) -> String) -> String {
     let named = prefix(2).map { missed in
       let part = missed.sensitivity == 0 ? "none" : "only \(NumberText.percent(missed.sensitivity))"

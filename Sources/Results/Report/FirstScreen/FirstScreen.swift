@@ -35,7 +35,7 @@ package struct FirstScreen: Codable, Sendable, Equatable {
   /// The finding as one text.
   package var text: String { finding.joined(separator: " ") }
 
-  /// Returns the command of the next step, with the paths that are known.
+  /// Returns the command of the next step, with `DIRECTORY` and `STUDY` replaced by the paths that are given.
   package func command(directory: String? = nil, studyFile: String? = nil) -> String {
     let paths = ["DIRECTORY": directory, "STUDY": studyFile].compactMapValues { $0?.shellWord }
     return command.split(separator: " ").map { paths[String($0)] ?? String($0) }.joined(separator: " ")
@@ -75,8 +75,8 @@ extension StudyReport {
     return others + [replicationSummary].compactMap(\.self)
   }
 
-  /// Returns the lines with which a study ends: the results of its searches and of further experiments, and then the
-  /// `FirstScreen`, which thus stays in view.
+  /// Returns the lines that are printed when a study ends: the rankings of searches, the findings of further
+  /// experiments, and the `FirstScreen`. The first screen comes last so that it stays visible in the terminal.
   package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
     guard !isInterim else { return TerminalText.lines([finding]) }
     let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]

@@ -23,7 +23,8 @@ extension NextStep {
       )
     case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
     case .addCounterexamples:
-      // A folder per class cannot hold several labels. Their counterexamples are added to the dataset itself.
+      // `--counterexamples` takes a folder per class, which cannot represent several labels. Multi-label datasets get
+      // their counterexamples added to the dataset itself.
       let command = task.experiments[0].source.label == nil ? "heatsweep run FOLDER --counterexamples IMAGES" : runAgain
       return ("train with some images from that source, ten or more per class", command)
     case .trainMoreModels(let field, let count):

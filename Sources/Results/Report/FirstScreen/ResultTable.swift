@@ -42,14 +42,15 @@ extension TaskAnalysis {
 
   private func marked(_ arm: String) -> String { isChosen(arm) ? "* \(arm)" : arm }
 
-  /// The rows while trials are pending, when test results could decide when a study is stopped.
+  /// The rows shown while trials are pending. They count finished trials and omit test results, which could influence
+  /// when the user stops the study.
   fileprivate var progressRows: [[String]] {
     [["arm", "finished trials"]]
       + experiments[0].arms.map { [marked($0.name), "\($0.counts.finished) of \($0.counts.planned)"] }
   }
 
-  /// Returns the metrics that stand beside that of the verdict: what the finding is about, and what the choice rests
-  /// on.
+  /// Returns the metrics that the table shows besides the verdict's metric: the metric that the finding is about, and
+  /// the metrics on which the choice of the model is based.
   private func otherMetrics(for finding: Finding) -> [Metric] {
     var metrics: [Metric] = []
     if case .chance = finding { metrics.append(testSet.overall) }
@@ -84,7 +85,8 @@ extension TaskAnalysis {
     return [titles + others.map { $0.onAnyTestSet.phrase(in: source) }] + rows
   }
 
-  /// Returns a row per label and their mean, with a column per arm. A single arm also has its average precision.
+  /// Returns one row per label and a row with the mean over labels, with one column per arm. If there is only one arm,
+  /// a column with its average precision is added.
   fileprivate func labelRows(isFinished: Bool) -> [[String]] {
     let hasOneArm = armNames.count == 1
     let metrics = [testSet.metric] + (hasOneArm ? [Metric(.averagePrecision, scope: testSet.overall.scope)] : [])
@@ -141,12 +143,12 @@ extension TaskAnalysis {
         "it is the default, unless another arm has a significantly better \(metric)\(correction)"
       }
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
-    return "\(start): \(reason)\(hasBound ? ", if bounds count as values" : "")."
+    return "\(start): \(reason)\(hasBound ? ", if upper bounds are treated as measured values" : "")."
       + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
       + (hasLabels ? " To use another arm, add `--arm`." : "")
   }
 
-  /// The test set and the number of models; `nil` without models.
+  /// A sentence with the size of the test set and the number of models, or `nil` if there are no models.
   fileprivate var sampleNote: String? {
     guard let arm = testSet.arms.max(by: { $0.included.count < $1.included.count }), !arm.included.isEmpty else {
       return nil

@@ -4,7 +4,8 @@ import Documents
 package enum TerminalText {
   private static let width = 100
 
-  /// Returns sentences as lines. Each begins a line, and its further lines are indented.
+  /// Wraps sentences to the terminal's width. Each sentence starts on a new line, and its continuation lines are
+  /// indented.
   package static func lines(_ sentences: [String], indentation: String = "  ") -> [String] {
     sentences.flatMap { $0.safeForLine.wrapped(toWidth: width, indentation: indentation) }.map(\.withPlainSpaces)
   }
@@ -15,8 +16,9 @@ package enum TerminalText {
     return line.count <= width ? [line.safeForLine] : lines([start], indentation: "") + ["  \(command.safeForLine)"]
   }
 
-  /// Returns a table. The columns that do not fit continue below, again beside the first column.
-  /// - Parameter rows: the titles, and then the rows. A stored table whose rows differ in length gives no lines.
+  /// Returns the lines of a table. Columns that do not fit continue in a further table below, which repeats the first
+  /// column.
+  /// - Parameter rows: the column titles, followed by the rows. If the rows differ in length, the result is empty.
   static func lines(ofTable rows: [[String]]) -> [String] {
     guard let count = rows.first?.count, count > 1, rows.allSatisfy({ $0.count == count }) else { return [] }
     func lines(_ columns: [Int]) -> [String] {

@@ -4,18 +4,20 @@ import Studies
 
 /// Something that may invalidate the finding of a study.
 package struct Warning: Encodable, Sendable, Hashable {
-  /// The subject of a warning. The most important one comes first.
+  /// The kind of a warning. The cases are ordered by decreasing importance.
   package enum Kind: String, Encodable, Sendable, CaseIterable {
     /// A file with results cannot be read.
     case unreadable
 
-    /// The models are not what the user probably takes them for, or a method cannot work as it is described.
+    /// The models are probably not what the user expects, as with frozen random weights, or a method cannot work as
+    /// described.
     case setup
 
-    /// A finding that casts doubt on a model, and that does not lead the report.
+    /// A finding that casts doubt on a model, other than the report's leading finding.
     case finding
 
-    /// The chosen arm guesses or misses a class, or an arm is worse than its reference by another metric.
+    /// The chosen arm is not better than chance or misses a class, or an arm is worse than its reference in a metric
+    /// other than the verdict's.
     case harm
 
     /// The results look better than they are, since a choice was made on the test images.
@@ -30,7 +32,7 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// A test for a shortcut was skipped, or is inconclusive.
     case untested
 
-    /// A metric of heatmaps says little about an arm.
+    /// A heatmap metric is not informative for an arm, for example because many heatmaps are empty.
     case heatmaps
 
     /// Models that are compared were trained under different conditions.
@@ -49,7 +51,8 @@ package struct Warning: Encodable, Sendable, Hashable {
     self.details = details
   }
 
-  /// Returns the warnings of a study, the most important first. One that only some experiments have names them.
+  /// Returns the warnings of a study, the most important first. A warning that applies to only some experiments is
+  /// prefixed with their names.
   static func all(in analysis: Analysis, of study: Study, besides others: [Warning]) -> [Warning] {
     let findings = zip(analysis.tasks, analysis.conclusions).enumerated().flatMap { index, item in
       (item.0.warnings(about: item.1.findings.dropFirst(index == 0 ? 1 : 0)) + item.0.unlearnedLabels(in: item.1)).map {
@@ -74,7 +77,8 @@ package struct Warning: Encodable, Sendable, Hashable {
 }
 
 extension TaskAnalysis {
-  /// Returns a sentence about the labels whose model guesses, which a mean above chance would hide.
+  /// Returns a sentence that names the labels whose models are not better than chance, since a mean above chance would
+  /// hide them.
   fileprivate func unlearnedLabels(in conclusion: Conclusion) -> [String] {
     if case .incomplete = conclusion.findings[0] { return [] }
     let unlearned = experiments.filter { label in
@@ -85,7 +89,8 @@ extension TaskAnalysis {
     return ["The models of these labels are not significantly better than chance: \(names)."]
   }
 
-  /// Returns the texts of the findings that cast doubt on a model. All columns share one, since many say the same.
+  /// Returns the texts of the findings that cast doubt on a model. Shortcut columns that affect the same arms share one
+  /// sentence, since many columns carry the same information.
   fileprivate func warnings(about findings: ArraySlice<Finding>) -> [String] {
     var texts: [String] = []
     var columns: [(arms: [String], name: String)] = []

@@ -15,7 +15,7 @@ package struct Credit {
     self.origin = origin
   }
 
-  /// Returns a definition with its period, and with the source.
+  /// Returns `definition` followed by the citation, a period, and the `origin` if there is one.
   package func appended(to definition: String) -> String {
     "\(definition)\(citation)." + (origin.map { " \($0)" } ?? "")
   }

@@ -24,7 +24,7 @@ extension StudyReport {
         return arm.settings.mayHaveMitigation && !row.areEqual(arm.settings, firstWithMitigation.settings)
       }
     }
-    // The experiment's descriptions name a model that all arms have.
+    // If all arms have the same model, the experiment's `descriptions` already name it.
     let omitsModel = experiment.settings.hasCommonModel
     let shared = SettingRow.all.compactMap { row -> String? in
       guard !differing.contains(where: { $0.title == row.title }), !(omitsModel && row.describesModel) else {
@@ -93,7 +93,7 @@ extension ExperimentAnalysis {
 }
 
 extension Experiment {
-  /// Whether all arms have the same network, initial weights and input, whatever they sample.
+  /// Whether all trials of all arms have the same network, initial weights, preprocessing and augmentation.
   var hasCommonModel: Bool {
     guard !arms.contains(where: \.samplesModel) else { return false }
     let rows = SettingRow.all.filter(\.describesModel)
@@ -112,7 +112,7 @@ extension Experiment {
     return [source.description.title, images.summary(for: source)] + model + others
   }
 
-  /// The requirement as text, such as "validation accuracy of at least 95 %"; `nil` if there is no minimum.
+  /// The criteria for including a model, such as "validation accuracy of at least 95 %", or `nil` if there are none.
   var requiredAccuracy: String? {
     var criteria: [String] = []
     if minValidationAccuracy > 0 {

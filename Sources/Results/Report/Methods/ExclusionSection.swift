@@ -12,7 +12,7 @@ extension Analysis {
         .number("validation accuracy", "after the tested epoch, or the last one"), .text("reason"),
       ],
       rows: records.excluded().map { record in
-        // The error of a worker may name the files of patients.
+        // A worker's error message may contain file names that identify patients.
         let mayNameFiles = record.state == .failed && record.trial.experiment.source.customDataset != nil
         let reason = mayNameFiles ? "see: heatsweep logs DIRECTORY \(record.trial.id)" : record.exclusionReason ?? ""
         return [

@@ -23,8 +23,9 @@ extension StudyReport {
     return paragraphs.map { $0.compactMap(\.self).joined(separator: " ") }.filter { !$0.isEmpty }
   }
 
-  /// Returns a sentence for each different clause. It names its arms, unless it holds for all of them.
-  /// - Parameter clause: returns `nil` if there is nothing to say about an arm.
+  /// Returns one sentence per distinct clause. Each sentence names the arms to which it applies, unless it applies to
+  /// all arms.
+  /// - Parameter clause: returns the clause for an arm, or `nil` if there is nothing to say about the arm.
   func sentencesByArm(_ clause: (Arm, Experiment) -> String?) -> [String] {
     let all = study.experiments.flatMap { experiment in
       experiment.arms.map { (arm: $0.name, experiment: experiment.name, clause: clause($0, experiment)) }
@@ -103,7 +104,7 @@ extension StudyReport {
     return sentences
   }
 
-  /// The description of the background swap test; `nil` if no model has taken it.
+  /// The description of the background swap test, or `nil` if it was not run for any model.
   private var swapTest: String? {
     guard analysis.experiments.contains(where: { $0.hasValues(.swapAccuracy) }) else { return nil }
     return Quantity.swapAccuracy.credit.appended(
@@ -113,7 +114,7 @@ extension StudyReport {
         """)
   }
 
-  /// The description of the detector; `nil` unless it was applied to an external test set.
+  /// The description of the out-of-distribution detector, or `nil` unless it was applied to an external test set.
   private var outOfDistribution: String? {
     guard testSets.external.flatMap(\.predictions.values).contains(where: { !$0.oodLevels.isEmpty }) else { return nil }
     return """
@@ -138,8 +139,8 @@ extension StudyReport {
 }
 
 extension Experiment {
-  /// Whether a seed is known to give all arms the same initial weights. A linear probe is fitted without any, and a
-  /// mitigation that predicts regions adds layers.
+  /// Whether all arms are known to get the same initial weights from the same seed. This is false for a linear probe,
+  /// which has no random initialization, and for a mitigation that predicts regions, which adds layers.
   fileprivate var hasCommonInitialWeights: Bool {
     alternatives.allSatisfy { arm in
       !arm.isLinearProbe && !arm.usesPredictedRegion && arm.model == arms[0].model

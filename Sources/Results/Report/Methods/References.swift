@@ -25,8 +25,8 @@ package struct Reference: Sendable {
       + Metric.Quantity.heatmapQuantities.compactMap(\.reference) + AttributionMethodKind.allCases.map(\.reference)
   ).sorted().map { Reference($0) }
 
-  /// The general references. The main reference of an architecture, a mitigation, an attribution method or a metric of
-  /// heatmaps stands beside its code.
+  /// The general references. The main reference for an architecture, a mitigation, an attribution method or a heatmap
+  /// metric is defined next to its implementation.
   private static let texts = """
     Alexandari, A., Kundaje, A., Shrikumar, A. (2020). Maximum likelihood with bias-corrected calibration is \
     hard-to-beat at label shift adaptation. ICML, 222–232.

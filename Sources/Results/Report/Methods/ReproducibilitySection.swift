@@ -16,12 +16,13 @@ extension StudyReport {
       id: "reproducibility", title: "Reproducibility: study file and versions", style: .collapsed,
       blocks: [
         .paragraph(instructions + RichText(searchRemark)), .table(versionTable), .heading("Study file"),
-        // Comments may name patients, as those of a draft do.
+        // Comments are removed because they may name patients, as the comments in a drafted study file do.
         .preformatted(YAMLText.removingComments(from: studyText)),
       ])
   }
 
-  /// What the study file alone does not reproduce; empty if it reproduces everything.
+  /// Sentences that say which parts of a search cannot be reproduced from the study file alone. Empty if everything
+  /// can.
   private var searchRemark: String {
     let arms = study.experiments.flatMap(\.arms)
     var remark = ""

@@ -171,7 +171,8 @@ extension Experiment {
 }
 
 extension Arm {
-  /// Returns a clause that holds for some configurations of the arm; `nil` if it holds for none.
+  /// Returns `text` if `holds` is true for all configurations of the arm, `text` with a qualification if it is true for
+  /// only some, and `nil` if it is true for none.
   fileprivate func clause(_ text: String, if holds: (Arm) -> Bool) -> String? {
     let count = alternatives.count(where: holds)
     guard count > 0 else { return nil }

@@ -29,8 +29,8 @@ struct Document {
     }
   }
 
-  /// Removes the figures of earlier reports, which would pass for current results. A figure is a drawing of heatsweep
-  /// with its data beside it, so that the user's own files are kept.
+  /// Removes the figures of earlier reports, which could be mistaken for current results. Only SVG files written by
+  /// heatsweep that have a matching CSV file are removed, with that CSV file, so that the user's own files are kept.
   private static func removeFigures(in folder: URL, except current: Set<String>) {
     let files = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     let names = files.filter { $0.hasSuffix(".csv") }.map { String($0.dropLast(".csv".count)) }
@@ -66,7 +66,7 @@ extension URL {
   }
 }
 
-/// A part of a page. The page omits empty blocks, and sections that have no others.
+/// A section of a page. Empty blocks are omitted, and so is a section whose blocks are all empty.
 struct Section {
   enum Style: String {
     case plain
@@ -127,7 +127,7 @@ extension RichText: ExpressibleByStringInterpolation {
     self.init(text)
   }
 
-  /// Creates a text in which what stands between backticks is code, as in the messages for a terminal.
+  /// Creates a text in which spans between backticks are formatted as code, as they are marked in terminal messages.
   init(markingCodeIn text: String) {
     let parts = text.split(separator: "`", omittingEmptySubsequences: false).map(String.init)
     let marked = parts.enumerated().map { $0.isMultiple(of: 2) ? RichText($1) : .code($1) }
@@ -257,7 +257,8 @@ struct Panel {
   var isZoomable = false
 
   func svg(_ attributes: [(String, String)] = []) -> Markup {
-    // The style sheet prints up to five columns or three narrow panels side by side, and wide ones alone.
+    // In print, the style sheet places five `column` panels or three `narrow` panels side by side, and a `wide` panel
+    // on its own.
     let style =
       if width > 600 {
         "plot wide"

@@ -237,7 +237,8 @@ struct HTMLWriter {
   private mutating func write(_ figure: Figure) -> Markup {
     figureCount += 1
     let number = figureCount
-    // The style sheet enlarges the panel that a click has given the focus, which needs no script. The Tab key skips it.
+    // Clicking a panel focuses it, and the style sheet enlarges the focused panel, so no script is needed.
+    // `tabindex="-1"` makes the Tab key skip the panel.
     let panels = figure.panels.map { $0.svg($0.isZoomable ? [("tabindex", "-1")] : []) }
     let rows = figure.rowLength.map { length in
       stride(from: 0, to: panels.count, by: length).map { start in

@@ -38,7 +38,7 @@ struct ImageGrid {
   /// and this default width.
   var imageWidth = 127.0
 
-  /// The width with which the report's page fits three panels side by side that have three images per row.
+  /// The image width, in pixels, at which three panels with three images per row fit side by side on the report's page.
   static let imageWidthForThreeColumns = 112.0
 
   private static let titleHeight = 26.0

@@ -29,7 +29,8 @@ struct Plot {
     (left + margin, width - right - margin)
   }
 
-  /// `description` is the text alternative. Screen readers also read a title in full that is truncated.
+  /// Returns a panel with a title and content. `description` is the text alternative for screen readers, which also get
+  /// the full title if the visible title is truncated.
   func panel(title: String, description: String, @MarkupBuilder content: () -> Markup) -> Panel {
     let drawing = group {
       Plot.text(title, width: width - 8, size: 13.5, x: 4, y: 16, anchor: "start", style: "panel-title")

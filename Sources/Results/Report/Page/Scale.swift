@@ -29,7 +29,8 @@ package struct Scale {
     return ends.start + fraction * (ends.end - ends.start)
   }
 
-  /// Linear axis that covers the finite values and ends on round numbers, within limits that are round, too.
+  /// Returns a linear axis that covers the finite values and ends on round numbers. If `range` is given, the axis stays
+  /// within it; its bounds should be round numbers too.
   package static func linear(
     _ values: [Double], within range: ClosedRange<Double>? = nil, unit: MetricUnit = .number,
     on ends: (start: Double, end: Double)

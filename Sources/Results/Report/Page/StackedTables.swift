@@ -2,8 +2,8 @@ import Conclusions
 import Documents
 
 extension StudyReport {
-  /// Returns the tables of all experiments and labels. Those with the same caption become one, so that the number of
-  /// tables does not grow with the study.
+  /// Returns the tables of all experiments and labels. Tables with the same caption are merged into one, so that the
+  /// number of tables does not grow with the study.
   func stacked(_ tables: (ExperimentAnalysis) -> [Table]) -> [Block] {
     let experiments = analysis.experiments
     let all = experiments.flatMap { experiment in
@@ -27,6 +27,7 @@ extension StudyReport {
 }
 
 extension Table.Column {
-  /// An arm's column of numbers may have the same title as a column of texts.
+  /// The key by which columns are matched when tables are merged. It includes `isNumeric`, since an arm's numeric
+  /// column may have the same title as a text column.
   fileprivate var identity: String { "\(isNumeric) \(title)" }
 }

@@ -9,7 +9,8 @@ enum ArmLabel {
     let terms = arms.flatMap(\.mitigations)
     let hasOneBaseline = arms.count(where: \.mitigations.isEmpty) == 1 && !terms.isEmpty
     let titles = arms.map { arm in
-      // No single loss stands for an arm that samples it, or one of its settings.
+      // An arm that samples its loss, or a setting of its loss, cannot be described by a single loss, so its name is
+      // used.
       let sampled = ["classification_loss", "mitigation"].flatMap { arm.dimensions(within: $0) }
       guard sampled.isEmpty, !arm.samplesMitigation else { return arm.name }
       guard !arm.mitigations.isEmpty else { return hasOneBaseline ? "no mitigation" : arm.classificationLoss.title }

@@ -13,13 +13,15 @@ extension ArmComparison {
     NumberText.difference(test?.difference.value, test?.difference.interval, metric.quantity.unit)
   }
 
-  /// Whether the difference is not that of the two means, since the test leaves out models without a partner.
+  /// Whether the tested difference deviates from the difference between the two arms' means. This happens if the paired
+  /// test leaves out models that have no counterpart in the other arm.
   var omitsModels: Bool {
     guard let difference, let armMean, let referenceMean else { return false }
     return abs(armMean - referenceMean - difference.value) > 1e-9
   }
 
-  /// The reason why the comparison is undecided, as a clause; `nil` if it is decided, or if its interval shows why.
+  /// A clause that says why the comparison is undecided, or `nil` if it is decided or its confidence interval already
+  /// shows why.
   var doubt: String? {
     switch verdict.reason {
     case nil, .pending: nil
@@ -45,12 +47,12 @@ extension ArmAnalysis {
 
   var style: ArmStyle { ArmStyle(index: legend.styleIndex) }
 
-  /// Returns the arm's value of a metric, with a sign if it is only an upper bound.
+  /// Returns the arm's mean of a metric as text, preceded by "≤" if it is only an upper bound.
   func text(of metric: Metric) -> String {
     boundSign(of: metric) + metric.quantity.unit.text(mean(of: metric))
   }
 
-  /// Returns the sign that precedes a value which is only an upper bound; empty for other values.
+  /// Returns "≤" and a space if the arm's value of a metric is only an upper bound, and otherwise an empty string.
   func boundSign(of metric: Metric) -> String { isUpperBound(metric) ? "≤\u{A0}" : "" }
 
   /// The size of the test set, such as "240 images of 226 patients".
@@ -70,7 +72,8 @@ extension ArmAnalysis {
 }
 
 extension [ArmAnalysis] {
-  /// A sentence about the arms whose heatmaps no loss has to move; `nil` if there are none.
+  /// A sentence that names the arms whose models classify only the predicted region, so that their heatmaps lie inside
+  /// that region by construction. `nil` if there are no such arms.
   var poolingNote: String? {
     let names = filter(\.hasModelsThatClassifyRegions).map(\.quotedName)
     guard !names.isEmpty else { return nil }

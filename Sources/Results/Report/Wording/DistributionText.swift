@@ -15,7 +15,7 @@ extension Arm {
   private func distributionTextOfStage(within field: String) -> String? {
     let depth = field.split(separator: ".").count
     let texts = dimensions(within: field).map { dimension in
-      // A part of a setting, such as the warm-up of the schedule, is named.
+      // If only a nested field is sampled, such as the warm-up of the schedule, its name precedes the distribution.
       (dimension.name.split(separator: ".").dropFirst(depth).map(String.init) + [text(of: dimension)])
         .joined(separator: " ")
     }

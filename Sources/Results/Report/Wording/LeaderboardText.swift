@@ -39,8 +39,8 @@ extension Leaderboard {
     }
   }
 
-  /// Returns the validation metric of a trial that has finished and the best so far, as a phrase for a terminal; `nil`
-  /// if the trial has no value.
+  /// Returns a phrase for the terminal with a finished trial's validation metric and the best value so far, or `nil` if
+  /// the trial has no value.
   package func progressText(after record: TrialRecord) -> String? {
     guard let value = record.selectionValue else { return nil }
     var text = "\(ranking.metric.title) \(NumberText.percent(value))"
@@ -53,7 +53,7 @@ extension Leaderboard {
 }
 
 extension Configuration {
-  /// The number of included models, such as `5`, or `3 of 5` if some are lost or if folds have none.
+  /// The number of included models, such as `5`, or `3 of 5` if some trials were excluded or some folds have no model.
   var modelCountText: String {
     let lostCount = trials.count { $0.hasKnownOutcome && !$0.isIncluded && $0.state != .pruned }
     let missingCount = lostCount + (trials[0].trial.experiment.source.foldCount ?? 1) - foldCount
@@ -65,8 +65,8 @@ extension Configuration {
 }
 
 extension SearchDimension {
-  /// The choices for an axis; empty for a range. Mappings and lists lose their brackets and the names of their
-  /// fields, unless only these tell them apart.
+  /// The axis labels for a categorical setting's choices, or an empty array for a range. Brackets and field names are
+  /// removed from mappings and lists, unless the labels would then be ambiguous.
   package var categoryLabels: [String] {
     let texts = distribution.choices.map(\.shortText)
     let labels = texts.map { $0.replacing(/\w+: |[{}\[\]]/, with: "") }
@@ -75,7 +75,8 @@ extension SearchDimension {
 }
 
 extension SettingValue {
-  /// The value as a study file can have it. Long numbers, which were sampled, have four significant digits.
+  /// The value in the syntax of a study file. Long numbers, such as sampled values, are rounded to four significant
+  /// digits.
   package var shortText: String {
     guard let number, description.count > 8 else { return description }
     return String(format: "%.4g", number)

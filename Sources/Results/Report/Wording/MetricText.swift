@@ -19,7 +19,7 @@ extension Metric {
   /// The metric without “external” in its title, for texts that name the test set.
   var onAnyTestSet: Metric { scope.contains(.external) ? Metric(quantity, scope: scope.subtracting(.external)) : self }
 
-  /// Returns the title as it stands within a sentence.
+  /// Returns the title for use inside a sentence, starting in lowercase unless it starts with a name.
   func phrase(in source: ImageSource) -> String {
     method == nil ? title(in: source).lowercasedStart : title(in: source)
   }
@@ -37,10 +37,10 @@ extension String {
 
   var inQuotes: String { "“\(self)”" }
 
-  /// Whether the text is a number, which says nothing without the name of its column.
+  /// Whether the text is a number. As a class name or column value, a number is unclear without its column's name.
   var isNumeral: Bool { Double(self)?.isFinite == true }
 
-  /// Returns the value of a column as `place = 1`, which is never divided between lines.
+  /// Returns this value with its column's name, such as `place = 1`, joined by nonbreaking spaces.
   func written(withColumn column: String) -> String {
     "\(column)\u{A0}=\u{A0}\(self)"
   }
@@ -58,7 +58,7 @@ extension ImageSource {
     return table.columns["label"].flatMap { Int($0) == nil ? $0 : nil } ?? "label"
   }
 
-  /// Returns a class as sentences and labels have it: a number is written with its column, such as `y = 1`.
+  /// Returns a class name for use in sentences and labels. A numeric name is written with its column, such as `y = 1`.
   func className(_ name: String) -> String {
     name.isNumeral ? name.written(withColumn: classColumn) : name
   }

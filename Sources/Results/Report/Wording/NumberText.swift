@@ -58,7 +58,8 @@ package enum NumberText {
     return fixed(value, 2)
   }
 
-  /// Formats a threshold of probabilities with two significant digits of its distance from 0 or 1.
+  /// Formats a probability threshold so that its distance from the nearer of 0 and 1 has two significant digits, such
+  /// as "0.0012" or "0.9988".
   static func threshold(_ value: Double) -> String {
     guard value > 0.5, value < 1 else { return significant(value) }
     return trimmingTrailingZeros(fixed(value, 1 - Int(log10(1 - value).rounded(.down))))
@@ -175,7 +176,7 @@ extension NumberText {
     /// The difference with its interval, such as "+45.8 points (+44.1 to +47.3)".
     package var text: String { value + (interval.map { " (\($0))" } ?? "") }
 
-    /// The same for a narrow table: "+45.8 (+44.1 to +47.3)".
+    /// The difference with its interval but without the unit, for a narrow table: "+45.8 (+44.1 to +47.3)".
     var withoutUnit: String { text.replacing("\u{A0}points", with: "") }
   }
 
@@ -199,7 +200,7 @@ extension NumberText {
       return signed(number, decimals)
     }
 
-    // Equal ends would read as certainty, although they only show that a few models agree.
+    // An interval printed with equal bounds would suggest certainty, although it only shows that a few models agree.
     let intervalText = interval.map { interval -> String in
       guard text(numbers[1]) == text(numbers[2]) else { return "\(text(numbers[1])) to \(text(numbers[2]))" }
       let halfWidth = (interval.upper - interval.lower) / 2

@@ -3,7 +3,7 @@ import Mitigations
 import Search
 import Studies
 
-/// A respect in which arms can differ, as a row of the report's table of arms: a setting, or a part of `mitigation`.
+/// A row in the report's table of arms: a setting, or a part of `mitigation`, in which arms can differ.
 struct SettingRow: Sendable {
   let title: String
 
@@ -65,15 +65,16 @@ extension Arm {
   /// The settings that `modelDescriptions` states in words.
   fileprivate static let modelFields = ["model", "weights", "preprocessing", "augmentation"]
 
-  /// Whether trials differ in what `modelDescriptions` states.
+  /// Whether the arm samples its network, initial weights, preprocessing or augmentation.
   var samplesModel: Bool { Self.modelFields.contains { distributionText(within: $0) != nil } }
 
   var samplesMitigation: Bool { alternatives.contains { $0.mitigations != mitigations } }
 
   var mayHaveMitigation: Bool { alternatives.contains { !$0.mitigations.isEmpty } }
 
-  /// Returns the texts of the mitigations, joined by `+`, and those of the arm's choices by `or`; `nil` without any.
-  /// - Parameter placeholder: the text of a choice whose mitigations have none.
+  /// Returns the `text` of each mitigation. Mitigations that are used together are joined by `+`, and the arm's
+  /// alternative configurations by `or`. Returns `nil` if there is no text.
+  /// - Parameter placeholder: the text for a configuration in which no mitigation has a text.
   fileprivate func mitigationText(ifNone placeholder: String? = nil, _ text: (MitigationSettings) -> String?) -> String?
   {
     let texts = alternatives.compactMap { arm -> String? in
@@ -97,7 +98,8 @@ extension Arm {
     ArmSetting.all.first { $0.property == property }.flatMap(text(of:))
   }
 
-  /// A setting that is not sampled may still depend on a choice, through its default.
+  /// Returns a setting's value or distribution as text. A setting that is not sampled can still have several values, if
+  /// its default depends on a sampled setting.
   fileprivate func text(of setting: ArmSetting) -> String? {
     if let text = distributionText(within: setting.name) {
       return ([text] + fixedParts(of: setting)).joined(separator: ", ")
@@ -106,7 +108,8 @@ extension Arm {
     return texts.count > 1 ? texts.map { $0 ?? "none" }.joined(separator: " or ") : texts.first ?? nil
   }
 
-  /// Returns the nested fields that are set beside the sampled ones, such as "decay cosine".
+  /// Returns texts for the nested fields of a setting that have fixed values while others are sampled, such as "decay
+  /// cosine".
   private func fixedParts(of setting: ArmSetting) -> [String] {
     let sampled = stages.flatMap { $0.dimensions(within: setting.name) }.map(\.name)
     guard !sampled.contains(setting.name) else { return [] }
@@ -116,7 +119,8 @@ extension Arm {
     }
   }
 
-  /// Settings without a wording of their own are shown as in study files.
+  /// Returns the text for a setting that is not sampled. Settings without a special wording are shown as in study
+  /// files.
   private func fixedText(of setting: ArmSetting) -> String? {
     switch setting.property as PartialKeyPath<Arm> {
     case \Arm.targetLayers: return targetLayers.isEmpty ? nil : targetLayers.joined(separator: ", ")
@@ -139,7 +143,7 @@ extension Arm {
     case \Arm.patience: return patience?.counted("epoch")
     case \Arm.patientInput: return patientInput == .logits ? nil : patientInput.rawValue
     case \Arm.refit: return refit ? "yes" : "no"
-    // The texts of the distributions name it.
+    // The sampler is already named in the texts of the distributions.
     case \Arm.sampler: return nil
     default:
       let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { !$0.isOff }

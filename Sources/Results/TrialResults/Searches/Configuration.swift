@@ -2,12 +2,15 @@ import Search
 import Statistics
 import Studies
 
-/// The trials of an arm that have the same settings, and their value on validation images.
+/// The trials of an arm that have the same hyperparameters, and their mean validation metric.
 ///
-/// Configurations are compared on the same folds, each of which counts equally. A model that is missing counts against
-/// its configuration: an excluded or pruned one with its own value, and a diverged or failed one as chance. A trial
-/// that says nothing about its settings, such as a cancelled one, does not count. Neither does a pruned one if
-/// another one was trained to the end.
+/// Configurations are compared on the same folds, and each fold counts equally. Trials without an included model count
+/// as follows:
+///
+/// - A trial that missed a minimum accuracy counts with its own validation value.
+/// - A pruned trial counts with its own value, unless another trial of the configuration was trained to the end.
+/// - A diverged or failed trial counts as chance, or as the configuration's lowest value if that is lower.
+/// - A trial whose outcome says nothing about its settings, such as a cancelled trial, does not count.
 package struct Configuration: Sendable {
   /// The trials, in any state; at least one.
   package let trials: [TrialRecord]
@@ -15,14 +18,14 @@ package struct Configuration: Sendable {
   /// The mean of the validation metric, 0...1.
   package let value: Double
 
-  /// The number of folds on which a trial counts; 1 without a cross-validation.
+  /// The number of folds that have at least one trial which counts toward `value`; 1 without a cross-validation.
   package let foldCount: Int
 
-  /// What distinguishes a configuration from the others.
+  /// The key by which trials are grouped into configurations.
   private enum Key: Hashable {
     case values(arm: String, [SettingValue?])
 
-    /// The values are unknown.
+    /// A round whose hyperparameter values the sampler has not chosen yet.
     case round(arm: String, Int)
 
     case final(arm: String)
@@ -60,8 +63,13 @@ package struct Configuration: Sendable {
     }
   }
 
-  /// Returns by how much each fold is harder than the mean of all, for the configurations that have all folds. Adding
-  /// this leaves their means as they are, and keeps the others from winning by lacking a hard fold.
+  /// Returns the difficulty of each fold: the mean validation value over all folds minus the mean value on that fold.
+  /// The result is empty if no configuration lacks a fold.
+  ///
+  /// The means are taken over the configurations that have all folds, if there are any. Adding the difficulties leaves
+  /// the means of those configurations unchanged, and keeps an incomplete configuration from winning only because it
+  /// lacks a hard fold.
+  /// - Parameter valuesByFold: for each configuration, its validation value keyed by fold.
   private static func difficulties(_ valuesByFold: [[Int: Double]]) -> [Int: Double] {
     let folds = Set(valuesByFold.flatMap(\.keys)).sorted()
     guard valuesByFold.contains(where: { (1..<max(folds.count, 1)).contains($0.count) }) else { return [:] }
@@ -74,13 +82,15 @@ package struct Configuration: Sendable {
 
   package var arm: Arm { trials[0].trial.arm }
 
-  /// Whether the value can stand for all folds: a trial has ended on each, and most of them count.
+  /// Whether `value` is representative of the whole cross-validation: every fold has a trial that has ended, and more
+  /// than half of the folds count toward `value`.
   package var isRepresentative: Bool {
     let count = trials[0].trial.experiment.source.foldCount ?? 1
     return 2 * foldCount > count && Set(trials.filter { $0.state != .pending }.map(\.trial.fold)).count == count
   }
 
-  /// The included models, whose mean is the model of the configuration. Identical models count once.
+  /// The included models, which are averaged into the configuration's ensemble. If training is deterministic, only one
+  /// model per fold is listed, since the others are identical.
   package var members: [TrialRecord] {
     var folds: Set<Int?> = []
     return trials.filter { $0.isIncluded && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
@@ -93,13 +103,14 @@ package struct Configuration: Sendable {
 }
 
 extension [TrialRecord] {
-  /// The mean of the `SelectionMetric`, in which folds and missing models count as in a `Configuration`; `nil` if no
-  /// trial counts.
+  /// The mean validation value of the `SelectionMetric` over these trials; `nil` if no trial counts. Folds count
+  /// equally, and diverged or failed trials count as described for `Configuration`.
   package var meanSelectionValue: Double? { valuesByFold.valuesInKeyOrder.mean }
 
   fileprivate var valuesByFold: [Int: Double] {
     let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.selectionValue) }
-    // Models that a shortcut misleads are worse than chance, and a failure must not improve their mean.
+    // A failed trial counts as chance, or as the lowest observed value if that is lower. Models that are misled by a
+    // shortcut can be worse than chance, and a failure must not raise their mean.
     let missing = ended.compactMap(\.value).reduce(first?.trial.experiment.source.chanceAccuracy ?? 0, Swift.min)
     return Dictionary(grouping: ended, by: \.fold).compactMapValues { $0.map { $0.value ?? missing }.mean }
   }

@@ -1,8 +1,8 @@
 import Search
 import Studies
 
-/// The swept settings of an experiment, and its configurations by their results on validation images. It chooses no
-/// model, since validation images have the shortcuts of the training images.
+/// The swept settings of an experiment, and its configurations ranked by their validation results. The leaderboard does
+/// not choose between arms (`ModelChoice` does), since validation images have the same shortcuts as training images.
 package struct Leaderboard: Sendable {
   package let experiment: Experiment
   package let settings: [SearchDimension]
@@ -11,10 +11,12 @@ package struct Leaderboard: Sendable {
   /// Whether the study has other experiments.
   package let hasOtherExperiments: Bool
 
-  /// Whether the experiment repeats a publication, which compares all the models of its searches.
+  /// Whether the experiment replicates a publication. A replication compares all models of its searches, and not only
+  /// the winners.
   fileprivate let isReplication: Bool
 
-  /// Returns the configuration that represents an arm; `nil` unless it has won a search against others.
+  /// Returns the winning configuration of an arm's search, whose models then represent the arm. Returns `nil` if all of
+  /// the arm's trials represent it, such as when the arm has tried only one configuration.
   package func winner(of arm: Arm) -> Configuration? {
     if let repeated = ranking.repeatedWinners[arm.name] { return repeated }
     let comparesAll = isReplication && arm.pruner == .none && experiment.finalTrials == nil
@@ -24,7 +26,8 @@ package struct Leaderboard: Sendable {
     return ranking.best { $0.name == arm.name }
   }
 
-  /// Returns a configuration's value of a swept setting; `nil` if it has none, or if its models differ in it.
+  /// Returns a configuration's value of a swept setting; `nil` if the setting does not apply, or if the configuration's
+  /// models have different values.
   package func value(of setting: SearchDimension, in configuration: Configuration) -> SettingValue? {
     let values = Set(
       configuration.trials.filter { $0.result != nil && $0.hasKnownOutcome }.map { $0.trial.value(of: setting) })
@@ -36,19 +39,21 @@ package struct Leaderboard: Sendable {
     settings.compactMap { setting in value(of: setting, in: configuration).map { (setting.name, $0) } }
   }
 
-  /// Returns the name of a configuration: that of its arm, or of its first model if the arm has others.
+  /// Returns the name under which a configuration is shown. It is the arm's name if the arm has no search or the trials
+  /// are final, and otherwise the trial ID of the configuration's first model.
   package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
     return trial.isFinal || (trial.searchStage == nil && experiment.tunedSettings(of: trial.arm).isEmpty)
       ? trial.arm.name : trial.id
   }
 
-  /// Whether plots against the settings have a point per configuration instead of one per model. The single models of
-  /// a cross-validation differ by their folds.
+  /// Whether plots of results against settings show one point per configuration, instead of one point per model. This
+  /// is done for a search in a cross-validation, where single models also differ because of their folds.
   package var plotsMeansOverFolds: Bool { experiment.isSearch && experiment.source.foldCount != nil }
 
-  /// The values of the configurations that can stand for all folds, by the ID of their first model.
-  package var finalValues: [String: Double] {
+  /// The mean validation value of each configuration for which `isRepresentative` is true, keyed by the trial ID of the
+  /// configuration's first model.
+  package var representativeValues: [String: Double] {
     let finished = ranking.configurations.filter(\.isRepresentative)
     return Dictionary(uniqueKeysWithValues: finished.map { ($0.members[0].trial.id, $0.value) })
   }

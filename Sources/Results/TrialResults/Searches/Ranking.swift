@@ -4,17 +4,20 @@ import Studies
 package struct Ranking: Sendable {
   package let metric: SelectionMetric
 
-  /// The configurations that have an included model. The best comes first, and the lower loss breaks a tie. Those that
-  /// still wait for folds, or have lost most of them, come last, since their values are less certain.
+  /// The configurations that have an included model, sorted by validation value, the best first. The lower validation
+  /// loss breaks a tie. Configurations with pending folds, or with results for at most half of the folds, come last,
+  /// since their values are less certain.
   package let configurations: [Configuration]
 
-  /// The number of configurations that each arm has tried, with or without an included model, by its name.
+  /// The number of configurations that each arm has tried, keyed by the arm's name. Configurations without an included
+  /// model count too.
   package let triedCounts: [String: Int]
 
-  /// The final trials of each search, by the name of its arm, once one of them has ended. They are not ranked.
+  /// The final trials that retrain the winner of each search, keyed by the arm's name. An arm has an entry once one of
+  /// its final trials has ended. These trials are not part of `configurations`.
   let repeatedWinners: [String: Configuration]
 
-  /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
+  /// - Parameter records: trials in any state, ordered by trial number. Trials of other experiments are ignored.
   package init(_ records: [TrialRecord], in experiment: Experiment) {
     let own = records.filter { $0.trial.experiment.name == experiment.name }
     metric = SelectionMetric(of: experiment)
@@ -22,7 +25,8 @@ package struct Ranking: Sendable {
 
     func key(of configuration: Configuration) -> (Int, Double, Double, Int, String) {
       let missingFolds: Int = configuration.isRepresentative ? .min : -configuration.foldCount
-      // The names break the ties within a list, whose order must not matter.
+      // Ties between arms that were expanded from one list of values are broken by name, so that the order of the list
+      // does not affect the ranking.
       let arm = configuration.arm
       let position = baseNames.firstIndex(of: arm.baseName) ?? 0
       return (missingFolds, -configuration.value, configuration.loss ?? .infinity, position, arm.name)
@@ -37,8 +41,9 @@ package struct Ranking: Sendable {
       .sorted { $0.key < $1.key }.map(\.configuration)
   }
 
-  /// Returns the best configuration of some arms; `nil` if they have no included model. The mean of its members is the
-  /// model of these arms. Without a search, an arm has one configuration. Final trials replace the winner.
+  /// Returns the best configuration among the arms for which `isCandidate` is true; `nil` if those arms have no
+  /// included model. An arm without a search has a single configuration. If the winner of a search was retrained in
+  /// final trials, the configuration of the final trials is returned instead.
   package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
     configurations.filter { isCandidate($0.arm) }.lazy.map { repeatedWinners[$0.arm.name] ?? $0 }
       .first { !$0.members.isEmpty }
@@ -56,7 +61,8 @@ extension Study {
     return Ranking(records, in: experiment).configurations.first?.members.first?.trial
   }
 
-  /// Returns records without the final trials of former winners, which a continued search has overtaken.
+  /// Returns the records without outdated final trials. Final trials are outdated if the search was continued later and
+  /// another configuration has become the winner.
   /// - Parameter records: ordered by trial number.
   package func withoutFormerWinners(_ records: [TrialRecord]) -> [TrialRecord] {
     guard records.contains(where: \.trial.repeatsWinner) else { return records }

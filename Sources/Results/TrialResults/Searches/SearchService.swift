@@ -4,21 +4,21 @@ import Studies
 
 /// Makes the decisions of a study's searches: the values of adaptive samplers, the trials to prune, and the winners.
 ///
-/// It does no I/O. Its coordinator stores each decision before any worker learns of it, and a stored decision never
-/// changes. It decides for a whole `Trial.round`, so that a cross-validation trains or prunes a configuration on all
-/// folds.
+/// The service does no I/O. The coordinator stores each decision before sending it to any worker, and a stored decision
+/// never changes. Each decision applies to a whole `Trial.round`, so that a cross-validation trains or prunes a
+/// configuration on all folds alike.
 package struct SearchService: Sendable {
-  /// The indexes of one arm's search, with which a decision need not read all its trials.
+  /// Lookup tables for one arm's search, so that a decision does not have to scan all of the arm's trials.
   private struct Index {
     /// The trial numbers of each `Trial.round`.
     var rounds: [Int: [Int]] = [:]
 
-    /// The rounds that have values or an outcome, which are all that the sampler needs.
+    /// The rounds whose hyperparameter values or outcome are known. The sampler needs no other rounds.
     var knownRounds: Set<Int> = []
 
     var unfinishedTrials: Set<Int> = []
 
-    /// The reported values, by fold and by epoch.
+    /// The validation values that trials have reported to the pruner, keyed by fold and then by epoch.
     var rungs: [Int?: [Int: SuccessiveHalving.Rung]] = [:]
   }
 
@@ -36,7 +36,7 @@ package struct SearchService: Sendable {
     self.study = study
   }
 
-  /// Adds the trial with the next number.
+  /// Adds a trial, whose number must equal `records.count`.
   /// - Parameter hasEnded: `false` if the trial is still to run, even if it has an earlier result.
   package mutating func append(_ record: TrialRecord, state: SearchState = SearchState(), hasEnded: Bool = false) {
     let trial = record.trial
@@ -65,7 +65,8 @@ package struct SearchService: Sendable {
     return indexes[trial.armID]?.unfinishedTrials.isEmpty == true
   }
 
-  /// A result has the values of all epochs, although its trial has reported only those at its own rungs, if any.
+  /// Updates the search with a trial's record. All epochs of a result are passed to the pruner, since a running trial
+  /// reports its validation value only at its own rungs, if at all.
   private mutating func learn(from record: TrialRecord) {
     let trial = record.trial
     if !trial.hasUnsampledValues || record.hasKnownOutcome { indexes[trial.armID]?.knownRounds.insert(trial.round) }
@@ -79,7 +80,8 @@ package struct SearchService: Sendable {
   }
 
   /// Answers a `SearchQuery` of the worker that runs a trial; `nil` if the query is not valid.
-  /// - Returns: the answer in JSON, and the states that must be stored before it is sent, by trial number.
+  /// - Returns: the answer in JSON, and the changed search states keyed by trial number. The caller must store these
+  ///   states before sending the answer.
   package mutating func answer(
     to text: String, ofTrial number: Int
   ) throws -> (json: Data, changedStates: [Int: SearchState])? {
@@ -116,7 +118,8 @@ package struct SearchService: Sendable {
       .reduce(0) { $0 + $1.experiment.finalTrialCount(of: $1.arm) }
   }
 
-  /// Adds and returns the final trials that the winner of an arm's search lacks; none until the search has ended.
+  /// Creates the missing final trials for the winner of an arm's search, adds them to `records`, and returns them.
+  /// Returns an empty array while the search has unfinished trials.
   package mutating func addFinalTrials(of arm: ArmID) -> [Trial] {
     guard let index = indexes[arm], index.unfinishedTrials.isEmpty,
       let winner = study.winnerToRepeat(among: index.rounds.values.joined().sorted().map { records[$0] })
@@ -141,7 +144,8 @@ package struct SearchService: Sendable {
     indexes[trial.armID]?.knownRounds.insert(trial.round)
   }
 
-  /// A pruned trial counts with the value of its last epoch.
+  /// Returns the hyperparameter values that the Bayesian sampler proposes for a trial's round, given the other rounds.
+  /// A pruned trial counts with the validation value of its last epoch.
   private func suggestion(for trial: Trial) -> SettingValues {
     let index = indexes[trial.armID, default: Index()]
     let rounds = index.knownRounds.sorted().map { index.rounds[$0, default: []].map { records[$0] } }
@@ -157,7 +161,8 @@ package struct SearchService: Sendable {
         let values = other.values(inSpaceOf: trial)
       else { continue }
       if round.contains(where: \.hasKnownOutcome), !round.contains(where: { $0.state == .pending }) {
-        // Without any validated model, a round has no value, so that the search avoids its settings.
+        // If all trials of a round diverged or failed, the round's objective is `nil`, which makes the sampler avoid
+        // similar settings.
         let objective = round.contains(where: \.isValidated) ? objectives[other.round] : nil
         observed.append(Observation(values: values, objective: objective))
       } else {
@@ -172,8 +177,8 @@ package struct SearchService: Sendable {
 
   /// Records the value of an epoch, and returns whether the trial is pruned after it.
   ///
-  /// The first fold that reaches a rung decides for its round, since waiting for the others could block all workers. It
-  /// is compared only with trials on the same fold.
+  /// The first trial of a round to reach a rung decides whether all folds of the round are pruned, since waiting for
+  /// the other folds could block all workers. That trial is compared only with trials on the same fold.
   private mutating func shouldPrune(
     _ trial: Trial, in round: [Int], with value: Double, epoch: Int, isLast: Bool
   ) -> Bool {
@@ -191,7 +196,8 @@ package struct SearchService: Sendable {
     return epoch >= lastEpoch || isLast
   }
 
-  /// Keeps the first value that a trial has for an epoch, if other trials can be compared with it.
+  /// Stores a trial's validation value for an epoch, and adds it to the pruner's rung. Does nothing if the trial
+  /// already has a value for the epoch, or if trials cannot be pruned at that epoch.
   private mutating func keep(_ value: Double, of trial: Trial, epoch: Int) {
     guard let first = trial.arm.firstPrunableEpoch, first <= epoch, epoch <= trial.arm.epochs,
       states[trial.number].reports[epoch] == nil

@@ -5,8 +5,8 @@ import Models
 import Statistics
 import Studies
 
-/// The contents of `images.csv`: one row per trial and test image, including the images of external test sets. For
-/// these, the mean of each arm's models has rows too, with a `trial_id` such as `lesions-baseline-mean`.
+/// The contents of `images.csv`: one row per trial and test image, including the images of external test sets. External
+/// images also have a row for the ensemble of each arm's models, with a `trial_id` such as `lesions-baseline-mean`.
 package struct ImageTable: Sendable {
   package let header: [String]
   private let records: [TrialRecord]
@@ -14,14 +14,14 @@ package struct ImageTable: Sendable {
   private let testSets: TestSets
   private let classes: [String]
 
-  /// The metrics of heatmaps that any image has a value of.
+  /// The heatmap metrics for which at least one image has a value.
   private let mapMetrics: [(method: AttributionMethodKind, quantity: Metric.Quantity)]
 
   private let hasPatients: Bool
   private let hasSites: Bool
   private let hasOODLevels: Bool
 
-  /// - Parameter means: for each arm, the models whose mean is its model.
+  /// - Parameter means: for each arm, the models that are averaged into the arm's ensemble.
   package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets(), means: [[TrialRecord]] = []) {
     self.means = means.filter { $0.count > 1 }
     let sorted = records.sortedByNumber()
@@ -56,7 +56,8 @@ package struct ImageTable: Sendable {
 
   package var isEmpty: Bool { records.isEmpty }
 
-  /// Calls `body` with the header, and then with the rows of each trial, since the whole table can take gigabytes.
+  /// Calls `body` with the CSV text of the header, and then once per trial with the text of that trial's rows. The
+  /// table is produced in chunks because it can take gigabytes.
   package func forEachPart(_ body: (String) throws -> Void) rethrows {
     try body(CSVWriter.line(header))
     for record in records {
@@ -86,13 +87,14 @@ package struct ImageTable: Sendable {
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
 
-  /// - Parameter names: the fields `trial` and `trial_id`.
+  /// Returns one row per external test image, with the predictions of the ensemble of `records`.
+  /// - Parameter names: the values of the columns `trial` and `trial_id`.
   private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
     let trial = records[0].trial
     let noMapMetrics = [String](repeating: "", count: mapMetrics.count)
     return testSets.external.flatMap { test -> [[String]] in
       guard let set = testSets.allImages(of: test, meanOf: records) else { return [] }
-      // As in a `Pipeline`, the first model marks the images for all.
+      // As in a `Pipeline`, the ensemble's first model decides which images are out-of-distribution.
       let oodLevels = test.predictions[trial.experiment.name]?.oodLevels[trial.id] ?? []
       let predictions = set.predictions
       let columns = columns(of: set.images)
@@ -120,7 +122,8 @@ package struct ImageTable: Sendable {
     return [testSet, "\(index)"] + texts
   }
 
-  /// The class that is predicted for the patient of an image, and its probability.
+  /// Returns the fields `patient_predicted` and `patient_probability` for the image at `index`: the class that is
+  /// predicted for the image's patient, and the probability of that class.
   private func patientFields(of trial: Trial, _ predictions: ClassifierPredictions?, _ index: Int) -> [String] {
     guard let predictions else { return hasPatients ? ["", ""] : [] }
     let predicted = predictions.predictedClasses[index]
@@ -139,7 +142,8 @@ package struct ImageTable: Sendable {
     let ownClasses = trial.experiment.source.format.classes
     let names = [trueClass, predicted].map { ownClasses.indices.contains($0) ? ownClasses[$0] : "\($0)" }
     let byClass = Dictionary(zip(ownClasses, probabilities(logits: logits))) { first, _ in first }
-    // The table may have classes of other experiments.
+    // The table has probability columns for the classes of all experiments. Classes of other experiments get empty
+    // fields.
     return names + classes.map { name in byClass[name].map { "\($0)" } ?? "" }
   }
 }

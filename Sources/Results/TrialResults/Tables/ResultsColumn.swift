@@ -8,7 +8,7 @@ import Studies
 package struct ResultsColumn: Sendable {
   package let name: String
 
-  /// The field of a record, without quotation marks; `nil` if undefined.
+  /// Returns the text of this column for a record, without CSV quoting; `nil` if the value is undefined.
   package let text: @Sendable (TrialRecord) -> String?
 
   init(_ name: String, _ text: @escaping @Sendable (TrialRecord) -> String?) {
@@ -42,7 +42,7 @@ extension ResultsColumn {
     }
 
     let unnumbered = columns(areGroupsNumbered: false)
-    // In upper case, `ß` equals `ss`, as it does for some CSV readers.
+    // Names are compared in upper case, where `ß` equals `ss`, because some CSV readers treat these as equal too.
     let areUnique = Set(unnumbered.map { $0.name.uppercased() }).count == unnumbered.count
     return areUnique ? unnumbered : columns(areGroupsNumbered: true)
   }
@@ -56,7 +56,7 @@ extension ResultsColumn {
     )
   }
 
-  /// The metrics of patients and of external test sets that any model has.
+  /// Returns a column for each per-patient metric and each external metric for which at least one model has a value.
   static func scoped(of records: [TrialRecord]) -> [ResultsColumn] {
     let known = Set(records.flatMap { $0.scopedMetrics.keys })
     return Metric.scoped.filter(known.contains).map { metric in
@@ -64,7 +64,8 @@ extension ResultsColumn {
     }
   }
 
-  /// The overlap of predicted regions and masks; for several external test sets, its mean.
+  /// Returns the columns for the Dice overlap of predicted regions and masks. The external column is the mean over all
+  /// external test sets.
   static func regions(_ tests: [ExternalTest]) -> [ResultsColumn] {
     let own = ResultsColumn("region_dice", number: { $0.result?.regionOverlap?.dice })
     let external = ResultsColumn(
@@ -199,8 +200,8 @@ extension ResultsColumn {
 }
 
 extension [ResultsColumn] {
-  /// Returns these columns with one more, after `seed`, for each other setting that varies among the trials. A setting
-  /// whose name is taken, such as `epochs`, gets the prefix `setting_`.
+  /// Returns these columns plus one column for each further setting that varies among the trials, inserted after
+  /// `seed`. If a setting has the name of an existing column, such as `epochs`, its column gets the prefix `setting_`.
   func addingSettings(of trials: [Trial]) -> [ResultsColumn] {
     let position = firstIndex { $0.name == "seed" }.map { $0 + 1 } ?? 0
     let listed = Set(self[..<position].map(\.name))

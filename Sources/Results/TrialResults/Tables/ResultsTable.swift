@@ -26,7 +26,7 @@ package struct ResultsTable: Sendable {
     self.init(names: columns.map(\.name), fields: sorted.map { record in columns.map { $0.text(record) } })
   }
 
-  /// Creates a table without the columns that have no field in any row, unless they are `permanentColumns`.
+  /// Creates a table, and drops every column that is `nil` in all rows, except the `permanentColumns`.
   private init(names: [String], fields: [[String?]]) {
     let kept = names.indices.filter { column in
       Self.permanentColumns.contains(names[column]) || fields.contains { $0[column] != nil }
@@ -82,7 +82,8 @@ package struct ResultsTable: Sendable {
     try DurableFile.write(Data(table.csv.utf8), to: directory.appending(path: "curves.csv").path)
   }
 
-  /// The column `match_id` by trial number: trials with the same replicate number in matched arms have the same one.
+  /// Returns the value of the column `match_id` for each trial number. Trials get the same ID if they have the same
+  /// replicate number and belong to matched arms.
   private static func matchIDs(_ records: [TrialRecord]) -> [Int: String] {
     var firstTrials: [String: [Trial]] = [:]
     var matchIDs: [Int: String] = [:]

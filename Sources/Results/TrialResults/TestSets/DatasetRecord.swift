@@ -12,13 +12,14 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
-  /// The warnings about initial weights that do not suit these images, and about methods that need more of them.
+  /// The warnings about initial weights that do not suit these images, and about methods that need more images than
+  /// there are.
   package var setupWarnings: [DatasetWarning] = []
 
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
 
-  /// The columns that the report shows.
+  /// The screening results of the metadata columns that the report shows.
   package var screening = ColumnScreening()
 
   /// The test images of each fold of a cross-validation, or of the only split.
@@ -31,7 +32,8 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
     self.folds = folds
   }
 
-  /// Returns whether the arrays of a stored record fit each other and the classes of its experiment.
+  /// Returns whether the arrays of a stored record have consistent sizes, and match the number of classes of the
+  /// record's experiment.
   package func isValid(in study: Study) -> Bool {
     guard let format = study.experiments.first(where: { $0.name == experiment })?.source.format else { return true }
     return folds.allSatisfy(\.isValid) && (0...Int(Int32.max)).contains(unusableFiles.usableCount)
@@ -44,13 +46,13 @@ package struct TestImages: Codable, Sendable, Equatable {
   package var files: [String]
   package var groups: [String]
 
-  /// The number of each image's patient; see `ImageDataset.patientIndices`.
+  /// The patient number of each image; see `ImageDataset.patientIndices`.
   package var patients: [Int]
 
   /// The name of each image's patient; see `ImageDataset.patientNames`.
   package var patientNames: [String]
 
-  /// The values of the images in the columns of `DatasetRecord.screening`; empty for external test sets.
+  /// Each image's value in each metadata column of `DatasetRecord.screening`; empty for external test sets.
   package var columns: [ImageColumn] = []
 
   package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
@@ -66,13 +68,14 @@ package struct TestImages: Codable, Sendable, Equatable {
       patients: images.patientIndices, patientNames: images.patientNames)
   }
 
-  /// Whether the arrays fit each other, since they may come from a file.
+  /// Whether the arrays have consistent sizes and plausible patient numbers. This is checked because they may come from
+  /// a file.
   var isValid: Bool {
-    // The statistics allocate an element for each number up to the largest.
+    // Patient numbers are limited because the statistics allocate arrays that are indexed by patient number.
     patients.allSatisfy((0..<1 << 24).contains)
       && [groups.count, patients.count, patientNames.count].allSatisfy { $0 == 0 || $0 == files.count }
   }
-  /// Returns a column; `nil` unless it has a valid value for each image, since it comes from a file.
+  /// Returns the images' values in a screened column; `nil` unless the stored column has a valid value for each image.
   package func column(_ screened: ScreenedColumn) -> ImageColumn? {
     columns.first { $0.name == screened.name && $0.values == screened.values && $0.isValid(imageCount: files.count) }
   }
@@ -81,7 +84,7 @@ package struct TestImages: Codable, Sendable, Equatable {
 extension Study {
   /// Returns a record for each experiment on the user's own images.
   /// - Throws: `DatasetError` or `ImagesUnavailableError` if the images cannot be read or have changed; `WeightsError`
-  ///   if initial weights have.
+  ///   if the initial weights have changed.
   package func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
     try experiments.compactMap { experiment in
       guard let dataset = experiment.source.customDataset else { return nil }
@@ -101,8 +104,8 @@ extension Study {
         images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(test.count)) }
         return images
       }
-      let weightsClasses = experiment.alternatives.allSatisfy { $0.classWeights != .equal }
-      let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isRemediedByClassWeights) }
+      let usesClassWeights = experiment.alternatives.allSatisfy { $0.classWeights != .equal }
+      let warnings = prepared.summary.warnings.filter { !(usesClassWeights && $0.isRemediedByClassWeights) }
       var record = DatasetRecord(
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,
         folds: folds)

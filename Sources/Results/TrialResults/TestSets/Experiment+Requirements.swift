@@ -8,7 +8,8 @@ import Statistics
 import Studies
 
 extension ImageDataset {
-  /// The images of each subgroup that counts in a `ValidationScore`; empty without a column of groups.
+  /// The image indices of each subgroup that has enough patients to count in a `ValidationScore`; empty if the dataset
+  /// has no `group` column.
   package var scoredSubgroups: [[Int]] {
     guard format.hasGroupColumn else { return [] }
     return imagesBySubgroup.filter { patientCount(of: $0) >= Quantity.minPatientsPerSubgroup }
@@ -51,14 +52,15 @@ extension Experiment {
       if metric == .score || metric == .worstGroupAccuracy {
         needs.append(SampleRequirement(factor * groupSize, in: [.validation], per: .subgroups, otherwise: omission))
       }
-      if metric == .score, scoresRobustness {
+      if metric == .score, scoreIncludesRobustness {
         needs.append(
           SampleRequirement(factor, in: [.validation], per: .masksByClass, otherwise: "It may miss a shortcut."))
       }
       all += needs.map { ("The \(metric.title)", $0) }
     }
     if let sensitivity = evaluation.sensitivity, sensitivity < 1 {
-      // The inner folds of a refit hold out each training image once.
+      // With `refit`, every training image is held out in one inner fold, so training images also count toward the
+      // positives that set the threshold.
       let hasInnerFolds = alternatives.allSatisfy(\.refit) && source.customDataset?.settings.folds != .sites
       let need = SampleRequirement(
         factor * OperatingPoint.minPositiveCount(forSensitivity: sensitivity),
@@ -77,7 +79,7 @@ extension Experiment {
     return all
   }
 
-  /// Returns a warning for each mitigation that the masks of the training images leave without effect.
+  /// Returns a warning for each mitigation that would have no effect, given the masks of the training images.
   private func maskWarnings(on sets: ImageSets, seed: UInt64) -> [DatasetWarning] {
     guard sets.training.hasMask.contains(true) else { return [] }
     let cache = MitigationMasks.Cache()

@@ -5,7 +5,8 @@ import Images
 import Models
 import Studies
 
-/// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
+/// The prepared images of an external test set, and the list of images that are excluded from its metrics, such as
+/// duplicates and images that the models were trained on.
 package struct ExternalImages {
   package private(set) var images: ImageDataset
   package let choices: DataChoices
@@ -13,10 +14,10 @@ package struct ExternalImages {
   /// The layout in which the images were found.
   package let layout: DatasetLayout?
 
-  /// A warning for each reason for which images were left out or are no evidence.
+  /// The warnings about images that were left out or are excluded from the metrics, one warning per reason.
   package private(set) var omissions: [DatasetWarning]
 
-  /// The files that were left out, which one of the `omissions` counts.
+  /// The files that were left out as unusable. One of the `omissions` reports their number.
   package let unusableFiles: UnusableFiles
 
   /// The labels that a multi-label test set has, and their values in each image.
@@ -25,8 +26,9 @@ package struct ExternalImages {
   private let fingerprints: [UInt64]
   private var excluded: Set<Int> = []
 
-  /// Reads the images, and compares them with the images of the experiment.
-  /// - Throws: `DatasetError` if there are no images of the classes; `UnusableFiles` unless they may be left out.
+  /// Reads the images, and excludes those that the experiment's models may have been trained on.
+  /// - Throws: `DatasetError` if there are no images of the experiment's classes; `UnusableFiles` if some files are
+  ///   unusable and may not be skipped.
   package init(
     _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
   ) throws {
@@ -41,7 +43,7 @@ package struct ExternalImages {
     excludeImages(of: prepared)
   }
 
-  /// Reads the images for a model without its study.
+  /// Reads the images for a model whose study is not available, and so does not compare them with the study's images.
   package init(
     _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
   ) throws {
@@ -61,7 +63,7 @@ package struct ExternalImages {
       layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,
       format: preprocessing.format)
     unusableFiles = new.unusableFiles
-    // The report has to say that the results include such files.
+    // The report must mention files that were tested although they do not match the model's preprocessing.
     let mismatches: [SensitiveText] = new.remarks.filter(\.isMismatch).messages.map {
       "Tested despite a mismatch: \($0)."
     }
@@ -70,7 +72,8 @@ package struct ExternalImages {
     }
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
     var seen: Set<UInt64> = [0]
-    // With a folder per label, an image has each label that any of its copies has.
+    // If a multi-label dataset has a folder per label, an image with several labels appears as several copies. Sorting
+    // makes sure that a positive copy is the one that is kept.
     let order = fingerprints.indices.sorted {
       !list.labels.isEmpty && images.classIndices[$0] > images.classIndices[$1]
     }
@@ -78,7 +81,8 @@ package struct ExternalImages {
     exclude(repeated, because: "they repeat other images of this test set")
   }
 
-  /// Returns the images with the classes of an experiment; `nil` if they say nothing about its label.
+  /// Returns the images with the classes of an experiment. For one label of a multi-label experiment, images whose
+  /// value of the label is unknown are excluded, and the result is `nil` if no image has a known value.
   package func labeled(for experiment: Experiment) -> ExternalImages? {
     guard let label = experiment.source.label else {
       return self
@@ -96,7 +100,7 @@ package struct ExternalImages {
   /// The indices of the images that are not `excluded`.
   package var includedImages: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
 
-  /// The images as they are stored with the results.
+  /// An `ExternalTest.Predictions` that describes these images and has no model's predictions yet.
   package var emptyPredictions: ExternalTest.Predictions {
     var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
     stored.excludedImages = excluded.sorted()
@@ -104,7 +108,8 @@ package struct ExternalImages {
     return stored
   }
 
-  /// Excludes the patients of the images that some models or their initial weights were trained on.
+  /// Excludes all images of every patient who has an image among `trainingImages`, the images that the models or their
+  /// initial weights were trained on.
   package mutating func exclude(_ trainingImages: ImageHashes) {
     let known = Set(trainingImages.indices(in: images))
     exclude(
@@ -112,13 +117,15 @@ package struct ExternalImages {
       because: "they or other images of their patients were training images of the model or its initial weights")
   }
 
-  /// Excludes the patients that a model may have learned from. In a cross-validation, these are all of the study.
+  /// Excludes the patients that a model of the study may have been trained or validated on. In a cross-validation, this
+  /// applies to all of the study's patients.
   private mutating func excludeImages(of dataset: PreparedDataset) {
     let own = dataset.sets.all
     let learnedCount = dataset.foldCount == nil ? own.count - dataset.test.count : own.count
     let originals = images.copies(of: own)
     let patients = images.imagesByPatient
-    // The models of other labels have learned from the images for which this one is unknown.
+    // Images whose value of this label is unknown are omitted for this label, but the models of other labels were
+    // trained on them.
     let others = dataset.labelSummaries.count > 1 ? dataset.sets.omitted : own.subset([])
     let otherOriginals = others.count > 0 ? images.copies(of: others) : originals.map { _ in nil }
     let copied = patients.filter { members in
@@ -127,7 +134,7 @@ package struct ExternalImages {
     exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
     let learnedNames = Set(
       (own.patientNames.prefix(learnedCount) + others.patientNames).compactMap(TextNormalization.normalizedPatient))
-    // Whether the classes agree says nothing, since a diagnosis can change.
+    // A patient with the same name is excluded even if the class differs, since a diagnosis can change.
     exclude(
       images.patientNames.indices.filter {
         TextNormalization.normalizedPatient(images.patientNames[$0]).map(learnedNames.contains) == true

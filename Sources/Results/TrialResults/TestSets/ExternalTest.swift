@@ -15,13 +15,14 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The way in which the images were read for the first experiment; `nil` until they are read.
   package var choices: DataChoices?
 
-  /// The number of images that count as evidence, by class.
+  /// The number of images that count in the metrics, keyed by class name.
   package var imageCounts: [String: Int] = [:]
 
-  /// The metrics on the images that count as evidence, by trial ID.
+  /// Each model's metrics on the images that are not excluded, keyed by trial ID.
   package var metrics: [String: PredictionMetrics] = [:]
 
-  /// The predictions by experiment, since these may have different classes.
+  /// The predictions, keyed by the experiment's name. They are stored per experiment because experiments may have
+  /// different classes.
   package var predictions: [String: Predictions] = [:]
 
   /// The overlap of predicted regions and masks by trial ID, for the models that predict regions.
@@ -34,8 +35,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The `TrialResult.modelDigest` of each model that was tested, by trial ID.
   package var modelDigests: [String: String] = [:]
 
-  /// A warning for each reason for which images were left out or are no evidence, or for which their results may
-  /// mislead.
+  /// The warnings about images that were left out, are excluded from the metrics, or may give misleading results; one
+  /// warning per reason.
   package var warnings: [DatasetWarning] = []
 
   /// A line for each file that `--skip-damaged` has left out, with its problem.
@@ -52,11 +53,12 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The decisions on the patients by trial ID; see `TrialResult.patientDecisions`.
     package var patientDecisions: [String: PatientDecisions] = [:]
 
-    /// How far each image is out-of-distribution, by the trial IDs of the models that can tell.
+    /// The out-of-distribution level of each image, keyed by trial ID. Only models with out-of-distribution detection
+    /// have an entry.
     package var oodLevels: [String: [OODLevel]] = [:]
 
-    /// The indices of the images that are no evidence, since the models may have learned from them or since they are
-    /// listed twice.
+    /// The indices of the images that are excluded from the metrics, for example because the models may have been
+    /// trained on them or because they are duplicates.
     package var excludedImages: [Int] = []
 
     /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
@@ -88,8 +90,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       return trueClasses.indices.filter { !excluded.contains($0) }
     }
 
-    /// Whether the images that count as evidence are out-of-distribution as a whole to most of the models that can
-    /// tell.
+    /// Whether more than half of the models with out-of-distribution detection judge the included images, taken as a
+    /// whole, to be out-of-distribution.
     package var isOutOfDistribution: Bool {
       let patients = Array(
         Dictionary(grouping: includedImages) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
@@ -103,7 +105,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     self.dataset = dataset
   }
 
-  /// Returns whether the arrays of a stored test fit each other and the classes of their experiments.
+  /// Returns whether the stored arrays have consistent sizes and valid values, and match the classes of the study's
+  /// experiments.
   package func isValid(in study: Study) -> Bool {
     let fractions =
       metrics.values.flatMap(\.fractions)
@@ -116,7 +119,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   }
 
   /// Adds the results of an experiment's models.
-  /// - Parameter records: the trials that have logits in `stored`, and any others.
+  /// - Parameter records: the trials whose metrics are computed. Trials without logits in `stored` are ignored.
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
     let format = experiment.source.format
     let evidence = stored.includedImages
@@ -145,7 +148,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
   }
 
-  /// Returns whether any image counts as evidence about the models of an experiment.
+  /// Returns whether the test set has predictions for an experiment, and at least one image that is not excluded.
   package func isEvidence(about experiment: String) -> Bool {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
@@ -157,7 +160,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     regionOverlaps.merge(other.regionOverlaps) { first, _ in first }
     regionExamples.merge(other.regionExamples) { first, _ in first }
     predictions.merge(other.predictions) { first, second in
-      // Logits are stored in the order of the images.
+      // Logits are stored in the order of the images, so they can be merged only if both lists of images are equal.
       guard first.images == second.images else { return first }
       var all = first
       all.logits.merge(second.logits) { first, _ in first }

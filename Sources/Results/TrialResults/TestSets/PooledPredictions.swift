@@ -2,13 +2,14 @@ import Datasets
 import Statistics
 import Studies
 
-/// The predictions of an arm's models for the study's own test images, with the folds of a cross-validation joined. A
-/// single fold has too few images of the rare combinations of class and column.
+/// The predictions of an arm's models for the study's own test images, with the folds of a cross-validation
+/// concatenated. The folds are pooled because a single fold has too few images with rare combinations of class and
+/// column value.
 package struct PooledPredictions: Sendable {
   private struct Model {
     let replicate: Int
 
-    /// The images of the model's fold.
+    /// The indices that the test images of the model's fold have in the pooled arrays.
     let images: Range<Int>
 
     let predictedClasses: [Int]
@@ -17,16 +18,16 @@ package struct PooledPredictions: Sendable {
   /// The true class of each image.
   package private(set) var classes: [Int] = []
 
-  /// The number of each image's patient.
+  /// The patient number of each image.
   package private(set) var patients: [Int] = []
 
-  /// For each image, the classes that the models which were tested on it have predicted; at least one.
+  /// `predictions[image]` has the class predicted by each model that was tested on the image; at least one.
   package private(set) var predictions: [[Int]] = []
 
   private var folds: [TestImages] = []
   private var models: [Model] = []
 
-  /// Leaves out the models whose test images are unknown.
+  /// Pools the predictions of the given models. Models whose test images are unknown are left out.
   package init(_ records: [TrialRecord], in testSets: TestSets) {
     let byFold = Dictionary(grouping: records) { $0.trial.fold ?? 0 }.sorted { $0.key < $1.key }
     for (_, members) in byFold {
@@ -43,21 +44,23 @@ package struct PooledPredictions: Sendable {
     }
   }
 
-  /// Returns the index of each image's value; `nil` if the values are unknown.
+  /// Returns, for each image, the index of its value in `column.values`; `nil` if the column is not stored for all
+  /// folds.
   package func values(of column: ScreenedColumn) -> [Int]? {
     let byFold = folds.compactMap { $0.column(column)?.indices }
     return byFold.count == folds.count && !folds.isEmpty ? Array(byFold.joined()) : nil
   }
 
-  /// For each image, the index of its fold among those that have models.
+  /// The fold index of each image. Folds without a model are skipped in this numbering.
   package var foldIndices: [Int] { folds.enumerated().flatMap { repeatElement($0, count: $1.files.count) } }
 
   package func patientCount(of images: [Int]) -> Int {
     Set(images.map { patients[$0] }).count
   }
 
-  /// Returns the images of each combination of class and value that has enough patients, by class and then by value.
-  /// - Parameter values: one per image.
+  /// Groups the image indices by class and value, and returns the groups that have at least `minPatientsPerSubgroup`
+  /// patients, sorted by class and then by value.
+  /// - Parameter values: the index of each image's value.
   private func largeCells(values: [Int]) -> [[Int]] {
     Dictionary(grouping: values.indices) { [classes[$0], values[$0]] }
       .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
@@ -66,10 +69,11 @@ package struct PooledPredictions: Sendable {
 
   private var imagesByClass: [[Int]] { Dictionary(grouping: classes.indices) { classes[$0] }.valuesInKeyOrder }
 
-  /// The images of the class on which the models are least accurate; `nil` without images.
+  /// The image indices of the class on which the models are least accurate; `nil` without images.
   var worstClass: [Int]? { imagesByClass.min { accuracy(on: $0) < accuracy(on: $1) } }
 
-  /// The images of the large cell of class and group on which the models are least accurate; `nil` without such cells.
+  /// The image indices of the combination of class and group on which the models are least accurate. Combinations with
+  /// fewer than `minPatientsPerSubgroup` patients are not considered. It is `nil` if no combination is large enough.
   var worstGroup: [Int]? {
     let groups = folds.flatMap(\.groups)
     guard groups.count == classes.count else { return nil }
@@ -77,7 +81,7 @@ package struct PooledPredictions: Sendable {
     return largeCells(values: groups.compactMap { indices[$0] }).min { accuracy(on: $0) < accuracy(on: $1) }
   }
 
-  /// Returns the mean accuracy of the models on some images, of which there is at least one.
+  /// Returns the mean accuracy of the models on the images with the given indices, of which there must be at least one.
   package func accuracy(on images: [Int]) -> Double {
     let fractions = images.map { image in
       Double(predictions[image].count { $0 == classes[image] }) / Double(predictions[image].count)
@@ -85,11 +89,13 @@ package struct PooledPredictions: Sendable {
     return fractions.reduce(0, +) / Double(images.count)
   }
 
-  /// Returns the accuracy of each model on some images, by replicate, with the influence of each patient.
+  /// Returns each model's accuracy on the given images, with the influence of each patient, keyed by replicate number.
   ///
-  /// A model of a cross-validation gets the pooled value, plus its own images' deviations from it, times the number of
-  /// folds. The mean over the folds is then the pooled value, even if some folds have none of the images.
-  /// - Parameter images: at least one.
+  /// In a cross-validation, a model is tested on only some of the images. Its value is then
+  /// `pooled + foldCount * sum(outcome - pooled) / images.count`, where `pooled` is the accuracy of all models
+  /// together, an outcome is 1 or 0, and the sum runs over the given images in the model's fold. The mean over the
+  /// folds equals `pooled`, even if some folds have none of the images.
+  /// - Parameter images: indices into the pooled arrays; at least one.
   func accuracies(on images: [Int]) -> [Int: LinearizedMetric] {
     let pooled = accuracy(on: images)
     let counted = Set(images)

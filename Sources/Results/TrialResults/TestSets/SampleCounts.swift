@@ -2,7 +2,8 @@ import Datasets
 import Documents
 import Images
 
-/// The patients of each fold, split, class and group. They are counted once, for all `SampleRequirement`s.
+/// The patients in each combination of fold, split, class and group. They are collected once, and then used to check
+/// every `SampleRequirement`.
 package struct SampleCounts {
   private struct Key: Hashable {
     let fold: Int
@@ -16,7 +17,7 @@ package struct SampleCounts {
   private let foldCount: Int
   private let hasPatients: Bool
 
-  /// The numbers that identify the patients. A patient may be in several classes and groups.
+  /// The set of patient numbers for each key. A patient may appear in several classes and groups.
   private var patients: [Key: Set<Int>] = [:]
 
   /// - Parameter folds: the images of each fold of a cross-validation, or of the only split.
@@ -40,8 +41,9 @@ package struct SampleCounts {
     }
   }
 
-  /// Returns the cells that have too few patients, with their number in the worst fold. The test images of all folds
-  /// count together, since their results are pooled.
+  /// Returns the cells (such as classes or subgroups) that have fewer patients than a requirement needs, each with its
+  /// number of patients in the fold where that number is smallest. For a requirement on the test split, the patients of
+  /// all folds are counted together, since test results are pooled.
   package func shortfalls(of requirement: SampleRequirement) -> [(cell: String, count: Int)] {
     let isPooled = requirement.splits == [.test]
     var members: [String: [Int: Set<Int>]] = [:]
@@ -87,7 +89,9 @@ package struct SampleCounts {
       canOverturnConclusion: true)
   }
 
-  /// Returns the name of the cell to which some images belong, as it follows a number; `nil` if they are in none.
+  /// Returns the phrase that names the cell of images with this class, group and mask status, such as
+  /// `of class benign`. A warning puts a count before the phrase. Returns `nil` if such images belong to none of the
+  /// `cells`.
   private func name(ofClass classIndex: Int, group: Int, hasMask: Bool, in cells: SampleRequirement.Cells) -> String? {
     let ofClass = "of class \(format.classes[classIndex])"
     return switch cells {

@@ -2,13 +2,14 @@ import DatasetSources
 import Statistics
 import Studies
 
-/// The images on which a study's models were tested. Joins their predictions with the patients that the images show.
+/// The study's own test images and its external test sets. This type matches the models' stored predictions with the
+/// patients of the images, so that metrics and intervals can be computed per patient.
 package struct TestSets: Sendable {
   package let datasets: [DatasetRecord]
   package let external: [ExternalTest]
 
-  /// The number of each image's patient, by experiment and then by the name of an external test set. A patient who is
-  /// in several sets has the same number in all of them.
+  /// `externalPatients[experiment][testSetName][image]` is the number of the image's patient. A patient who is in
+  /// several external test sets has the same number in all of them.
   private let externalPatients: [String: [String: [Int]]]
 
   package init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
@@ -35,13 +36,15 @@ package struct TestSets: Sendable {
     /// The predictions per image or, for `Metric.Scope.patients`, per patient.
     package fileprivate(set) var predictions: ClassifierPredictions
 
-    /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
+    /// The patient number of each prediction. Different patients have different numbers across all folds, or across all
+    /// external test sets.
     package fileprivate(set) var patients: [Int]
 
-    /// The indices in `images` of the images that count; `nil` for all.
+    /// The indices in `images` of the images that have an element in `predictions`; `nil` if all images have one.
     fileprivate var counted: [Int]?
 
-    /// The file of each prediction, unless these are per patient.
+    /// The file name of each prediction's image. This is meaningful only for predictions per image, and not per
+    /// patient.
     package var files: [String] { counted?.map { images.files[$0] } ?? images.files }
 
     /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
@@ -71,8 +74,8 @@ package struct TestSets: Sendable {
       return subset
     }
 
-    /// The set with one prediction per patient; `nil` if the images of a patient have different classes. Without
-    /// `patientPredictions`, each image stands for itself, as in `heatsweep predict`.
+    /// The same test set with one prediction per patient; `nil` if any patient has images of different classes. If
+    /// `patientPredictions` is `nil`, the predictions per image are returned unchanged, as in `heatsweep predict`.
     fileprivate var byPatient: Tested? {
       guard let patientPredictions else { return self }
       let groups = Dictionary(grouping: patients.indices) { patients[$0] }.sorted { $0.key < $1.key }
@@ -83,23 +86,25 @@ package struct TestSets: Sendable {
     }
   }
 
-  /// Returns the same sets with only one of the external ones.
+  /// Returns a copy that has the study's own test images and only the given external test set.
   package func only(_ test: ExternalTest) -> TestSets {
     TestSets(datasets: datasets, external: [test])
   }
 
-  /// Returns the external test sets that are evidence about the models of an experiment.
+  /// Returns the external test sets that have predictions for an experiment, and at least one image that is not
+  /// excluded.
   package func externalTests(of experiment: String) -> [ExternalTest] {
     external.filter { $0.isEvidence(about: experiment) }
   }
 
-  /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
+  /// Returns a model's predictions for the study's own test set or, if `scope` contains `external`, for each external
+  /// test set. The result is empty if the predictions are missing for any of these sets.
   package func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
     tested(meanOf: [record], scope: scope)
   }
 
-  /// Returns the test sets of a scope with the predictions of the mean of several models, as
-  /// `heatsweep predict` applies it.
+  /// Returns the predictions of an ensemble of models for each test set of a scope; see `tested(_:scope:)`. The
+  /// ensemble averages logits, as `heatsweep predict` does.
   /// - Parameter records: at least one trial, and only one unless the scope is external.
   package func tested(meanOf records: [TrialRecord], scope: Metric.Scope) -> [Tested] {
     let experiment = records[0].trial.experiment.name
@@ -129,8 +134,8 @@ package struct TestSets: Sendable {
     ).withPositiveClass(of: record.trial)
   }
 
-  /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
-  /// models were tested.
+  /// Returns an ensemble's predictions for all images of an external test set, including the images that are excluded
+  /// from the metrics; `nil` unless all of the models were tested on the set.
   func allImages(of test: ExternalTest, meanOf records: [TrialRecord]) -> Tested? {
     let experiment = records[0].trial.experiment.name
     guard let stored = test.predictions[experiment], let patients = externalPatients[experiment]?[test.name] else {
@@ -150,7 +155,8 @@ package struct TestSets: Sendable {
     ).withPositiveClass(of: records[0].trial)
   }
 
-  /// Returns the records with their `scopedMetrics`.
+  /// Returns the records with their `scopedMetrics` filled in: the per-patient metrics, the external metrics, and the
+  /// metrics that are pooled over folds.
   package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
     var completed = records.map { record in
       var record = record
@@ -166,7 +172,8 @@ package struct TestSets: Sendable {
         }
       }
     }
-    // If the images of a patient differ in their classes, no patient gets a class, not even in other folds.
+    // If any model of an experiment lacks per-patient metrics, such as when a patient in its fold has images of
+    // different classes, the per-patient metrics are removed for all models of that experiment.
     let withoutPatientMetrics = completed.filter { record in
       record.result?.test != nil && record.scopedMetrics[Metric(.testAccuracy, scope: .patients)] == nil
     }
@@ -177,7 +184,8 @@ package struct TestSets: Sendable {
     return completed
   }
 
-  /// Returns the worst class or group of the models of a round; `nil` if there is none, or the metric is not pooled.
+  /// Pools the predictions of a round's models, and returns them with the image indices of the worst class or the worst
+  /// group, depending on `metric`. Returns `nil` if there is no such class or group, or if the metric is not pooled.
   private func worstImages(of round: [TrialRecord], by metric: Metric) -> (pooled: PooledPredictions, images: [Int])? {
     guard let trial = round.first?.trial, metric.isPooled(in: trial.experiment.source) else { return nil }
     let isOfClasses = metric.quantity == .worstClassAccuracy
@@ -208,9 +216,10 @@ package struct TestSets: Sendable {
 }
 
 extension TestSets {
-  /// Returns the values of some models of an arm, with the influence of each patient if it is known.
+  /// Returns a metric's value for each of the given models of an arm, with the influence of each patient if it is
+  /// known.
   /// - Parameters:
-  ///   - records: results of `completing(_:)`.
+  ///   - records: records that `completing(_:)` has returned.
   ///   - value: returns the value of a model, such as `metric.value`.
   package func scores(of records: [TrialRecord], by metric: Metric, value: (TrialRecord) -> Double?) -> ModelScores {
     let defined = records.filter { value($0)?.isFinite == true }
@@ -219,7 +228,8 @@ extension TestSets {
       scores.byReplicate[record.trial.replicate, default: LinearizedMetric(value: 0)].value = value(record) ?? 0
     }
     guard let source = records.first?.trial.experiment.source, metric.isPooled(in: source) else { return scores }
-    // The models of a round have one value, which hides how their folds differ.
+    // For a pooled metric, all models of a round have the same value. It is replaced by a value per model, so that the
+    // variation between folds enters the statistics.
     for round in Dictionary(grouping: records, by: Round.init).values {
       guard let (pooled, images) = worstImages(of: round, by: metric) else { continue }
       scores.byReplicate.merge(pooled.accuracies(on: images)) { $1 }
@@ -228,7 +238,8 @@ extension TestSets {
     return scores
   }
 
-  /// Returns the balanced accuracy of some models on the originals of the images that their robust accuracy is about.
+  /// Returns the models' balanced accuracy on the unedited versions of exactly those test images that were edited to
+  /// measure the robust accuracy.
   package func scoresBeforeExchange(of records: [TrialRecord]) -> ModelScores {
     scores(of: records, like: .robustAccuracy) { record, set in
       let classes = set.predictions.trueClasses
@@ -242,7 +253,7 @@ extension TestSets {
     }
   }
 
-  /// Returns a metric of the predictions of some models for only the images of some classes.
+  /// Returns a metric of the models' predictions, computed only on the test images whose true class is in `classes`.
   package func scores(of records: [TrialRecord], by metric: Metric, classes: Set<Int>) -> ModelScores {
     scores(
       of: records, like: metric,
@@ -251,13 +262,15 @@ extension TestSets {
       }, linearize: { $1.linearized(metric.quantity) })
   }
 
-  /// Returns the value of the mean of some models on the external test sets, with the influence of each patient.
+  /// Returns a metric of the ensemble of the given models on the external test sets, with the influence of each
+  /// patient.
   /// - Parameter records: at least one trial.
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
     ModelScores(Self.mean(over: tested(meanOf: records, scope: metric.scope)) { $0.linearized(metric.quantity) })
   }
 
-  /// Leaves out the models for which `linearize` returns `nil`.
+  /// Returns the scores that `linearize` computes for each model, leaving out the models for which it returns `nil`.
+  /// `metric` determines only which test sets are used and the range of the values.
   private func scores(
     of records: [TrialRecord], like metric: Metric, selecting select: (Tested) -> Tested? = { $0 },
     linearize: (TrialRecord, Tested) -> LinearizedMetric?
@@ -284,7 +297,8 @@ extension TestSets {
     return metrics.count == sets.count ? .mean(metrics) : nil
   }
 
-  /// The metric with an influence per prediction; `nil` if the results do not have a value for each.
+  /// Returns a model's metric on one test set, with an influence per prediction; `nil` if the stored results do not
+  /// have a value per prediction.
   private static func linearized(_ metric: Metric, of record: TrialRecord, on set: Tested) -> LinearizedMetric? {
     let classes = set.predictions.trueClasses
 
@@ -308,7 +322,8 @@ extension TestSets {
   }
 }
 
-/// The key of models whose predictions are pooled: together, they have tested each image at most once.
+/// The key that groups the models whose predictions are pooled. The models of one round are on different folds, so each
+/// image is tested by at most one of them.
 private struct Round: Hashable {
   let experiment: String
   let arm: String
@@ -337,8 +352,8 @@ extension TrialResult {
   }
 }
 
-/// Numbers the patients of several external test sets. Those with the same image or the same name get the same
-/// number.
+/// Assigns patient numbers across several external test sets. Patients in different sets get the same number if they
+/// share an image or have the same name.
 private struct PatientNumbering {
   private enum Key: Hashable {
     case image(UInt64)
@@ -348,7 +363,7 @@ private struct PatientNumbering {
   private var known: [Key: Int] = [:]
   private var count = 0
 
-  /// Returns the number of each image's patient.
+  /// Returns the patient number of each image in a test set, reusing the numbers of patients from earlier sets.
   mutating func numbers(of set: ExternalTest.Predictions) -> [Int] {
     let images = set.trueClasses.indices
     let own = set.images.patients.isEmpty ? Array(images) : set.images.patients
@@ -362,7 +377,7 @@ private struct PatientNumbering {
       {
         keys.append(.name(name))
       }
-      // Within a set, patients stay apart.
+      // Two different patients of the same set never get the same number.
       let number = keys.compactMap { known[$0] }.first { !used.contains($0) } ?? count
       count = max(count, number + 1)
       used.insert(number)

@@ -2,9 +2,10 @@ import Datasets
 import Statistics
 import Studies
 
-/// The predictions of an arm's models for the test images that have one value of a column, such as one site.
+/// The predictions of an arm's models for the test images that have one particular value in a metadata column, such as
+/// the images of one site.
 package struct ValueResults: Sendable {
-  /// The predictions of the models that together have tested each image at most once.
+  /// The concatenated predictions of the models of one `Trial.round`, in which each image is tested at most once.
   private struct Round {
     var classCount = 0
     var trueClasses: [Int] = []
@@ -17,11 +18,14 @@ package struct ValueResults: Sendable {
   private let positiveClass: Int
   private let isCrossValidated: Bool
 
-  /// The folds of a cross-validation are joined, since each has only a few images with a value.
+  /// The predictions, keyed by `Trial.round`. The folds of a cross-validation are pooled, since a single fold may have
+  /// only a few images with this value.
   private var rounds: [Int: Round] = [:]
 
-  /// Returns the results for the values that test images have, in the order of the column.
-  /// - Parameter scope: `patients` to count patients, who get the value of their first image, or empty to count images.
+  /// Returns the results for each value of the column that occurs among the test images, in the order of
+  /// `column.values`.
+  /// - Parameter scope: `patients` to count patients, or empty to count images. A patient is assigned the column value
+  ///   of the patient's first image.
   package static func all(
     of records: [TrialRecord], by column: ScreenedColumn, in testSets: TestSets, scope: Metric.Scope
   ) -> [ValueResults] {
@@ -61,7 +65,7 @@ package struct ValueResults: Sendable {
         logits: round.logits
       )?.withPositiveClass(positiveClass).linearized(quantity, patients: round.patients)?.clustered(by: round.patients)
     }
-    // The joined folds count as one.
+    // The folds were pooled above, so they are passed as a single fold.
     return ModelScores(byReplicate: metrics, foldCount: isCrossValidated ? 1 : nil, observationCount: count).mean()
   }
 }

@@ -3,7 +3,8 @@ import Statistics
 
 /// The calibrated logit of each class for the test images.
 package struct ClassLogits: Sendable, Equatable {
-  /// A result is sent as one message of limited size. Enough for 100,000 images of 10 classes.
+  /// The maximum number of stored logits, since a result is sent as one message of limited size. It is enough for
+  /// 100,000 images with 10 classes.
   private static let maxCount = 1_000_000
 
   /// The logits, images x classes.
@@ -64,8 +65,8 @@ extension ClassLogits: Codable {
 }
 
 extension ClassLogits {
-  /// Returns the predictions of several models together, which are those of their `Pipeline`; `nil` unless all have
-  /// logits for all images. A model without an operating point predicts the most probable class.
+  /// Returns the predictions of the ensemble of several models, as a `Pipeline` of these models would make them; `nil`
+  /// unless all models have logits for all images. A model without an operating point predicts the most probable class.
   static func mean(
     of models: [(logits: ClassLogits, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
   ) -> ClassifierPredictions? {

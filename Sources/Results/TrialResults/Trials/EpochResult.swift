@@ -11,7 +11,8 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// The mean classification loss on the validation images, without the heatmap term.
   package var validationLoss: Double
 
-  /// The accuracy on the validation images, after the calibration and with the threshold, like that on test images.
+  /// The accuracy on the validation images. Like the test accuracy, it is computed with the calibration and the
+  /// decision threshold applied.
   package var validationAccuracy: Double
 
   /// The mean validation accuracy over the classes; `nil` if it equals `validationAccuracy`.
@@ -40,6 +41,7 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.gradientNorms = gradientNorms
   }
 
-  /// The accuracy to which `min_selection_accuracy` applies.
+  /// The accuracy that must reach `min_selection_accuracy`: the robust accuracy if it was computed, and otherwise the
+  /// balanced accuracy.
   package var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
 }

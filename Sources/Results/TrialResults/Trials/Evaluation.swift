@@ -21,13 +21,14 @@ package struct Evaluation: Codable, Sendable, Equatable {
   }
 }
 
-/// The mean metrics of one method's attribution maps on a set of images. The fractions of empty maps, which have no
-/// positive value, count as 0, since excluding them would favor models with few meaningful maps.
+/// The mean metrics of one method's attribution maps on a set of images. A map is empty if it has no positive value.
+/// For an empty map, the fraction of the map on any region counts as 0, since leaving such maps out would favor models
+/// that produce few meaningful maps.
 package struct MapMetrics: Codable, Sendable, Equatable {
   package var means: [Metric.Quantity: Double]
 
-  /// The fractions on regions as means over the maps that are not empty, to check whether empty maps change a
-  /// comparison.
+  /// The mean fraction of a map that lies on each region, averaged over the non-empty maps only. These means are used
+  /// to check whether empty maps change the result of a comparison.
   package var meansExcludingEmpty: [Metric.Quantity: Double]
 
   /// The number of images with a computed map, empty or not.
@@ -93,7 +94,7 @@ package struct MapMetrics: Codable, Sendable, Equatable {
 
 /// The metrics of one method's attribution map for each test image, in order. Undefined values are `nil`.
 package struct ImageMetrics: Codable, Sendable, Equatable {
-  /// Results are sent as one message of limited size.
+  /// The maximum number of images whose metrics are stored, since a result is sent as one message of limited size.
   package static let maxImages = 10_000
 
   /// The values of each quantity, one per image. If `Quantity.isBoolean` holds, the values are 0 or 1, and are encoded
@@ -112,7 +113,8 @@ package struct ImageMetrics: Codable, Sendable, Equatable {
 
   /// Appends the metrics of the next image's map; `nil` if no map was computed.
   package mutating func append(_ metrics: [Metric.Quantity: Double]?) {
-    // The quantities of named regions are unknown until the first image that has a mask.
+    // Quantities of named regions first appear with the first image that has a mask, so they are padded with `nil` for
+    // the earlier images.
     let earlierCount = inside.count
     for quantity in Metric.Quantity.heatmapQuantities + (metrics ?? [:]).keys where values[quantity] == nil {
       values[quantity] = Array(repeating: nil, count: earlierCount)
@@ -167,7 +169,7 @@ private struct ResultKey: CodingKey {
 
   var excludingEmpty: ResultKey { ResultKey(stringValue: stringValue + Self.suffix) }
 
-  /// The key whose `excludingEmpty` this is; `nil` if there is none.
+  /// This key without the suffix `ExcludingEmpty`; `nil` if the key does not have that suffix.
   var includingEmpty: ResultKey? {
     guard stringValue.hasSuffix(Self.suffix) else { return nil }
     return ResultKey(stringValue: String(stringValue.dropLast(Self.suffix.count)))
@@ -195,7 +197,7 @@ private struct ResultKey: CodingKey {
     stringValue = words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + String($0.dropFirst()) }.joined()
   }
 
-  /// The quantities by their keys, which are computed once, since each result has hundreds of keys.
+  /// The quantity for each key. The table is computed once, since each result has hundreds of keys.
   private static let quantities = Dictionary(Metric.Quantity.heatmapQuantities.map { (ResultKey($0).stringValue, $0) })
   {
     first, _ in first

@@ -4,8 +4,9 @@ import Statistics
 
 /// A model's decision on the patient of each test image.
 ///
-/// Each decision keeps its operating point, since a model decides on some patients by its rule for images. Reports
-/// therefore need not know which patients these are.
+/// Each decision is stored with its own operating point, since a model classifies some patients with its rule for
+/// single images and others with its rule for patients. Reports therefore do not need to know which rule applies to
+/// which patient.
 package struct PatientDecisions: Codable, Sendable, Equatable {
   package let logits: ClassLogits
 
@@ -16,7 +17,8 @@ package struct PatientDecisions: Codable, Sendable, Equatable {
   private let pointIndices: Data
 
   /// Stores a decision per image; `nil` if there are none.
-  /// - Precondition: they have at most 256 distinct operating points. Those of a model have two.
+  /// - Precondition: the decisions have at most 256 distinct operating points. The decisions of one model have at most
+  ///   two.
   package init?(_ decisions: [Decision]) {
     guard let logits = ClassLogits(of: decisions) else { return nil }
     let points = decisions.prefix(logits.imageCount).map(\.operatingPoint)
@@ -34,7 +36,8 @@ package struct PatientDecisions: Codable, Sendable, Equatable {
     }
   }
 
-  /// Whether each image, which may come from a file or another machine, has a valid operating point.
+  /// Whether each image has a valid operating point. This is checked because the value may come from a file or from
+  /// another machine.
   package var isValid: Bool {
     pointIndices.count == logits.imageCount && Set(pointIndices.map(Int.init)) == Set(operatingPoints.indices)
       && operatingPoints.allSatisfy { $0.isValid(classCount: logits.classCount) }
@@ -42,8 +45,8 @@ package struct PatientDecisions: Codable, Sendable, Equatable {
 }
 
 extension ClassifierPredictions {
-  /// Creates the predictions of several models together for the patient of each image, as their `Pipeline` makes them;
-  /// `nil` unless all have decided on all images.
+  /// Creates an ensemble's prediction for the patient of each image, as a `Pipeline` of these models would make it.
+  /// Returns `nil` unless every model has a decision for every image.
   init?(meanOf models: [PatientDecisions?], trueClasses: [Int]) {
     let decisions = models.map { $0?.all ?? [] }
     guard Set(decisions.map(\.count)) == [trueClasses.count], Set(models.map { $0?.logits.classCount }).count == 1

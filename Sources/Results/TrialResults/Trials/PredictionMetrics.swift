@@ -4,8 +4,9 @@ import Studies
 
 /// The metrics of a model's predictions for the test images, each with its 95 % confidence interval over the images.
 ///
-/// With two classes, they refer to the positive one. With more classes, AUROC and average precision are means over the
-/// classes, each against all others. Means exclude classes without images.
+/// With two classes, sensitivity, specificity and average precision refer to the positive class. With more classes,
+/// AUROC and average precision are means of the one-vs-rest values of the classes. Classes without images are left out
+/// of the means.
 package struct PredictionMetrics: Codable, Sendable, Equatable {
   /// Estimates of the quantities in `Metric.Quantity.predictionQuantities`, except undefined ones.
   package typealias Estimates = [Metric.Quantity: Estimate]
@@ -47,8 +48,8 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
 }
 
 extension ClassifierPredictions {
-  /// Returns one of `Quantity.predictionQuantities`, or `nil` if it is undefined.
-  /// - Parameter patients: the number of each observation's patient.
+  /// Returns the value of one of the `Quantity.predictionQuantities` with its influences; `nil` if it is undefined.
+  /// - Parameter patients: the patient number of each observation.
   func linearized(_ quantity: Metric.Quantity, patients: [Int]) -> LinearizedMetric? {
     switch quantity {
     case .testAccuracy: accuracy()

@@ -4,17 +4,17 @@ import Studies
 package struct Robustness: Codable, Sendable, Equatable {
   /// The reason why the accuracies after changes to masked regions are unreliable, and are therefore not reported.
   ///
-  /// It is a code instead of a text, since what a worker sends must not become the wording of the study's finding.
+  /// The reason is an enum instead of a string, so that a worker cannot inject its own text into the study's findings.
   package enum Unreliability: String, Codable, Sendable {
     case fewMasks, missedArtifacts, hiddenObjects, missedShortcut, relatedObjects
 
-    /// Too few masks to rule out `relatedObjects`.
+    /// There are too few masks to check whether objects depend on their backgrounds (`relatedObjects`).
     case uncheckedObjects
 
     /// The study skips the test; see `EvaluationPlan.skipsRobustness`.
     case notTested
 
-    /// The test images have no irrelevant regions in several classes.
+    /// The test images allow no test with a misleading region, as when too few classes have irrelevant regions.
     case noRegions
 
     /// The reason as a clause for reports.
@@ -39,7 +39,8 @@ package struct Robustness: Codable, Sendable, Equatable {
     }
   }
 
-  /// What is known of the accuracy after each image got the irrelevant region of an image of another class.
+  /// The accuracy after the irrelevant region of each image was replaced by the region of an image of another class, or
+  /// the reason why that accuracy is unknown.
   package enum MisledAccuracy: Codable, Sendable, Equatable {
     /// The images have no irrelevant regions.
     case undefined
@@ -57,13 +58,14 @@ package struct Robustness: Codable, Sendable, Equatable {
   /// The accuracy after all artifacts were removed; `nil` if the masks mark objects.
   package var accuracyRegionRemoved: Double?
 
-  /// The accuracy after images without an artifact got one; `nil` if there are no such images.
+  /// The accuracy after an artifact was added to the images that had none; `nil` if there are no such images.
   package var accuracyRegionAdded: Double?
 
-  /// Whether each test image was classified correctly, for each of the accuracies; `nil` for generated images.
+  /// For each of the accuracies on edited images, whether each test image was classified correctly; `nil` for generated
+  /// images.
   package var outcomes: [Metric.Quantity: ImageOutcomes]?
 
-  /// The number of masks that each class needs, so that a relation of objects and backgrounds can be seen.
+  /// The number of masks that each class needs for the check of whether objects depend on their backgrounds.
   package static let minMasksPerClass = 100
 
   /// The accuracy by class and subgroup, such as `HCM with marker`; empty if there are no subgroups.

@@ -3,34 +3,39 @@ import Studies
 
 /// The result of a model in the swap test, which pastes the objects of some test images into other backgrounds.
 package enum SwapResult: Codable, Sendable, Equatable {
-  /// The reason why a swap would say nothing.
+  /// The reason why the swap test cannot give a meaningful result.
   package enum Obstacle: String, Codable, Sendable {
     /// The background is the patient's body.
     case body
 
-    /// Most regions are nearly empty, nearly the whole image, or scattered over it.
+    /// Most of the regions that should mark objects are nearly empty, cover nearly the whole image, or are scattered
+    /// across the image.
     case noObjects
 
     case fewImages
 
-    /// The test is switched off, or has no way to find the objects. No trial stores this.
+    /// The test is switched off, or there is no way to locate the objects. This case is never stored in a trial's
+    /// result.
     case notRun
   }
 
-  /// The outcomes for the same objects, in backgrounds of their own class and of another one.
+  /// The outcomes for the same objects, pasted into backgrounds of their own class (`control`) and into backgrounds of
+  /// another class (`swapped`).
   case tested(control: ImageOutcomes, swapped: ImageOutcomes)
 
   case skipped(because: Obstacle)
 
   package var obstacle: Obstacle? { if case .skipped(let obstacle) = self { obstacle } else { nil } }
 
-  /// The outcomes of one of the two accuracies; `nil` if the test was skipped.
+  /// The `swapped` outcomes for `swapAccuracy`, and the `control` outcomes for any other quantity; `nil` if the test
+  /// was skipped.
   package subscript(quantity: Metric.Quantity) -> ImageOutcomes? {
     guard case .tested(let control, let swapped) = self else { return nil }
     return quantity == .swapAccuracy ? swapped : control
   }
 
-  /// Returns whether a result from another machine has both outcomes for some of the test images.
+  /// Returns whether `control` and `swapped` each have one entry per test image, and have tested the same, non-empty
+  /// subset of the images. This is checked for results from other machines.
   func isValid(imageCount: Int) -> Bool {
     guard case .tested(let control, let swapped) = self else { return true }
     return [control, swapped].allSatisfy { $0.rawValue.count == imageCount && $0.rawValue.utf8.count == imageCount }

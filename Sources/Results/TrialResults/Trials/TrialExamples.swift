@@ -12,11 +12,12 @@ package struct TrialExamples: Sendable, Equatable {
 
   /// The reason why an image is shown.
   package enum Role: String, Codable, Sendable {
-    /// One of the first test images of its class, which all models of a fold have in common.
+    /// One of the first test images of its class. These images are the same for all models of a fold, so that their
+    /// heatmaps can be compared.
     case common
 
-    /// A common image or an error again, with its map by hierarchical occlusion. Only those that a report shows have
-    /// these, which are added when the study has ended.
+    /// A copy of a `common` or `error` example whose heatmap was computed by hierarchical occlusion. These copies are
+    /// added when the study has ended, and only for the examples that a report shows.
     case occlusion
 
     /// The image with the largest, the median or the smallest fraction of its heatmap inside the mask.
@@ -25,15 +26,16 @@ package struct TrialExamples: Sendable, Equatable {
     /// One of the wrong predictions with the highest probability.
     case error
 
-    /// One of the common images. Its heatmap is the probability of the predicted region, and its mask is 255 in the
-    /// relevant region and 0 elsewhere.
+    /// One of the `common` images, shown with the localizer's output. Its heatmap holds each pixel's probability of
+    /// being in the predicted region, and its mask is 255 in the relevant region and 0 elsewhere.
     case region
 
     /// An image of the swap test, which has neither mask nor heatmap.
     case swap
   }
 
-  /// The indices of the classes that an image of the swap test shows, and of the predicted one.
+  /// The class indices for one image of the swap test: the object's class, the background's class, and the predicted
+  /// class.
   package struct SwapLabel: Codable, Sendable, Equatable {
     package let trueClass: Int
 
@@ -75,11 +77,11 @@ package struct TrialExamples: Sendable, Equatable {
 
   package private(set) var examples: [Example]
 
-  /// The maximum number of classes that get an example which all models have in common.
+  /// The maximum number of classes that get an example with the role `common`.
   private static let maxCommonCount = 8
 
-  /// The minimum number of examples that all models have in common, which a report shows side by side. With few
-  /// classes, each class has several.
+  /// The minimum number of examples with the role `common`, which a report shows side by side for all arms. If there
+  /// are few classes, each class gets several examples.
   package static let minCommonCount = 4
 
   package static let maxErrorCount = 8
@@ -90,7 +92,8 @@ package struct TrialExamples: Sendable, Equatable {
   private static let maxCount = maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * swappedObjectCount
 
   /// Chooses the examples of a tested model.
-  /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
+  /// - Parameter heatmaps: takes indices of test images, and returns a heatmap for each index, or `nil` for a map
+  ///   without a positive value.
   package init(of result: TrialResult, on images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
     let chosen =
       Self.commonImages(images).map { (Role.common, $0) } + Self.rankedImages(result)
@@ -105,7 +108,8 @@ package struct TrialExamples: Sendable, Equatable {
   }
 
   /// Creates examples of predicted regions.
-  /// - Parameter regions: returns the map of each of some images; `nil` if the model looks for no regions.
+  /// - Parameter regions: takes indices of images, and returns the predicted region of each image, or `nil` if the
+  ///   model does not predict regions.
   package init(regionsIn images: ImageDataset, regions: ([Int]) throws -> [RegionMap]?) rethrows {
     let chosen = Array(Self.commonImages(images).prefix(Self.minCommonCount))
     examples = zip(chosen, try regions(chosen) ?? []).map { image, map in
@@ -117,7 +121,8 @@ package struct TrialExamples: Sendable, Equatable {
   }
 
   /// Adds a map by occlusion for each of some test images, which must be among the examples.
-  /// - Parameter heatmaps: returns the map of each of these images; `nil` for maps without a positive value.
+  /// - Parameter heatmaps: takes indices of test images, and returns an occlusion map for each index, or `nil` for a
+  ///   map without a positive value.
   package mutating func appendOcclusionMaps(of images: [Int], _ heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
     let shown = Set(images).sorted().compactMap { image in examples.first { $0.image == image } }
     examples += zip(shown, try heatmaps(shown.map(\.image))).map { example, heatmap in
@@ -131,7 +136,8 @@ package struct TrialExamples: Sendable, Equatable {
     examples += other.examples
   }
 
-  /// - Parameter edited: a dataset of one image, which was made from the test image at `image`.
+  /// Adds an example of the swap test.
+  /// - Parameter edited: a dataset with a single image, which was made from the test image with the index `image`.
   package mutating func append(_ edited: ImageDataset, of image: Int, _ label: SwapLabel) {
     let count = edited.format.pixelsPerImage
     examples.append(
@@ -169,11 +175,13 @@ extension TrialExamples {
     let mask: CompressedBytes
     let hasMask: Bool
 
-    /// The square roots, since the many small values of a heatmap count in its sum.
+    /// The square roots of the heatmap's values, in 8 bits. Square roots preserve the many small values, which together
+    /// make up a relevant part of the heatmap's sum.
     let heatmap: CompressedBytes
   }
 
-  /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
+  /// Returns the maximum size of an examples file in bytes. It allows for compression to enlarge the data slightly, and
+  /// for Base64 to add a third.
   package static func maxFileSize(for format: ImageFormat) -> Int {
     maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
   }

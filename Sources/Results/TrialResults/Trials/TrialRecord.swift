@@ -13,7 +13,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
 
     case failed
 
-    /// The user or a time limit ended the trial. Unlike a failure, this says nothing about the arm.
+    /// The user or a time limit ended the trial. Unlike a failure, this says nothing about the arm's settings.
     case cancelled
 
     case pending
@@ -50,7 +50,8 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// The learning curve, as far as it is known.
   package var epochs: [EpochResult] { result?.epochs ?? reportedEpochs }
 
-  /// Whether the trial has ended in a way that says something about its settings.
+  /// Whether the trial's outcome is informative about its hyperparameters: it was completed or pruned, or it diverged
+  /// or failed.
   package var hasKnownOutcome: Bool { isValidated || state == .diverged || state == .failed }
 
   /// Whether the trial has ended with results on validation images.
@@ -59,7 +60,8 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
   package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
 
-  /// The first minimum accuracy that the model does not reach, as in `validation accuracy 0.5 is below 0.7`.
+  /// A description of the first minimum accuracy that the model misses, such as `validation accuracy 0.5 is below 0.7`;
+  /// `nil` if the model reaches all minimums.
   private var accuracyShortfall: String? {
     guard let epoch = result?.selectedEpoch else { return "no validation accuracy" }
     let experiment = trial.experiment
@@ -68,7 +70,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
       return "validation accuracy \(epoch.validationAccuracy) is below \(experiment.minValidationAccuracy)"
     }
     guard let minimum = experiment.minSelectionAccuracy, !(epoch.selectionAccuracy >= minimum) else { return nil }
-    let kind = epoch.robustAccuracy == nil ? "validation accuracy" : "robust accuracy"
+    let kind = epoch.robustAccuracy == nil ? "balanced accuracy" : "robust accuracy"
     return "\(kind) \(epoch.selectionAccuracy) is below \(minimum)"
   }
 
@@ -101,14 +103,15 @@ extension Sequence where Element == TrialRecord {
       .sortedByNumber()
   }
 
-  /// The included records, except those of searches that final trials have replaced.
+  /// The included records. For an arm whose search winner has been retrained in final trials, only the final trials are
+  /// listed.
   package var candidates: [TrialRecord] {
     let replaced = Set(filter { $0.trial.isFinal && $0.hasKnownOutcome }.map(\.trial.armID))
     return filter { $0.isIncluded && ($0.trial.isFinal || !replaced.contains($0.trial.armID)) }
   }
 
-  /// The records of finished trials that are excluded from comparisons, ordered by trial number. Pruned trials are not
-  /// among them: nothing is wrong with these, and they were never to be compared.
+  /// Returns the records of finished trials that are excluded from comparisons, ordered by trial number. Pruned trials
+  /// are not listed, since pruning is a normal part of a search and not a problem.
   package func excluded() -> [TrialRecord] {
     filter { $0.state != .pending && $0.state != .pruned && !$0.isIncluded }.sortedByNumber()
   }

@@ -22,7 +22,8 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The values that the sampler has chosen; `nil` unless `Trial.hasDeferredValues`.
   package var sampledValues: SettingValues?
 
-  /// The tested epoch with the validation results of the completed model; `nil` if `epochs` has these.
+  /// The results of the tested epoch, with the validation repeated on the final model after all steps that follow
+  /// training; `nil` if they equal that epoch's entry in `epochs`.
   package var completedEpoch: EpochResult?
 
   /// The number of the epoch whose weights were tested and saved, from 1.
@@ -34,7 +35,8 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   package var testByClass: [String: Evaluation]
 
-  /// Fractions of each map's maximum for `Metric.Quantity.iou`: the best ones on the validation images.
+  /// For each method, the threshold at which heatmaps are binarized for `Metric.Quantity.iou`, as a fraction of each
+  /// map's maximum. The threshold is chosen to maximize the IoU on the validation images.
   package var iouThresholds: [AttributionMethodKind: Double] = [:]
 
   package var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
@@ -51,10 +53,11 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The rule that turns `logits` into predictions; `nil` if the training was not completed.
   package var operatingPoint: OperatingPoint?
 
-  /// Whether a classifier of patients gives `patientDecisions`, and not the mean of their images' logits.
+  /// Whether `patientDecisions` come from a trained classifier of patients. Otherwise, they come from the mean logits
+  /// of each patient's images.
   package var hasPatientClassifier = false
 
-  /// The BLAKE2b digest of the model's file, to which the results on external test sets belong.
+  /// The BLAKE2b digest of the model's file. It identifies the model that results on external test sets belong to.
   package var modelDigest: String?
 
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
@@ -83,10 +86,11 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The part of `evaluationSeconds` for slow methods, `deletion` and `insertion`; `nil` if they are skipped.
   package var slowMethodSeconds: Double?
 
-  /// The time until the outputs of frozen layers were available in the last attempt; `nil` if it has needed none.
+  /// The seconds that the last attempt spent computing or reading the outputs of frozen layers; `nil` if it needed no
+  /// such outputs.
   package var featureSeconds: Double?
 
-  /// The time until the images were available in the last attempt.
+  /// The seconds that the last attempt waited for its images to be loaded.
   package var loadingSeconds: Double?
 
   package var machine: MachineInfo?
@@ -119,7 +123,8 @@ package struct TrialResult: Codable, Sendable, Equatable {
     return epochs[testedEpoch - 1]
   }
 
-  /// The result without timings and machine: identical for every run of the trial with the same instruction set.
+  /// The result without timings and machine information. It is identical for every run of the trial with the same
+  /// instruction set.
   package var reproduciblePart: TrialResult {
     var result = self
     result.trainingSeconds = 0

@@ -6,7 +6,8 @@ extension TrialResult {
   /// The maximum duration in seconds, about thirty years.
   package static let maxSeconds = 1e9
 
-  /// The reason to reject this result from another machine: the first value that a trial cannot produce.
+  /// Returns the reason to reject this result from another machine, which describes the first value that the trial
+  /// could not have produced; `nil` if the result is acceptable.
   /// - Parameter trial: the trial with the values that its sampler has chosen.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
     let expectedValues = trial.hasDeferredValues ? trial.sampledValues : nil
@@ -30,7 +31,8 @@ extension TrialResult {
     return valueError(in: trial.experiment)
   }
 
-  /// Returns the first value that no version of heatsweep can produce, so that stored results can be checked too.
+  /// Returns an error message for the first value that no version of heatsweep can produce; `nil` if there is none. The
+  /// check does not depend on the version, so that it also applies to stored results.
   package func valueError(in experiment: Experiment) -> String? {
     let isComplete = test != nil
     guard testedEpoch.map({ $0 >= 1 && $0 <= epochs.count }) ?? true else { return "testedEpoch: no such epoch" }
@@ -53,7 +55,7 @@ extension TrialResult {
       ?? test.flatMap { rejectionReason(in: $0, of: experiment) }
   }
 
-  /// Whether the fields that only tested models have, except `test`, are empty.
+  /// Whether all fields that only a tested model has are empty. The field `test` itself is not checked.
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
@@ -140,19 +142,21 @@ private enum Limits {
   }
 }
 
-/// An error message for a value outside 0...1. A tolerance allows for rounding errors in sums of many numbers.
+/// Returns an error message if the value is outside 0...1, and otherwise `nil`. A tolerance allows for rounding errors
+/// in sums of many numbers.
 func fractionError(_ value: Double) -> String? {
   (-1e-5...1 + 1e-5).contains(value) ? nil : "expected a fraction from 0 to 1, found \(value)"
 }
 
-/// An error message for a loss or norm that training cannot produce, and that could not be charted.
+/// Returns an error message if a loss or a norm is larger than training can produce, and otherwise `nil`. Such a value
+/// could not be charted.
 private func magnitudeError(_ value: Double) -> String? {
   abs(value) <= Limits.magnitude
     ? nil : "expected a number between -\(Limits.magnitude) and \(Limits.magnitude), found \(value)"
 }
 
 extension EpochResult {
-  /// The first value that no training can produce; `nil` if there is none.
+  /// An error message for the first value that no training can produce; `nil` if there is none.
   package var rejectionReason: String? {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
     let fractions: [Double?] = [trainingAccuracy, validationAccuracy, balancedAccuracy, robustAccuracy, score.value]
@@ -176,7 +180,8 @@ extension ImageMetrics {
 }
 
 extension PredictionMetrics {
-  /// All values and the ends of their intervals, divided by the largest possible value, which is 2 for Brier scores.
+  /// All values and the ends of their intervals, scaled to 0...1 for validation. Each is divided by its metric's
+  /// largest possible value, which is 2 for the Brier score.
   var fractions: [Double] {
     ([overall] + byClass.values + byGroup.values).flatMap { estimates in
       estimates.flatMap { quantity, estimate -> [Double] in
@@ -189,7 +194,7 @@ extension PredictionMetrics {
 }
 
 extension MapMetrics {
-  /// All values that are between 0 and 1; `lift` can be larger.
+  /// The means of the quantities whose range is 0...1. Quantities that can be larger, such as `lift`, are left out.
   fileprivate var fractions: [Double] {
     means.filter { $0.key.range == 0...1 }.values.sorted() + meansExcludingEmpty.values
   }

@@ -2,7 +2,7 @@ import Images
 import Mitigations
 
 extension Arm {
-  /// Returns whether one of the mitigations has an effect.
+  /// Returns whether any of the arm's mitigations has the given `MitigationEffect`.
   package func hasMitigation(that effect: MitigationEffect) -> Bool {
     mitigations.contains { $0.type.effects.contains(effect) }
   }
@@ -10,26 +10,27 @@ extension Arm {
   /// The mitigations that predict the relevant region of an image, to pool over it or to crop to it.
   var regionPredictors: [MitigationSettings] { mitigations.filter(\.type.predictsRegions) }
 
-  /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
+  /// Whether the arm's models pool over a predicted region or crop images to it. Their heatmaps then stay inside that
+  /// region even without a heatmap loss.
   package var usesPredictedRegion: Bool { !regionPredictors.isEmpty }
 
-  /// Whether a head that pools predicted regions replaces that of the network.
+  /// Whether the network's own head is replaced by a head that pools features over predicted regions.
   package var poolsRegions: Bool { hasMitigation(that: .poolsRegions) }
 
-  /// Whether a mitigation offsets the logits in the training, such as by the class priors of an image's group.
+  /// Whether a mitigation adds offsets to the logits during training, such as the log class priors of an image's group.
   var offsetsLogits: Bool { hasMitigation(that: .offsetsLogits) }
 
   package var mitigationsExceptLogitOffsets: [MitigationSettings] {
     mitigations.filter { !$0.type.effects.contains(.offsetsLogits) }
   }
 
-  /// The `weight` (usually the factor of the loss term) of the first mitigation that has this field, or else the
-  /// default of the first one; `nil` without a mitigation.
+  /// The `weight` (usually the factor of the loss term) of the first mitigation that accepts that field. If no
+  /// mitigation accepts it, this is the first mitigation's default weight; `nil` if the arm has no mitigation.
   package var mitigationWeight: Double? {
     (mitigations.first { $0.type.fields.contains(.weight) } ?? mitigations.first)?.weight
   }
 
-  /// Returns whether every configuration learns from the groups of a dataset.
+  /// Returns whether all of the arm's `alternatives` use the dataset's group labels in training.
   package func alwaysUsesGroups(of format: ImageFormat) -> Bool {
     alternatives.allSatisfy { $0.mitigations.usesGroups(of: format) }
   }
@@ -37,8 +38,9 @@ extension Arm {
   /// Whether a mitigation retrains the last layer on counterexamples (bias-conflicting samples).
   package var retrainsLastLayer: Bool { mitigations.contains { $0.requirement == .counterexamples } }
 
-  /// Whether every configuration has the recommended mitigation, or only the one for a frozen network. Group logit
-  /// adjustment is never recommended, since the group may be a genuine feature of the class.
+  /// Whether each of the arm's `alternatives` has the recommended mitigation, or has `recommendedForFrozenNetworks` as
+  /// its only mitigation. An arm with group logit adjustment never counts as recommended, since the group may be a
+  /// genuine feature of the class.
   package var isAlwaysRecommended: Bool {
     alternatives.allSatisfy { arm in
       let hasRecommended = !arm.recommendation.isEmpty || arm.mitigations.map(\.type) == [.recommendedForFrozenNetworks]
@@ -48,7 +50,8 @@ extension Arm {
 }
 
 extension MitigationSettings {
-  /// Whether the weight is 0. A mitigation of several parts then stays active, since the weight scales only one.
+  /// Whether the mitigation is disabled by a weight of 0. A composite mitigation is never disabled in this way, since
+  /// its weight scales only one of its components.
   var isSwitchedOff: Bool { weight == 0 && type.parts.isEmpty }
 
   /// Whether the mitigation trains several ensemble members, whose logits are averaged.
@@ -56,7 +59,8 @@ extension MitigationSettings {
 }
 
 extension [Arm] {
-  /// Returns each meaning that `recommended` has in these arms, such as `second_pass with cam_variance`.
+  /// Returns the distinct mitigations that `mitigation: recommended` resolves to in these arms, as phrases such as
+  /// `second_pass with cam_variance`.
   /// - Parameter name: returns the name or the title of a mitigation.
   package func recommendations(by name: (MitigationKind) -> String) -> [String] {
     filter { !$0.recommendation.isEmpty }.map { $0.recommendation.map(name).joined(separator: " with ") }.uniqued()

@@ -5,10 +5,10 @@ import Images
 import Mitigations
 import Networks
 
-/// The rules that an arm must satisfy. Each returns an error message, or `nil` if it is satisfied.
+/// The validation of an arm's settings. Each check returns an error message, or `nil` if the arm passes the check.
 extension Arm {
-  /// Returns the message of the first rule that the arm violates.
-  /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
+  /// Returns the error message of the first check that the arm fails; `nil` if the arm is valid.
+  /// - Parameter network: the arm's network; `nil` if the files that define the network have not been read.
   func validationError(in experiment: Experiment, network: Network?) -> String? {
     let source = experiment.source
     if let error = duplicateRecommendationError(on: source) { return error }
@@ -39,8 +39,8 @@ extension Arm {
     return nil
   }
 
-  /// Rejects a mitigation that another one includes, as in `[region_pooling, cam_variance]`, and then asks each
-  /// mitigation whether it can work in this arm.
+  /// Rejects a list in which one mitigation already includes another, as in `[region_pooling, cam_variance]`. Then runs
+  /// each mitigation's own check of the arm's settings.
   private func mitigationConflict(with model: (network: Network, format: ImageFormat)? = nil) -> String? {
     let types = mitigations.map(\.type)
     for type in types {
@@ -61,11 +61,12 @@ extension Arm {
   func refitError(on source: ImageSource) -> String? {
     let areImagesRead = source.format.isResolved
     if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
-    // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
+    // `refit` is limited to linear probes. Retraining by gradient descent would invalidate the calibration of the
+    // probabilities, and no held-out images would be left to calibrate them again.
     guard isLinearProbe else {
       return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
-    // A mitigation that needs counterexamples retrains the head itself, on those images.
+    // A mitigation that needs counterexamples already retrains the head on them, which `refit` would undo.
     let retraining = mitigations.first { $0.requirement == .counterexamples }
     return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; set `refit: false` for all arms" }
   }
@@ -89,7 +90,7 @@ extension Arm {
       """
   }
 
-  /// Checks that the dataset has the masks, counterexamples (bias-conflicting samples) or groups of a mitigation.
+  /// Checks that the dataset has what a mitigation needs: masks, counterexamples (bias-conflicting samples) or groups.
   private func missingDataError(of mitigation: MitigationSettings, in experiment: Experiment) -> String? {
     let source = experiment.source
     let name = mitigation.type.name
@@ -108,7 +109,8 @@ extension Arm {
 
   /// Checks that a metadata column, such as `scanner`, divides the images into groups that differ from the classes.
   private func groupColumnError(for mitigation: String, on source: ImageSource) -> String? {
-    // A folder of counterexamples also defines two groups, "counterexamples" and "original", which are no metadata.
+    // A folder of counterexamples also defines two groups, "counterexamples" and "original". These two groups do not
+    // come from a metadata column, and so do not pass this check.
     let hasCounterexampleGroups = source.format.groups == CounterexampleGroup.names
     guard let column = source.customDataset?.group, !hasCounterexampleGroups else {
       return "`\(mitigation)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
@@ -151,7 +153,8 @@ extension Arm {
     return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
-  /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks: it leaves none to learn from.
+  /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks, since no mask would be left from which
+  /// to learn the region.
   private func unusedMasksError(for format: ImageFormat) -> String? {
     let hasMasks = !format.segments.isEmpty
     guard hasMasks, let mitigation = regionPredictors.first(where: { $0.maskFraction == 0 }) else { return nil }
@@ -186,7 +189,8 @@ extension Arm {
     return errors.firstError.map { "lr_multipliers: \($0)" }
   }
 
-  /// Rejects a mitigation that cannot change any weight, since it starts too late or its heatmaps are trivial.
+  /// Rejects a mitigation that cannot affect training, because it would start after the last epoch, or because its
+  /// heatmaps have the size 1 x 1 or are always zero.
   func noEffectError(of mitigation: MitigationSettings, in network: Network) -> String? {
     let subject = "mitigation: `\(mitigation.type.name)`"
     let delay = mitigation.delayEpochs

@@ -5,12 +5,12 @@ import Search
 
 /// A group of models that are trained with the same settings. An experiment compares its arms with each other.
 ///
-/// Each property from `model` on is a setting, with its default resolved. Its entry in `ArmSetting.all` parses it,
-/// shows it in tables, and makes it a part of `Trial.identity`.
+/// `model` and all properties after it are settings of the study file, with their defaults filled in. Each setting has
+/// an entry in `ArmSetting.all`, which parses the setting, shows it in tables, and hashes it into `Trial.identity`.
 ///
-/// The settings always form one trainable configuration. A hyperparameter search is stored beside them:
-/// `optimizer: {choice: [adam, sgd]}` gives an arm with `optimizer == .adam`, whose `alternatives` have one optimizer
-/// each. `applying(_:)` returns the configuration of a trial.
+/// The properties always describe a single trainable configuration, even if the arm has a hyperparameter search, which
+/// is stored in separate properties. For example, `optimizer: {choice: [adam, sgd]}` gives an arm with
+/// `optimizer == .adam` and two `alternatives`, one per optimizer. `Trial.arm` has the values that a trial sampled.
 package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
@@ -18,17 +18,19 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The point of a grid search that the arm was expanded from; `nil` if its settings have no lists of values.
   package var sweep: GridPoint?
 
-  /// The distributions of the settings that trials sample; empty without a search. A setting that has not been sampled
-  /// yet has the first value of its `choice`, or the upper bound of its range.
+  /// The distributions from which the arm's trials sample hyperparameters; empty without a search. Until a setting is
+  /// sampled, its property holds a placeholder: the first value of its `choice`, or the upper bound of its range.
   package var searchSpace = SearchSpace()
 
-  /// The storage of `alternatives`, except the first, which is this arm. Empty in an alternative and in `Trial.arm`.
+  /// All `alternatives` except the first, which is this arm itself. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
-  /// The stages of the search before it was last refined; empty if it never was.
+  /// The earlier versions of the arm's search, from before the user edited its search space or sampler; empty if the
+  /// search was never refined in this way.
   package var earlierStages: [SearchStage] = []
 
-  /// The mitigations that `recommended` resolves to; empty unless the arm has them all, by that name or by their own.
+  /// The mitigations that `mitigation: recommended` resolves to for this arm, if the arm uses all of them; otherwise
+  /// empty. It does not matter whether the study file says `recommended` or lists the mitigations by name.
   package var recommendation: [MitigationKind] = []
 
   // MARK: Model
@@ -38,14 +40,14 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The layers whose class activation maps are used; empty for the network's default.
   package var targetLayers: [String] = []
 
-  /// The pretrained weights; `nil` if the network starts from random ones.
+  /// The pretrained weights; `nil` if the network is initialized randomly.
   package var weights: WeightsFile?
 
-  /// The normalization of the images that the weights were trained with; `nil` if it is unknown, in which case images
-  /// range from -1 to 1.
+  /// The input normalization that the pretrained weights expect. If it is `nil`, pixels are scaled to -1...1.
   package var inputNormalization: InputNormalization?
 
-  /// What the head reads, if the model is a transformer other than an ONNX file.
+  /// The tokens that the head of a transformer reads: the class token, the mean of the patch tokens, or both. Ignored
+  /// for other networks and for ONNX files.
   package var globalPool = GlobalPool.tokenAndAverage
 
   package var trainableLayers: TrainableLayers
@@ -60,7 +62,7 @@ package struct Arm: Codable, Sendable, Equatable {
   package var classificationLoss: ClassificationLossKind
   package var classWeights = ClassWeights.equal
 
-  /// The fraction of each label that is distributed over all classes, 0...1.
+  /// The label smoothing, 0...1: the fraction of the target probability that is spread evenly over all classes.
   package var labelSmoothing = 0.0
 
   /// The methods against shortcut learning, applied together; empty to train with the classification loss alone.
@@ -72,15 +74,16 @@ package struct Arm: Codable, Sendable, Equatable {
   package var weightDecay = 0.0
   package var learningRate: Double
 
-  /// The factors of the learning rate for some layers. The other layers have the factor 1.
+  /// The learning-rate multipliers of ranges of layers. Layers outside all ranges have the multiplier 1.
   package var learningRateMultipliers: [LearningRateMultiplier] = []
 
   package var learningRateSchedule: LearningRateSchedule
 
-  /// The norm to which larger gradients are scaled down; 0 for no limit.
+  /// The maximum norm for gradient clipping; 0 for no clipping.
   package var maxGradientNorm = 0.0
 
-  /// The decay of an exponential moving average (EMA) of the weights, which is evaluated and saved; 0 for none.
+  /// The decay of an exponential moving average (EMA) of the weights; 0 for no averaging. With an EMA, the averaged
+  /// weights are evaluated and saved.
   package var averageDecay = 0.0
 
   /// The number of epochs, unless `patience` ends the training earlier.
@@ -126,19 +129,19 @@ extension Arm {
 
   var trainsPretrainedHead: Bool { isPretrained && trainableLayers == .head }
 
-  /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence.
-  /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
+  /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence. A
+  /// linear probe ignores the learning rate and the number of epochs, and also the seed if `isDeterministic`.
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
-  /// Whether all seeds give the same model: it is a linear probe whose mitigations need nothing but the logits.
+  /// Whether all seeds give the same model, as for a linear probe whose mitigations need nothing but the logits.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !retrainsLastLayer }
 
-  /// The number of epochs in which the learning rate still rises.
+  /// The number of epochs of the learning-rate warm-up, rounded up.
   package var warmupEpochs: Int {
     // The epsilon absorbs floating-point error, which would otherwise add an epoch.
     Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
   }
 
-  /// Whether epochs are compared with each other, so that the `ValidationScore` is needed after each.
+  /// Whether the `ValidationScore` is needed after each epoch, to keep the best checkpoint or to stop early.
   package var comparesEpochs: Bool { keep == .best || patience != nil }
 }

@@ -2,8 +2,8 @@ import Documents
 import Search
 
 extension Study {
-  /// A table of the resolved settings in which the arms differ, under a heading, for each experiment with several arms.
-  /// Experiments with the same table share it.
+  /// One text per experiment with several arms: a heading, and a table of the settings in which the arms differ,
+  /// including defaults. Experiments whose tables are identical share one text.
   package var armDifferences: [String] {
     let compared = experiments.filter { $0.arms.count > 1 }
     let tables = compared.map { ArmDifferences(among: $0.arms).lines }
@@ -16,11 +16,11 @@ extension Study {
   }
 }
 
-/// The settings that have several values among the arms to which they apply.
+/// A table of the settings in which arms differ. Arms on which a setting has no effect are ignored for that setting.
 private struct ArmDifferences {
   private let names: [String]
 
-  /// For each field, its name and then its value in each arm.
+  /// One row per differing field: the name of the field, followed by its value in each arm.
   private let rows: [[String]]
 
   init(among arms: [Arm]) {
@@ -44,7 +44,7 @@ private struct ArmDifferences {
 
     let rows = setting.columns.compactMap { column in row(column.field, arms.map { $0.text(of: column, in: setting) }) }
     guard rows.isEmpty else { return rows }
-    // Different networks and files can have the same name, and are then numbered.
+    // Different networks or weights files can have the same name. A number is then appended to tell them apart.
     let owners = arms.map { arm in arms.firstIndex { $0.uses(setting) && $0.hasSame(setting, as: arm) } }
     let distinct = owners.uniqued()
     let values = zip(arms, owners).map { arm, owner in
@@ -55,7 +55,8 @@ private struct ArmDifferences {
 }
 
 extension Arm {
-  /// Returns the values and ranges that trials can have in a column; `nil` if it does not apply to the arm.
+  /// Returns the table cell for a column: the values or ranges that the arm's trials can have, such as `adam or sgd`.
+  /// Returns `nil` if the column does not apply to the arm.
   fileprivate func text(of column: SettingColumn, in setting: ArmSetting) -> String? {
     let texts = zip(alternatives, searchSpace.subspaces).compactMap { alternative, subspace -> String? in
       guard alternative.uses(setting) else { return nil }

@@ -4,10 +4,11 @@ import Mitigations
 import Networks
 
 extension ArmSetting {
-  /// All settings of arms. A study file may set them for the study, an experiment or an arm. Optional features have
-  /// a value that switches them off, such as `none`, so that an arm can override an inherited value.
+  /// All settings of arms. A study file may set them for the study, an experiment or an arm. Optional features have a
+  /// value that switches them off, such as `none`, so that an arm can override an inherited value.
   ///
-  /// This is their order in the manual, in tables, and in the names of the arms that a grid search generates.
+  /// The order of this array is the order of the settings in the manual, in tables, and in the names of the arms that a
+  /// grid search generates.
   package static let all = modelSettings + lossSettings + optimizationSettings + searchSettings
 
   static let learningRateName = "learning_rate"
@@ -230,7 +231,8 @@ extension ArmSetting {
   ]
 
   private static let searchSettings: [ArmSetting] = [
-    // The values of `random` and `sobol` are known in advance, and are hashed as the settings of the trial.
+    // Only whether the sampler is Bayesian is hashed into `Trial.identity`. The values that `random` and `sobol` sample
+    // are known in advance, and are hashed as the trial's other settings.
     .choice(
       "sampler", \.sampler,
       """

@@ -1,15 +1,17 @@
 import Documents
 
-// What grids and distributions need to know about the settings in `ArmSetting.all`.
+// Properties of the settings in `ArmSetting.all` that are needed to expand grids and sampling distributions.
 extension ArmSetting {
-  /// The settings, and the fields within them, that take a list as one value. `flip: [horizontal, vertical]` is
-  /// therefore one arm, unlike `epochs: [1, 2]`, and a grid over them must be written as `{grid: [...]}`.
+  /// The names of the fields whose value can itself be a list. For these fields, a list is not a grid:
+  /// `flip: [horizontal, vertical]` gives one arm, whereas `epochs: [1, 2]` gives two. A grid over such a field must be
+  /// written as `{grid: [...]}`.
   static let listFieldNames: Set<String> = [
     "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers",
   ]
 
-  /// Returns the settings that do not apply to the value of a swept setting. They are not mistakes, since they apply to
-  /// its other values: with `optimizer: [adam, adamw]`, a `weight_decay` is meant for `adamw`.
+  /// Returns the names of the settings to drop from one point of a grid or choice, because they conflict with a swept
+  /// value. For example, with `optimizer: [adam, adamw]`, `weight_decay` is dropped for `adam` instead of being an
+  /// error, since it is meant for `adamw`.
   static func inapplicableNames(in fields: DocumentFields, swept sweptNames: [String]) -> [String] {
     func sweptField(_ name: String) -> DocumentField? { sweptNames.contains(name) ? fields[name] : nil }
 

@@ -2,8 +2,8 @@ import Documents
 
 /// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
 ///
-/// Everything that handles settings one by one takes them from `ArmSetting.all`: the reader of study files, the manual,
-/// grid searches, the validation and hashing of trials, the columns of tables, and the report.
+/// All code that loops over the settings uses `ArmSetting.all`: the parser of study files, the manual, grid searches,
+/// the validation and hashing of trials, the columns of tables, and the report.
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
@@ -19,22 +19,23 @@ package struct ArmSetting: Sendable {
   /// Whether the setting applies only to SGD and Adam, and not to linear probes, which are fitted by L-BFGS.
   let requiresGradientDescent: Bool
 
-  /// The columns that show the value: one, or one for each nested field, such as `augmentation.shift`.
+  /// The table columns that show the setting: a single column, or one per nested field, such as `augmentation.shift`.
   package let columns: [SettingColumn]
 
-  /// The numbers in the field that may be sampled from a range.
+  /// The numeric hyperparameters within this setting that trials may sample from a range.
   let numericSettings: [NumericSetting]
 
-  /// Throws if a field is not a value of this setting.
+  /// Throws if a field of a study file does not hold a valid value for this setting.
   let check: @Sendable (DocumentField) throws -> Void
 
-  /// Parses the field, and stores its value in an arm; `nil` if the value also depends on other fields or on files.
+  /// The parser that stores the field's value in an arm. It is `nil` for settings that depend on other fields or on
+  /// files, which `ArmReader` and `ArmModel` read instead.
   private(set) var reader: Setting<Arm>?
 
-  /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
+  /// Returns the value of the setting that is hashed into `Trial.identity`; by default, the whole property of `Arm`.
   let hashInput: HashInput
 
-  /// Returns whether the setting has an effect on a model.
+  /// Returns whether the setting has an effect on a given network architecture.
   var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
 
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
@@ -42,7 +43,8 @@ package struct ArmSetting: Sendable {
   /// The name of the field, such as `weight_decay`.
   package var name: String { definition.name }
 
-  /// Creates a setting whose field is only checked here, since `Arm.init` resolves it against other fields or files.
+  /// Creates a setting that only validates its field. `ArmReader` or `ArmModel` reads the value, which depends on other
+  /// fields or on files.
   init(
     _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
     requiresGradientDescent: Bool = false, _ documentation: String, columns: [SettingColumn],
@@ -113,10 +115,11 @@ extension Arm {
       && (setting.property != \Arm.gracePeriod || pruner != .none)
   }
 
-  /// Returns whether both arms have the same value and sampling ranges of a setting, or one of them ignores it.
+  /// Returns whether both arms have the same value and sampling distributions for a setting. Also returns `true` if the
+  /// setting has no effect on one of the arms.
   package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
     guard uses(setting), other.uses(setting) else { return true }
-    // Assumptions only record which fields are not written.
+    // `weights.assumptions` is ignored in the comparison, since it only records which fields the study file omits.
     var other = other
     other.weights?.assumptions = weights?.assumptions ?? []
     return setting.areEqual(self, other) && dimensions(within: setting.name) == other.dimensions(within: setting.name)

@@ -14,7 +14,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
 
   package static let allowedRange = 1e-6...1e6
 
-  /// Returns the weight of each class, given the class of each training image.
+  /// Returns the loss weight of each class, indexed by class. `classIndices` has the class of each training image.
   package func values(classIndices: [Int], classCount: Int) -> [Double] {
     switch self {
     case .equal: return Array(repeating: 1, count: classCount)
@@ -26,7 +26,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     }
   }
 
-  /// The value as a study file has it: a name, or a number per class.
+  /// The weights as they are written in a study file: `["none"]`, `["balanced"]`, or one number per class.
   var fieldValues: [String] {
     switch self {
     case .equal: ["none"]
@@ -37,8 +37,9 @@ package enum ClassWeights: Codable, Sendable, Equatable {
 
   /// Reads the field `class_weights` of a study file. Classes that a mapping omits get the weight 1.
   /// - Parameters:
-  ///   - classes: the classes that a mapping can name; empty if the images have not been read.
-  ///   - others: the classes of the dataset's other labels, whose weights are for their own experiments.
+  ///   - classes: the names of the dataset's classes; empty if the images have not been read.
+  ///   - others: in a multi-label dataset, the class names of the other labels. A mapping may contain these names, but
+  ///     their weights are used only by the experiments of those labels.
   init(_ field: DocumentField, classes: [String] = [], ofOtherLabels others: [String] = []) throws {
     switch field.node.text {
     case "none": self = .equal
@@ -57,10 +58,10 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     }
   }
 
-  /// Throws if the weights do not fit the classes, or would have no effect.
+  /// Throws if the number of weights differs from the number of classes, or if the weights would have no effect.
   /// - Parameters:
-  ///   - classCount: `nil` if it is unknown, since the files that define it have not been read.
-  ///   - batchSize: `nil` if the loss is computed over all images at once.
+  ///   - classCount: the number of classes; `nil` if the files that define it have not been read.
+  ///   - batchSize: the arm's batch size; `nil` if the loss is computed over all images at once.
   func check(_ field: DocumentField, classCount: Int?, batchSize: Int?) throws {
     if case .values(let weights) = self, let classCount, weights.count != classCount {
       throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(weights.count)")

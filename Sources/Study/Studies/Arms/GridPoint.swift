@@ -2,7 +2,7 @@ import Search
 
 /// A point of a grid search: the values that one arm has taken from the lists in the study file.
 package struct GridPoint: Codable, Sendable, Equatable {
-  /// A grid value. Different spellings of a number are equal.
+  /// The value of one setting at a grid point. Different spellings of a number, such as `0.1` and `1e-1`, are equal.
   package struct Value: Codable, Sendable, Hashable {
     /// A field of the study file, such as `batch_size` or `mitigation.weight`.
     package var setting: String
@@ -23,15 +23,15 @@ package struct GridPoint: Codable, Sendable, Equatable {
   /// The name of the arm in the study file; empty if the file has no `arms`.
   package var baseName: String
 
-  /// The values of the settings that the grid varies, of which there is at least one.
+  /// One value for each setting that the grid varies; never empty.
   package var values: [Value]
 }
 
 extension Arm {
-  /// The name in the study file, which the arms of all grid points share.
+  /// The arm's name as it is written in the study file. All arms that are expanded from one grid share this name.
   package var baseName: String { sweep?.baseName ?? name }
 
-  /// Whether the settings that the grids of both arms vary have the same values.
+  /// Returns whether the two arms have equal values for every setting that both of their grids vary.
   package func hasSameGridValues(as other: Arm) -> Bool {
     (sweep?.values ?? []).allSatisfy { value in
       guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }

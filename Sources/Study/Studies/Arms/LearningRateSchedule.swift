@@ -23,7 +23,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
 
   package static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
 
-  /// A short warm-up and a linear decay, for which the default learning rates were chosen.
+  /// A short warm-up followed by a linear decay. The default learning rates were tuned for this schedule.
   package static let warmupLinearDecay = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
 
   /// Returns the learning-rate multiplier at a global step: above 0 and at most 1.

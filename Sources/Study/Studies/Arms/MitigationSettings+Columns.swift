@@ -5,7 +5,7 @@ extension MitigationSettings {
   static let columns: [SettingColumn] = [
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
     .number("mitigation.weight") { $0.mitigationWeight },
-    // `mitigation.weight` shows only one mitigation's weight.
+    // `mitigation.weight` shows a single weight, so an arm with several mitigations lists all weights in this column.
     .list("mitigation.weights") { arm in arm.mitigations.count > 1 ? arm.mitigations.map { "\($0.weight)" } : [] },
     column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
@@ -14,12 +14,12 @@ extension MitigationSettings {
     column("scale") { $0.type.fields.contains(.scale) ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
     .number("mitigation.step_size") { $0.mitigations.first { $0.type.fields.contains(.stepSize) }?.stepSize },
-    // With several mitigations, these show the smallest fraction and the longest delay.
+    // For an arm with several mitigations, the next two columns show the smallest fraction and the longest delay.
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]
 
-  /// Returns the numeric hyperparameters of the mitigation at an index of an arm's list.
+  /// Returns the numeric hyperparameters of `Arm.mitigations[index]`.
   static func numericSettings(at index: Int) -> [NumericSetting] {
     [
       NumericSetting("mitigation.weight", \.mitigations[index].weight, in: StudyLimits.mitigationWeight),
@@ -29,7 +29,7 @@ extension MitigationSettings {
     ]
   }
 
-  /// Returns a column with the field's value for each of the arm's mitigations that has it.
+  /// Returns the column `mitigation.<field>`, which joins the field's values in all of an arm's mitigations with `+`.
   private static func column(
     _ field: String, _ text: @escaping @Sendable (MitigationSettings) -> String?
   ) -> SettingColumn {

@@ -1,7 +1,8 @@
-/// What the classifier of patients reads of each image.
+/// The per-image input of the patient-level classifier, which combines a patient's images into one prediction.
 package enum PatientInput: String, Codable, Sendable, CaseIterable {
   case logits
 
-  /// The inputs of the head. They keep more than the logits, which may include a shortcut that the head ignores.
+  /// The features that the head reads. They carry more information than the logits, and so may expose a shortcut that
+  /// the head has learned to ignore.
   case features
 }

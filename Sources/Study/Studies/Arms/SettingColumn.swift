@@ -7,7 +7,7 @@ package struct SettingColumn: Sendable {
 
   package let isNumeric: Bool
 
-  /// Returns the value in an arm; `nil` if the arm has no such value, such as a weight without a mitigation.
+  /// Returns the column's value for an arm; `nil` if there is none, as for `mitigation.weight` without a mitigation.
   package let valueInArm: @Sendable (Arm) -> SettingValue?
 
   /// The name of the column, such as `mitigation_weight`.
@@ -21,8 +21,8 @@ package struct SettingColumn: Sendable {
     SettingColumn(field: field, isNumeric: false) { text($0).map(SettingValue.text) }
   }
 
-  /// Returns a column that joins texts with `+`.
-  /// - Parameter placeholder: the value if there are no texts.
+  /// Returns a column whose value is a list of texts, joined with `+`.
+  /// - Parameter placeholder: the value to show for an empty list.
   static func list(
     _ field: String, ifEmpty placeholder: String? = nil, _ texts: @escaping @Sendable (Arm) -> [String]
   ) -> SettingColumn {
@@ -34,20 +34,20 @@ package struct SettingColumn: Sendable {
 }
 
 extension SettingColumn {
-  /// The columns of all settings. They are empty for arms on which the setting has no effect.
+  /// The columns of all settings. A column's value is `nil` for an arm on which its setting has no effect.
   private static let all = ArmSetting.all.flatMap { setting in
     setting.columns.map { column in
       SettingColumn(field: column.field, isNumeric: column.isNumeric) { $0.uses(setting) ? column.valueInArm($0) : nil }
     }
   }
 
-  /// Creates the column of a field, such as `mitigation.weight`; `nil` if it has none.
+  /// Looks up the column of a field, such as `mitigation.weight`; `nil` if the field has no column.
   package init?(field: String) {
     guard let column = Self.all.first(where: { $0.field == field }) else { return nil }
     self = column
   }
 
-  /// Returns the columns that have several values among the trials to which they apply.
+  /// Returns the columns whose values differ between the trials. Trials without a value in a column are ignored.
   package static func varying(among trials: [Trial]) -> [SettingColumn] {
     let arms = trials.map(\.arm)
     return all.filter { Set(arms.compactMap($0.valueInArm)).count > 1 }

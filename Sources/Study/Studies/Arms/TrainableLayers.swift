@@ -1,14 +1,15 @@
 import Documents
 import Networks
 
-/// A range of layers up to the last one: those that are trained, or those with a learning rate of their own.
+/// A range of layers that extends to the end of the network. It selects the layers to train, or the layers to which a
+/// `LearningRateMultiplier` applies.
 package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   case all
 
   /// The fully connected (linear) layers at the end.
   case head
 
-  /// A layer and all later ones. The name can be shortened to its first components, such as `layer4`.
+  /// The named layer and all later layers. The name can be a prefix, such as `layer4` for `layer4.0.conv1`.
   case from(String)
 
   package init(rawValue: String) {
@@ -35,13 +36,13 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     self.init(rawValue: text)
   }
 
-  /// Returns the names of the parameters that are trained; empty if the network has no such layers.
+  /// Returns the names of the trainable parameters in this range of layers; empty if the network has no such layers.
   package func parameterNames(of network: Network) -> [String] {
     guard self != .head else { return network.headParameterNames }
     return firstIndex(in: network).map(network.trainableParameterNames(from:)) ?? []
   }
 
-  /// Returns the index of the first layer; `nil` for the head, and for a layer that the network lacks.
+  /// Returns the index in `network.layers` at which the range begins; `nil` for `head`, and for an unknown layer name.
   func firstIndex(in network: Network) -> Int? {
     switch self {
     case .all: 0
@@ -87,7 +88,8 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 }
 
 extension [LearningRateMultiplier] {
-  /// Returns the factors by the names of parameters. If several ranges contain a layer, the shortest one applies.
+  /// Returns the learning-rate multiplier of each parameter, keyed by parameter name. If several ranges of layers
+  /// contain a parameter, the multiplier of the shortest range applies.
   package func factors(for network: Network) -> [String: Double] {
     let ranges = map { multiplier in multiplier.layers.parameterNames(of: network).map { ($0, multiplier.factor) } }
     return Dictionary(ranges.sorted { $0.count > $1.count }.joined()) { _, ofShorterRange in ofShorterRange }

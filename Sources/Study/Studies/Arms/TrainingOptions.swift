@@ -6,14 +6,16 @@ package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   /// Cross-entropy of sigmoid(logits) divided by their sum, as in the baseline of the paper that heatsweep replicates.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
 
-  /// Mean squared error between sigmoid(logits) and the one-hot label. That paper combines it with its heatmap loss.
+  /// Mean squared error between sigmoid(logits) and the one-hot label. The paper that heatsweep replicates combines
+  /// this loss with its heatmap loss.
   case meanSquaredError = "mse"
 }
 
-/// The initial weights of the layer that computes the logits. Both use the same random draws, and differ in scale.
+/// The initialization of the layer that computes the logits. Both cases scale the same random numbers differently.
 package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
-  /// Weights within ±0.0001. A heatmap loss that ignores the scale of CAMs then has a far larger gradient than the
-  /// classification loss at first, and aligns the CAMs with the masks before the classes are learned.
+  /// Weights within ±0.0001. Early in training, a heatmap loss that is invariant to the scale of the CAMs then has a
+  /// far larger gradient than the classification loss. The model thus aligns its CAMs with the masks before it learns
+  /// the classes.
   case nearZero = "near_zero"
 
   /// Weights within ±1 / sqrt(inputs), as in PyTorch.
@@ -25,7 +27,7 @@ package enum BatchNormMode: String, Codable, Sendable, CaseIterable {
   /// The statistics of each batch, which also update the running statistics.
   case batch
 
-  /// The initial running statistics, which come from the weights file.
+  /// The running statistics from the weights file, which are not updated.
   case frozen
 }
 
@@ -40,6 +42,6 @@ package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
   /// Stochastic gradient descent with momentum 0.9.
   case sgd
 
-  /// A quasi-Newton method that fits a linear probe on all frozen features at once. It counts as one epoch.
+  /// A quasi-Newton method that fits a linear probe on all frozen features at once. The whole fit counts as one epoch.
   case lbfgs
 }

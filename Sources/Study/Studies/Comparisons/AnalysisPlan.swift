@@ -1,10 +1,12 @@
-/// A study's comparisons and criteria as they were when its first results arrived, to report post hoc edits.
+/// A record of the comparisons and inclusion criteria that a study had when its first results arrived. The report uses
+/// the record to disclose later (post hoc) edits.
 package struct AnalysisPlan: Codable, Sendable, Equatable {
-  /// A comparison of the study file, or one that was removed from the file when its result was known.
+  /// A comparison that is in the study file, or that was removed from the file after its result was known.
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
 
-    /// The Unix time at which it was added post hoc, when both arms had results; `nil` if it was planned.
+    /// The Unix time at which the comparison was added, if both arms already had results; `nil` if it was planned
+    /// ahead.
     var lateAddition: Double?
   }
 
@@ -35,10 +37,10 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     criteria = study.currentCriteria
   }
 
-  /// Records the changes in an edited study.
+  /// Updates the plan after the study file was edited, and records which changes were post hoc.
   /// - Parameters:
   ///   - newName: returns the new name of an arm, given its experiment and its old name.
-  ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
+  ///   - hasResults: returns whether any trial of an arm has a result, given its experiment and its new name.
   ///   - time: the Unix time of the edit.
   package mutating func update(
     to study: Study, newName: (_ experiment: String, _ arm: String) -> String,
@@ -59,7 +61,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     for comparison in comparisons where !entries.contains(where: { $0.comparison == comparison }) {
       entries.append(Entry(comparison: comparison, lateAddition: hasKnownResult(comparison) ? time : nil))
     }
-    // The criteria of an experiment follow the study file until its first result arrives.
+    // The recorded criteria of an experiment are overwritten by edits only until the experiment has its first result.
     for (name, newCriteria) in study.currentCriteria {
       let arms = study.experiments.first { $0.name == name }?.arms ?? []
       if criteria[name] == nil || !arms.contains(where: { hasResults(name, $0.name) }) { criteria[name] = newCriteria }
@@ -78,7 +80,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the `time` of the edit that added a comparison post hoc; `nil` if it was planned.
+  /// Returns the Unix time at which a comparison was added post hoc; `nil` if the comparison was planned ahead.
   package func lateAddition(of comparison: PlannedComparison) -> Double? {
     entries.first { $0.comparison == comparison }?.lateAddition
   }
@@ -89,7 +91,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     return entries.map(\.comparison).filter { !comparisons.contains($0) }
   }
 
-  /// Returns the criteria at the time of the first result; `nil` unless they have changed since then.
+  /// Returns the criteria that an experiment had when its first result arrived; `nil` if they are still the same.
   package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
     guard let original = criteria[experiment], original != study.currentCriteria[experiment] else { return nil }
     return original
@@ -97,7 +99,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 }
 
 extension Study {
-  /// The criteria of the full study, since running a subset is not a change of plans.
+  /// The criteria by experiment name. They ignore any `subset`, since running a subset does not change the plan.
   fileprivate var currentCriteria: [String: AnalysisPlan.Criteria] {
     Dictionary(uniqueKeysWithValues: fullExperiments.map { ($0.name, AnalysisPlan.Criteria($0)) })
   }

@@ -5,14 +5,15 @@ import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
 package struct EvaluationPlan: Codable, Sendable, Equatable {
-  /// The datasets on which the background swap test runs, which pastes objects into the backgrounds of other images.
+  /// The rule that decides whether the background swap test runs. That test pastes objects into the backgrounds of
+  /// other images.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
-    /// Photographs, as `ImageSubject` defines them.
+    /// Runs the test only if the dataset's `ImageSubject` is `photographs`.
     case auto
 
     case always, never
 
-    /// Returns `always` or `never` in place of `auto`.
+    /// Resolves `auto` to `always` for photographs and to `never` for other images. Other policies are unchanged.
     package func resolved(for subject: ImageSubject) -> SwapPolicy {
       guard self == .auto else { return self }
       return subject == .photographs ? .always : .never
@@ -21,21 +22,23 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package var methods: [AttributionMethodKind]
 
-  /// Test images per class for slow methods, such as occlusion, and the deletion and insertion metrics; 0 to skip them.
+  /// The number of test images per class for slow attribution methods, such as occlusion, and for the deletion and
+  /// insertion metrics. With 0, these methods and metrics are skipped.
   package var slowMethodImages: Int
 
-  /// Whether to skip the tests that replace, remove or add the region that masks mark as irrelevant. They take longer
-  /// than the other tests together.
+  /// Whether to skip the robustness tests, which replace, remove or add the region that masks mark as irrelevant. The
+  /// robustness tests take longer than all other tests together.
   package var skipsRobustness = false
 
-  /// Whether to skip the variants: counterfactual test sets of a built-in dataset, such as without the shortcut.
+  /// Whether to skip the counterfactual test sets (variants) of a built-in dataset, such as images without the
+  /// shortcut.
   package var skipsVariants = false
 
   package var swapTest = SwapPolicy.auto
 
   package var metric = SelectionMetric.score
 
-  /// The sensitivity (recall) for which the decision threshold is chosen; `nil` for the best balanced accuracy.
+  /// The target sensitivity (recall) of the decision threshold; `nil` to choose the threshold by balanced accuracy.
   package var sensitivity: Double?
 
   package init(methods: [AttributionMethodKind], slowMethodImages: Int) {
@@ -43,7 +46,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     self.slowMethodImages = slowMethodImages
   }
 
-  /// The default: these methods reuse the forward pass of the classification.
+  /// The default plan: HiResCAM and Grad-CAM, which are cheap because they reuse the classifier's forward pass.
   package static let activationMaps = EvaluationPlan(methods: [.hirescam, .gradcam], slowMethodImages: 0)
 
   package init(_ field: DocumentField) throws {
@@ -79,7 +82,8 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 }
 
 extension Experiment {
-  /// The evaluation with the stored guess in place of `swap_test: auto`, which remains only if there is no guess.
+  /// The evaluation plan with `swap_test: auto` resolved to `always` or `never` from `ImageSource.subject`. The policy
+  /// stays `auto` if the subject of the images is unknown.
   package var resolvedEvaluation: EvaluationPlan {
     var plan = evaluation
     if let subject = source.subject { plan.swapTest = plan.swapTest.resolved(for: subject) }

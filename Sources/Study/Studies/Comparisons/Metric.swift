@@ -12,7 +12,8 @@ package struct Metric: Sendable, Hashable {
 
   package let scope: Scope
 
-  /// The test set of a metric, and whether it is per patient. If empty, it is per image of the internal test set.
+  /// The test set on which a metric is computed, and whether images or patients are counted. The empty scope means per
+  /// image on the internal test set.
   package struct Scope: OptionSet, Sendable, Hashable {
     package let rawValue: Int
 
@@ -20,7 +21,8 @@ package struct Metric: Sendable, Hashable {
       self.rawValue = rawValue
     }
 
-    /// The external test set. With several, the metric is the mean over them.
+    /// The metric is computed on the external test set, or is averaged over the external test sets if there are
+    /// several.
     package static let external = Scope(rawValue: 1)
 
     /// The metric counts one prediction per patient, made from the mean logits of the patient's images.
@@ -50,15 +52,15 @@ package struct Metric: Sendable, Hashable {
   package static let swapAccuracy = Metric(.swapAccuracy)
   package static let swapControlAccuracy = Metric(.swapControlAccuracy)
 
-  /// The metrics with a `scope`: those per patient, and those of external test sets.
+  /// All metrics with a non-empty `scope`: the patient-level metrics and the metrics of external test sets.
   package static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
     Quantity.predictionQuantities.map { Metric($0, scope: scope) }
   }
 
-  /// The metrics of the internal test set, except those of named mask regions, such as `hirescam_on_hair`.
+  /// All image-level metrics of the internal test set, except metrics of named mask regions such as `hirescam_on_hair`.
   package static let all = all(regions: [])
 
-  /// Returns the metrics of the internal test set, including those of named mask regions, such as `hair`.
+  /// Returns all image-level metrics of the internal test set, including metrics for the named mask `regions`.
   package static func all(regions: [String]) -> [Metric] {
     let mapMetrics = AttributionMethodKind.allCases.flatMap { method in
       Quantity.heatmapQuantities(regions: regions).map { Metric(method, $0) }
@@ -79,7 +81,8 @@ package struct Metric: Sendable, Hashable {
     self = metric
   }
 
-  /// Returns the metric with a name such as `hirescam_on_hair`. `isDefined(for:)` says if a dataset has that region.
+  /// Parses a metric name of the form `METHOD_on_REGION`, such as `hirescam_on_hair`; `nil` for other names. Whether a
+  /// dataset has the region is checked separately, by `isDefined(for:)`.
   private static func regionMetric(named name: String) -> Metric? {
     guard let match = name.wholeMatch(of: /(\w+)_on_([a-z][a-z0-9]*)/) else { return nil }
     let method = AttributionMethodKind.allCases.first { $0.rawValue == match.1 }
@@ -91,11 +94,11 @@ package struct Metric: Sendable, Hashable {
   /// Returns whether the images have what the metric needs, such as masks.
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
-    // Demo datasets have different edited test sets (variants), such as one without the marker. Any variant counts,
-    // so that a study file can plan the same comparisons for several demo datasets.
+    // Demo datasets have different edited test sets (variants), such as images without the marker. A variant's metric
+    // is accepted if the dataset has any variant, so that one list of comparisons can serve several demo datasets.
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
-    // Before the images are read, `classes` is empty, so that both count as defined.
+    // Before the images are read, `classes` is empty, so sensitivity and specificity count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
     case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion

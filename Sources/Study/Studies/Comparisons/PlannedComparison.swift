@@ -27,8 +27,8 @@ extension Study {
     [.robustAccuracy, source.accuracyMetric, .hirescamInside]
   }
 
-  /// The comparisons of all experiments, with `experiment` set. Metrics that an experiment lacks are left out.
-  /// Without a plan in the study file, the first arm of each experiment is compared with all others.
+  /// The comparisons of all experiments, each with `experiment` set. Metrics that an experiment does not evaluate are
+  /// left out. If the study file lists no comparisons, each experiment compares its first arm with all its other arms.
   package var plannedComparisons: [PlannedComparison] {
     experiments.flatMap { experiment -> [PlannedComparison] in
       let planned =
@@ -42,12 +42,13 @@ extension Study {
 }
 
 extension Experiment {
-  /// Returns the arm with a name, or all grid points of the arm that has this name in the study file.
+  /// Returns the arm with exactly this name or, failing that, all grid points of the arm with this `baseName`.
   func arms(named name: String) -> [Arm] {
     arms.first { $0.name == name }.map { [$0] } ?? arms.filter { $0.baseName == name }
   }
 
-  /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.
+  /// The comparisons of the first arm with each other arm. If the study file defines only one arm, its first grid point
+  /// is compared with its other grid points.
   fileprivate var defaultComparisons: [PlannedComparison] {
     let baseNames = arms.map(\.baseName).uniqued()
     let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
@@ -56,12 +57,12 @@ extension Experiment {
     }
   }
 
-  /// Returns the comparisons of single arms that a comparison expands to. If it names arms with grids, each grid point
-  /// is compared with the other arm's grid point that has the same values.
+  /// Expands a comparison that may name whole grids into comparisons of individual arms. Each grid point of one arm is
+  /// paired with the grid points of the other arm that have the same grid values.
   fileprivate func expand(_ planned: PlannedComparison) -> [PlannedComparison] {
     let references = arms(named: planned.reference)
     let compared = arms(named: planned.arm)
-    // A grid point that is named explicitly is compared regardless of its values.
+    // If the comparison names a single grid point, the grid values of the two arms do not have to match.
     let refersToGridPoint = (references + compared).contains {
       $0.sweep != nil && ($0.name == planned.reference || $0.name == planned.arm)
     }

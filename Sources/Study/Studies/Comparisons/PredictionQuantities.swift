@@ -38,7 +38,7 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
-  /// The two quantities that serve only to choose the model; see `SelectionMetric`.
+  /// `score` and `logLoss` are used only for model selection; see `SelectionMetric`.
   package static let score = Quantity(
     "score", title: "Score", definition: "(2 × balanced accuracy + worst-case accuracy) / 3")
 
@@ -46,8 +46,8 @@ extension Quantity {
     "log_loss", title: "Log loss", definition: "the mean cross-entropy of the calibrated probabilities",
     range: 0...Double.infinity, isPercentage: false, higherIsBetter: false)
 
-  /// The accuracy under a misleading shortcut: the minimum over the classes from which the replacement is taken.
-  /// The irrelevant region is the spurious part of an image, such as a ruler or the background.
+  /// The accuracy under a misleading shortcut. The irrelevant region of each image, such as a ruler or the background,
+  /// is replaced with the region from an image of a donor class, and the minimum is taken over the donor classes.
   package static let robustAccuracy = Quantity(
     "robust_accuracy", title: "Robust accuracy",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
@@ -79,8 +79,8 @@ extension Quantity {
     "worst_class_accuracy", title: "Worst-class accuracy",
     definition: "worst-class accuracy, the lowest of the accuracies on each class, pooled over any folds")
 
-  /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
-  /// smaller one is mostly noise, so that it is never the worst group.
+  /// The minimum number of patients in a subgroup, which is a combination of a class and a value of a metadata column.
+  /// Smaller subgroups are not considered for the worst group, since their accuracy is mostly noise.
   package static let minPatientsPerSubgroup = 3
 
   package static let worstGroupAccuracy = Quantity(

@@ -27,7 +27,8 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
   package var reference: Group
   package var treatment: Group
 
-  /// The Mann-Whitney U of `reference`: the number of pairs in which its value is higher; `nil` if unpublished.
+  /// The Mann-Whitney U: the number of pairs of models in which the `reference` model has a higher value than the
+  /// `treatment` model; `nil` if it was not published.
   package var u: Double?
 
   /// The two-sided p-value.

@@ -3,7 +3,7 @@ import Images
 
 /// The list of all quantities (kinds of metrics), and the tests that measure them.
 extension Quantity {
-  /// The test that measures a quantity of predictions.
+  /// The test that measures a quantity that is computed from predictions rather than from heatmaps.
   private enum Test: Equatable {
     case unchangedImages
 
@@ -23,7 +23,7 @@ extension Quantity {
     .brierScore,
   ]
 
-  /// All quantities except those of heatmaps, in the order of their columns.
+  /// All quantities except the heatmap quantities, each with its test, in the order of their columns in tables.
   private static let catalog: [(quantity: Quantity, test: Test)] = {
     var entries: [(quantity: Quantity, test: Test)] = predictionQuantities.map { ($0, .unchangedImages) }
     entries += [robustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].map { ($0, .maskedRegionEdit) }
@@ -49,7 +49,8 @@ extension Quantity {
   package var changesMaskedRegions: Bool { test == .maskedRegionEdit }
   package var isSwapTestMetric: Bool { test == .backgroundSwap }
 
-  /// Whether the quantity needs masks. All heatmap metrics do, except deletion and insertion, which perturb the images.
+  /// Whether the quantity needs masks. Masks are needed by the tests that edit masked regions, and by all heatmap
+  /// metrics except deletion and insertion.
   var needsMask: Bool { changesMaskedRegions || (needsHeatmap && self != .deletion && self != .insertion) }
 }
 
@@ -57,7 +58,7 @@ extension Quantity {
 extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
   private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
 
-  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
+  /// The name to use after a prefix such as `external_`: `accuracy` for `test_accuracy`, and otherwise `rawValue`.
   package var unprefixedName: String { self == .testAccuracy ? "accuracy" : rawValue }
 
   package init?(rawValue: String) {

@@ -3,14 +3,15 @@ import Documents
 import Files
 import Foundation
 
-/// The manifest that `heatsweep masks` writes beside its predicted masks, so that `heatsweep run FOLDER` finds them.
+/// The manifest that `heatsweep masks` writes beside its predicted masks, so that `heatsweep run FOLDER` can find the
+/// masks.
 package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   package static let fileName = "masks.json"
 
   /// The beginning of the names of the directories that `heatsweep masks` writes by default.
   package static let directoryPrefix = "heatsweep-masks-"
 
-  /// The files that a study reads, by their absolute paths.
+  /// The absolute path from which a study reads the pseudo-masks.
   package enum Location: Codable, Sendable, Equatable {
     /// A folder with one mask per image file.
     case folder(String)
@@ -24,11 +25,11 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   /// The mask values of regions that the model should ignore; empty if the masks mark objects.
   package let irrelevantValues: [UInt8]
 
-  /// The absolute path of the command's argument: a folder of images, or a study file.
+  /// The absolute path of the folder of images or the study file that was passed to `heatsweep masks`.
   package let source: String
 
-  /// The study file from which the pseudo-masks were predicted. When the user corrects them, the model that predicts
-  /// masks is trained again from this file, and never from its own predictions.
+  /// The text of the study file from which the pseudo-masks were predicted. When the user corrects masks, the model
+  /// that predicts masks is trained again from this study file, so that it never learns from its own predictions.
   package let studyText: String
 
   /// The time at which the masks were written, in seconds since 1970.
@@ -51,8 +52,9 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
       fix: "delete it, and run `heatsweep masks` again")
   }
 
-  /// Returns the latest folder of masks in `directory` that was predicted for `folder`; `nil` if there is none.
-  /// - Throws: `HeatsweepError` if any manifest is damaged, since it may be the one for `folder`.
+  /// Returns the newest manifest, among the folders of masks in `directory`, whose masks were predicted for the images
+  /// in `folder`; `nil` if there is none.
+  /// - Throws: `HeatsweepError` if any manifest is damaged, since the damaged manifest may belong to `folder`.
   package static func latest(for folder: URL, in directory: URL) throws -> PseudoMaskManifest? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {
@@ -69,7 +71,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
     try DurableFile.write(try JSONEncoder.stable.encode(self), to: directory.appending(path: Self.fileName).path)
   }
 
-  /// Returns the fields of `data` for a study file in a directory.
+  /// Returns the fields to add to `data` so that a study file in `directory` uses these masks.
   package func fields(relativeTo directory: URL) -> [YAMLEntry] {
     let field: YAMLEntry =
       switch files {
@@ -99,8 +101,9 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the settings of a folder's images with this folder of masks instead of their own. A table of masks changes
-  /// nothing, since it belongs to exported copies of the images; `latest` never returns one.
+  /// Returns the settings of a dataset with these pseudo-masks in place of the dataset's own masks. If `files` is a
+  /// table, the settings are unchanged, since the table describes exported copies of the images. `latest` never returns
+  /// a manifest with a table.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
     guard case .folder(let path) = files, var layout = original.source.layout?.withoutExplicitMasks else {
       return original

@@ -2,7 +2,7 @@ import Documents
 import Images
 import Mitigations
 
-/// The arms of a generated study file. Those that are slow or unlikely to help are commented out.
+/// The arms of a generated study file. Arms that are slow or unlikely to help are written as comments.
 extension StudyDraft {
   func armEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let note = baselineNote(after: check).map { YAMLEntry.comment("Note: \($0).") }
@@ -16,7 +16,7 @@ extension StudyDraft {
     }
     let reason =
       !scan.labels.isEmpty
-      ? "no network finds the objects of each label without them"
+      ? "no network finds the objects of each label without masks"
       : regionSource == .attention
         ? "\(scan.subject.text), in which attention finds no objects"
         : "\(architecture.name) has no pretrained attention to find objects"
@@ -38,11 +38,12 @@ extension StudyDraft {
     return [.field("comparisons", .block([.item(comparison)]))]
   }
 
-  /// Whether patients are classified by the features of several views, as the phases of a heart need. The arms are then
-  /// those that remove a shortcut from the features too.
-  var comparesViews: Bool { scan.hasViews && regionSource == .objectMasks && options.counterexamples == nil }
+  /// Whether the patient-level classifier should compare the features of several views of a patient, such as two phases
+  /// of a heartbeat. The draft then proposes mitigations that remove a shortcut from the features, and not only from
+  /// the logits.
+  var comparesPatientViews: Bool { scan.hasViews && regionSource == .objectMasks && options.counterexamples == nil }
 
-  /// The meaning of `mitigation: recommended` for the masks of the folder.
+  /// The mitigation that `mitigation: recommended` resolves to for the folder's kind of masks.
   private var recommended: MitigationKind {
     regionSource == .objectMasks ? .recommendedForFrozenNetworks : .backgroundExchange
   }
@@ -60,8 +61,8 @@ extension StudyDraft {
 
   /// The arms whose mitigations need to know the relevant region of each image.
   private var regionArms: [YAMLEntry] {
-    // By gradient descent, `cam_variance` is much slower than its pooling alone, which gives most of its gain.
-    let pooled = arm(hasLinearProbes && !comparesViews ? .camVariance : .regionPooling)
+    // With gradient descent, `region_pooling` is much faster than `cam_variance`, and gives most of the same benefit.
+    let pooled = arm(hasLinearProbes && !comparesPatientViews ? .camVariance : .regionPooling)
     let exchange: [YAMLEntry] = [
       .comment("Recommended for masks of artifacts. Trains with the irrelevant regions of other images, slowly:"),
       .disabled(arm(.backgroundExchange)),
@@ -71,7 +72,7 @@ extension StudyDraft {
       .disabled(arm(.regionEnsemble)),
     ]
     switch regionSource {
-    // A second pass would run the network on all images again for each label.
+    // With several labels, `second_pass` is left out, since it would run the network on all images again per label.
     case .objectMasks where scan.labels.count > 1: return [pooled] + ensemble
     case .objectMasks: return [arm(recommended), pooled] + (scan.subject == .photographs ? exchange : [])
     case .otherMasks: return [arm(recommended)]

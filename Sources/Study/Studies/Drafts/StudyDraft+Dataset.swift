@@ -6,7 +6,7 @@ extension StudyDraft {
   /// The seed of the study, which also determines the splits of `dataset`.
   package static let seed: UInt64 = 1
 
-  /// The input size of pretrained networks, as the side of a square.
+  /// The side in pixels of the square images that pretrained networks are designed for.
   private static let pretrainedSide = 224.0
 
   /// The maximum side of the images for a network that is trained from scratch.
@@ -15,13 +15,14 @@ extension StudyDraft {
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
   private static let maxCrossValidationImages = 5_000
 
-  /// The ratio between the image sizes of two classes above which their difference in blur is noticeable.
+  /// If the images of one class are larger than the images of another class by more than this factor, the classes
+  /// differ visibly in blur after resizing.
   private static let visibleSizeRatio = 1.25
 
-  /// The downsampling factor from which thin lines and small spots fade.
+  /// The downsampling factor at which the user is warned that thin lines and small spots may be lost.
   private static let lossyDownsamplingFactor = 6
 
-  /// The settings in the field `data` of the study file, except `group`, the confounder column, which is found later.
+  /// The settings in the field `data` of the study file, except `group`, which the confounder check chooses later.
   package var dataset: DatasetSettings { settings(of: scan.main) }
 
   func settings(of proposal: DatasetProposal) -> DatasetSettings {
@@ -46,20 +47,22 @@ extension StudyDraft {
     return hasMasks || usesAttentionMasks || !scan.labels.isEmpty ? 5 : 10
   }
 
-  /// The size of the prepared images: the input size of pretrained networks, or else the median size, up to a limit.
+  /// The size to which images are resized. A pretrained network gets about the area of 224 x 224 pixels. Other networks
+  /// get the median size of the images, limited by `maxSideFromScratch`.
   var size: PixelSize {
     guard !isPretrained else { return size(withAreaOfSquare: Self.pretrainedSide) }
     let scale = Self.maxSideFromScratch / Double(max(scan.size.rows, scan.size.columns))
 
     func side(_ length: Int) -> Int {
-      // Reduced sides are rounded to multiples of 4. The network `compact` halves images five times: it needs 32.
+      // Reduced sides are rounded to multiples of 4. The minimum is 32, since `compact` halves its input five times.
       max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
     }
 
     return PixelSize(rows: side(scan.size.rows), columns: side(scan.size.columns))
   }
 
-  /// Returns a size with about the area of a square and the images' aspect ratio, in multiples of the network's stride.
+  /// Returns a size with about `side * side` pixels and the aspect ratio of the images. Both sides are multiples of the
+  /// network's stride.
   func size(withAreaOfSquare side: Double) -> PixelSize {
     let stride = Double(architecture.sizeUnit)
     // The aspect ratio is limited to 2:1 either way.
@@ -75,13 +78,13 @@ extension StudyDraft {
   /// The side in pixels to which all images should be downsampled, so that a class with smaller images cannot be
   /// recognized by its blur; `nil` if no class has such images.
   var commonResolution: Int? {
-    // These are the extremes, over the classes, of the median longer side.
+    // `sides` has the smallest and the largest per-class median of the images' longer side.
     let (smallest, largest) = scan.sides
     let isUpsampled = (DatasetSettings.minResolution..<size.longerSide).contains(smallest)
     return isUpsampled && Double(largest) > Self.visibleSizeRatio * Double(smallest) ? smallest : nil
   }
 
-  /// Returns whether a resolution is at least half of the side that the largest images have after resizing to `size`.
+  /// Returns whether `resolution` is at least half of the longer side that the largest images have after resizing.
   func keepsEnoughDetail(_ resolution: Int) -> Bool {
     resolution >= min(scan.sides.largest, size.longerSide) / 2
   }
@@ -95,7 +98,8 @@ extension StudyDraft {
       keepsEnoughDetail(resolution)
       ? "so that blur cannot reveal the class, `max_resolution` reduces all images to this size"
       : """
-      models may recognize it by its blur. `max_resolution: \(resolution)` would prevent that, but remove most details
+      models may recognize this class by its blur. `max_resolution: \(resolution)` would prevent that, but remove most \
+      details
       """
     return "one class has images of only \(resolution) pixels; \(consequence)"
   }

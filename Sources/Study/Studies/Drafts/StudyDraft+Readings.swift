@@ -2,12 +2,14 @@ import DatasetSources
 import Datasets
 import Documents
 
-/// The fields of a generated study file that say how the folder is read.
+/// The fields of a generated study file that say how to interpret the folder, such as where its labels come from. Each
+/// possible interpretation (a `DatasetProposal`) is called a reading.
 extension StudyDraft {
   /// The comment at the end of each line that heatsweep has guessed.
   static let guessComment = "a guess"
 
-  /// The fields that all readings have in common, and then those of each alternative as comments.
+  /// The fields that all readings of the folder share. If the user has to choose a reading, the remaining fields of
+  /// each reading follow as comments.
   var readingEntries: [YAMLEntry] {
     guard scan.needsChoice else { return commonEntries }
     return commonEntries + [
@@ -18,10 +20,10 @@ extension StudyDraft {
       ]
   }
 
-  /// Returns the error that asks the user to choose a reading; `nil` if only one fits.
+  /// Returns the error that asks the user to choose or confirm a reading of the folder; `nil` if no choice is needed.
   /// - Parameters:
   ///   - path: the path of the study file.
-  ///   - text: its contents, whose lines the error names.
+  ///   - text: the contents of the study file, from which the error takes its line numbers.
   package func choiceError(inFile path: String, text: String) -> DatasetError? {
     guard scan.needsChoice else { return nil }
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -38,7 +40,7 @@ extension StudyDraft {
 
   private var commonEntries: [YAMLEntry] {
     let all = scan.proposals.map(entries)
-    // The only reading needs a confirmation.
+    // If a single reading needs the user's confirmation, all of its fields are written as comments.
     if scan.needsChoice, all.count == 1 { return [] }
     return all[0].filter { entry in all.allSatisfy { $0.contains { [$0].yaml == [entry].yaml } } }
   }
@@ -46,7 +48,7 @@ extension StudyDraft {
   private var alternatives: [(title: String, entries: [YAMLEntry])] {
     let common = commonEntries.map { [$0].yaml }
     return scan.proposals.enumerated().map { index, proposal in
-      // What the user chooses is no guess.
+      // The comment "a guess" is removed from these fields, since the user chooses them explicitly.
       let own = entries(of: proposal).filter { !common.contains([$0].yaml) }.map { $0.commented(nil) }
       return ("\(index + 1). \(proposal.name.safeForLine)", own)
     }

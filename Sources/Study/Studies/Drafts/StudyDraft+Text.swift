@@ -78,11 +78,11 @@ extension StudyDraft {
   }
 
   private var patientEntries: [YAMLEntry] {
-    guard comparesViews else { return [] }
+    guard comparesPatientViews else { return [] }
     return [.field("patient_input", "features", comment: "lets the classifier of patients compare their views")]
   }
 
-  /// The settings that the options of the command need. They apply to all arms.
+  /// The training settings that `--epochs` or `--counterexamples` requires. These settings apply to all arms.
   private var trainingEntries: [YAMLEntry] {
     if let epochs = options.epochs {
       return [.field("optimizer", "adamw", comment: "gradient descent"), .field("epochs", .number(epochs))]
@@ -93,10 +93,11 @@ extension StudyDraft {
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
     var fields: [YAMLEntry] = isPretrained ? [.field("methods", ["hirescam"])] : []
-    // With several labels, `auto` also depends on the arms.
+    // With several labels, `swap_test` stays `auto`, since whether the test runs also depends on each label's arms.
     let policy = scan.labels.isEmpty ? EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject) : .auto
     fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
-    // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
+    // The robustness tests swap backgrounds, which is slow. They are skipped if the background does not predict the
+    // class.
     if regionSource == .objectMasks, !scan.needsChoice, case .done(backgroundPredictsClass: false, _) = check {
       fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }

@@ -6,9 +6,10 @@ import Foundation
 import Images
 import Networks
 
-/// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
+/// The study that heatsweep proposes for a folder of images. The study trains a few models within minutes.
 ///
-/// A draft is derived from the folder's listing. Its study file also depends on a `ConfounderCheckResult`.
+/// A draft is derived from the list of the folder's files. The study file that is generated from a draft also depends
+/// on a `ConfounderCheckResult`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, one of `StudyDraft.modelAliases`, or a `PretrainedModel`; `nil` for `best`.
@@ -29,13 +30,14 @@ package struct StudyDraft: Sendable {
 
   /// The result of checking the images of `dataset` for confounders, on which the arms and tests depend.
   package enum ConfounderCheckResult: Sendable, Equatable {
-    /// Whether the pixels outside the masks predict the class, and the metadata column that does, such as the scanner.
+    /// The check has finished. `backgroundPredictsClass` says whether the pixels outside the masks predict the class.
+    /// `group` is a metadata column that predicts the class, such as the scanner; `nil` if there is none.
     case done(backgroundPredictsClass: Bool, group: ScreenedColumn?)
 
-    /// The images could not be read. The study gets all tests that it may need.
+    /// The images could not be read. The generated study then includes every test that might be needed.
     case failed
 
-    /// The result for a draft without `needsConfounderCheck`.
+    /// The result to use if `needsConfounderCheck` is `false`.
     package static let nothingFound = ConfounderCheckResult.done(backgroundPredictsClass: false, group: nil)
   }
 
@@ -53,8 +55,8 @@ package struct StudyDraft: Sendable {
     case unavailable
   }
 
-  /// Aliases of models. `best` is the most accurate one on images of different kinds (see `pretrained.md` in the
-  /// manual), and `small` takes a third of its time.
+  /// The architectures that the aliases `best` and `small` stand for. `best` is the most accurate model across
+  /// different kinds of images (see `pretrained.md` in the manual), and `small` takes a third of the time of `best`.
   package static let modelAliases = ["best": "dinov2_small", "small": "resnet18"]
 
   package static func architecture(named model: String) -> Architecture? {
@@ -74,10 +76,11 @@ package struct StudyDraft: Sendable {
   /// The command for which the draft is made, such as `heatsweep run photos --epochs 3`.
   let command: String
 
-  /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
+  /// The masks that `heatsweep masks` has predicted for the folder, which replace the folder's own masks; `nil` for
+  /// none.
   let pseudoMasks: PseudoMaskManifest?
 
-  // These two are stored, since finding them builds a network.
+  // `regionSource` and `hasLinearProbes` are stored, since computing them requires building a network.
 
   /// The source of the regions of interest.
   private(set) var regionSource = RegionSource.unavailable
@@ -108,7 +111,8 @@ package struct StudyDraft: Sendable {
     self.options = options
     self.architecture = architecture
     self.pseudoMasks = pseudoMasks
-    // Attention and head depend on neither channels nor classes. Parsing the generated study file reports any error.
+    // The numbers of channels and classes are arbitrary, since they affect neither the attention nor the kind of head.
+    // An error is ignored here, and reported when the generated study file is parsed.
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
     regionSource = findRegionSource(for: network)
@@ -120,7 +124,7 @@ package struct StudyDraft: Sendable {
     return name.isEmpty ? "images" : name
   }
 
-  /// Returns the command that makes the draft of a folder when it is run in a directory.
+  /// Returns the `heatsweep run` command line that generates the draft for `folder` when it is run in `directory`.
   package static func command(for folder: URL, _ options: Options, in directory: URL) -> String {
     var words = ["heatsweep", "run", directory.abbreviating(folder.standardizedFileURL.path)]
     if let model = options.model { words += ["--model", model] }
@@ -131,13 +135,14 @@ package struct StudyDraft: Sendable {
 
   package var needsConfounderCheck: Bool { !scan.needsChoice && (needsBackgroundCheck || needsColumnCheck) }
 
-  /// Whether to check if the background predicts the class, which is worth the slow robustness tests. In photographs,
-  /// the background swap test measures the effect instead.
+  /// Whether to check if the background predicts the class, which decides whether the slow robustness tests are worth
+  /// running. Photographs need no such check, since the background swap test measures the effect of their backgrounds.
   package var needsBackgroundCheck: Bool {
     regionSource == .objectMasks && scan.subject != .photographs && scan.labels.isEmpty
   }
 
-  /// Whether to check the metadata columns for a confounder. `--counterexamples` defines the subgroups instead.
+  /// Whether to check the metadata columns for a confounder. The check is skipped with `--counterexamples`, since the
+  /// counterexamples then define the groups.
   package var needsColumnCheck: Bool { scan.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }

@@ -3,17 +3,19 @@ import Foundation
 
 /// The checksum line at the end of a study file that heatsweep has generated for a folder of images.
 ///
-/// The line begins like `# draft 1a2b3c4d:5e6f7a8b`, where "draft" marks a generated file. The first digest is of the
-/// `heatsweep run` command line, which finds the file again by it. The second is of all other lines, including any that
-/// were added below, and shows whether the user has edited them. An edited file is never replaced.
+/// The line begins like `# draft 1a2b3c4d:5e6f7a8b`, where "draft" marks a generated file. The first digest is a hash
+/// of the `heatsweep run` command line, so that the same command recognizes its file later. The second digest is a hash
+/// of all other lines of the file, and shows whether the user has edited the file. An edited file is never overwritten.
 package struct StudyFileChecksum {
-  /// Whether the file was written without reading the images: they were unreadable, or the user has to choose how.
+  /// Whether the file was generated without reading the images, because they were unreadable, or because the user must
+  /// first choose how to interpret the folder.
   package let isProvisional: Bool
 
-  /// Whether the file differs from what was written.
+  /// Whether the file has been edited since heatsweep generated it.
   package let isEdited: Bool
 
-  /// Reads the checksum line in the text of a study file; `nil` if it has none, or one of another command.
+  /// Parses the checksum line in the text of a study file; `nil` if there is no such line, or if a command other than
+  /// `command` generated the file.
   package init?(in text: String, command: String) {
     let line = /(?m)^# (?<provisional>provisional-)?draft (?<command>\w{8}):(?<contents>\w{8}).*\n?/
     guard let match = text.firstMatch(of: line), match.command == Self.digest(command) else { return nil }

@@ -9,7 +9,7 @@ extension CustomDataset {
   init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: context?.directory)
     guard let context else {
-      // With the largest counts, no check of a batch size fails before the real ones are known.
+      // The placeholder counts are the maximum, so that no batch size is rejected before the real counts are known.
       let counts = ImageCounts(
         training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
       self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")

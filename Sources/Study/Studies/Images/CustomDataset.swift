@@ -3,9 +3,10 @@ import Datasets
 import Files
 import Images
 
-/// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
+/// A dataset of the user's own images. The dataset is identified by its digest, so that all workers and all resumed
+/// runs use the same images.
 ///
-/// The value is a summary that is stored with the study; `load(from:)` returns the pixels.
+/// This struct is only a summary that is stored with the study; `load(from:)` returns the pixels.
 package struct CustomDataset: Codable, Sendable, Equatable {
   /// A metadata column, such as the scanner, whose values are the groups of the images.
   package struct GroupColumn: Codable, Sendable, Equatable {
@@ -16,7 +17,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     package var determinesClass: Bool
   }
 
-  /// The ratio of the largest class to the smallest one up to which classes count as balanced.
+  /// The classes count as balanced if the largest class has at most this many times the images of the smallest class.
   private static let maxBalancedRatio = 2
 
   package var settings: DatasetSettings
@@ -24,13 +25,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package var format: ImageFormat
   package let counts: ImageCounts
 
-  /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
+  /// The split sizes for each fold of a cross-validation; `nil` without folds. `counts` equals the first element.
   package var foldCounts: [ImageCounts]?
 
   /// Whether the (first fold's) test set is imbalanced, so that accuracy would hide errors in the small classes.
   package var hasRareClasses = false
 
-  /// Statistics of the image files (not a hash), with which files are compared before a trained model classifies them.
+  /// Summary statistics (not a hash) of the dataset's image files. Before a trained model classifies new files, the new
+  /// files are compared with these statistics.
   package var fingerprint: DatasetFingerprint?
 
   /// The digest of the images alone: `ImageSets.digest`.
@@ -42,10 +44,11 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The column that the field `group` names; `nil` if the images have no groups.
   package var group: GroupColumn?
 
-  /// The guess of what the images show; `nil` if they have not been read.
+  /// The kind of images that heatsweep has guessed, such as photographs or scans; `nil` if the images have not been
+  /// read.
   package var subject: ImageSubject?
 
-  /// The labels of which `DatasetSettings.label` is one; `nil` unless the field `labels` is set.
+  /// All labels of the multi-label experiment, including `settings.label`; `nil` unless the field `labels` is set.
   package var labelSet: LabelSet?
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
@@ -76,7 +79,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
   }
 
-  /// The settings that give the stored dataset again, without a new guess of its positive class.
+  /// The settings with the positive class made explicit, so that loading the dataset again does not guess it anew.
   package var resolvedSettings: DatasetSettings {
     var resolved = settings
     if format.classes.count == 2 { resolved.positive = format.classes[format.positiveClass] }

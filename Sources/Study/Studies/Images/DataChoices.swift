@@ -2,14 +2,15 @@ import DatasetSources
 import Documents
 import Images
 
-/// The decisions about an external test set that may be guesses, and so are shown before any result.
+/// A summary of how an external test set is interpreted, such as which class is positive. The summary is shown before
+/// any result, since heatsweep may have guessed these choices.
 package struct DataChoices: Codable, Sendable, Equatable {
-  /// A line per decision, which begins with the field that corrects it.
+  /// One line per choice. Each line begins with the name of the field with which the user can override the choice.
   package private(set) var lines: [String]
 
   /// - Parameters:
-  ///   - layout: `nil` for arrays.
-  ///   - patients: the patterns that name the patients, besides those of the layout.
+  ///   - layout: the layout of the image files; `nil` if the images are stored in arrays.
+  ///   - patients: the path patterns that extract patient IDs, in addition to any patterns in `layout`.
   package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, format: ImageFormat) {
     let source = patients.isEmpty ? "named by the layout or the files" : patients.map(\.text).joined(separator: ", ")
     lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "not named")"]
@@ -22,7 +23,7 @@ package struct DataChoices: Codable, Sendable, Equatable {
     lines.append("swap_test: \(policy.resolved(for: subject).rawValue) (\(subject.text))")
   }
 
-  /// Returns the decisions in one line, after the name of the images.
+  /// Returns all choices as one line, in the form `NAME is read with CHOICE; CHOICE`.
   package func text(about name: String) -> String {
     "\(name) is read with \(lines.joined(separator: "; "))"
   }

@@ -35,10 +35,10 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     ImageCounts(training: min(training, count), validation: min(validation, count), test: min(test, count))
   }
 
-  /// The maximum number of generated images in a split. With their masks, they take 3 GB.
+  /// The maximum number of generated images in a split. That many images and their masks take 3 GB of memory.
   package static let maxCount = 100_000
 
-  /// - Parameter divisor: the number of which each count must be a multiple.
+  /// - Parameter divisor: each count must be a multiple of this number.
   package init(_ field: DocumentField, divisor: Int = 1) throws {
     let fields = try field.fields(known: ["training", "validation", "test"])
 
@@ -52,7 +52,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
   }
 
-  /// Returns what an error message expects of a count that is not a multiple of `divisor`.
+  /// Returns the phrase that follows "expected" in the error about a count that is not a multiple of `divisor`.
   static func requirement(multipleOf divisor: Int) -> String {
     "a multiple of \(divisor), for balanced classes"
   }

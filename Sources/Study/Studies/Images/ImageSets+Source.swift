@@ -17,8 +17,8 @@ extension ImageSets {
       fold = trial.fold
     }
 
-    /// The name by which workers request the images from the coordinator, such as `size 2000 600 300 17`.
-    /// It omits the fold, since workers receive the whole cache file of a custom dataset.
+    /// The key by which workers request the images from the coordinator, such as `size 2000 600 300 17`. The key omits
+    /// the fold, since workers receive the whole cache file of a custom dataset.
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
@@ -27,7 +27,8 @@ extension ImageSets {
       }
     }
 
-    /// Returns what workers receive: the serialized sets of a built-in dataset, or a custom dataset's cache file.
+    /// Returns the bytes to send to workers: the serialized splits of a built-in dataset, or the cache file of a custom
+    /// dataset. `path` is the location of the cache file, and is `nil` for a built-in dataset.
     package func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
       guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
       let prepared = try dataset.load(from: store)
@@ -50,7 +51,8 @@ extension ImageSets {
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
-    // Unless a split is truncated, the sets keep `omitted`: the images that were left out to balance the classes.
+    // If no split needs truncating, `sets` is used as it is. That preserves `omitted`, the images that were left out to
+    // balance the classes.
     guard DatasetSplit.allCases.contains(where: { sets[$0].count > counts[$0] }) else {
       self = sets
       return

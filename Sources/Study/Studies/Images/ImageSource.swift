@@ -8,7 +8,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   /// A built-in dataset, synthetic or real, into which a known shortcut is inserted: the field `scenario`.
   case generated(StoredGenerator)
 
-  /// The user's own images: the field `data`. It is indirect since it is large, and part of every trial.
+  /// The user's own images: the field `data`. The case is indirect, since its payload is large and is in every trial.
   indirect case custom(CustomDataset)
 
   /// The user's own dataset; `nil` for a built-in one.
@@ -37,13 +37,13 @@ package enum ImageSource: Codable, Sendable, Equatable {
     }
   }
 
-  /// The stored guess of what the images show; `nil` if it is not known (see `CustomDataset.subject`).
+  /// The kind of images that heatsweep has guessed, such as photographs or scans; `nil` if it is unknown.
   package var subject: ImageSubject? {
-    // Built-in datasets store no guess, and are all gray.
+    // Built-in datasets store no subject. They are all grayscale, and so count as scans.
     customDataset?.subject ?? (format.isResolved && format.channels == 1 ? .scans : nil)
   }
 
-  /// The number of images in each fold of a cross-validation; `nil` without folds.
+  /// The split sizes for each fold of a cross-validation; `nil` without folds.
   package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }
 
   package var foldCount: Int? { foldCounts?.count }
@@ -51,7 +51,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   /// The accuracy of guessing uniformly at random.
   package var chanceAccuracy: Double { 1 / Double(max(format.classes.count, 2)) }
 
-  /// The main metric of accuracy: balanced accuracy if the classes are imbalanced.
+  /// The main accuracy metric: balanced accuracy if the classes are imbalanced, and otherwise plain test accuracy.
   package var accuracyMetric: Metric {
     customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
@@ -73,16 +73,17 @@ package enum ImageSource: Codable, Sendable, Equatable {
     return mayHaveMasks && !isEverythingRelevant
   }
 
-  /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
+  /// The size of each split must be a multiple of this number. It is the number of classes for a built-in dataset,
+  /// whose classes are balanced, and 1 for the user's own images.
   var imageCountDivisor: Int { generator?.format.classes.count ?? 1 }
 
-  /// The edited versions of the test images, such as without the marker, on which models are also tested.
+  /// The edited versions of the test set on which models are also tested, such as the images without the marker.
   package var variants: [ImageVariant] { generator?.variants ?? [] }
 
   /// The variants whose shortcut indicates a wrong class.
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
 
-  /// The kind of metric for the fraction of a heatmap on the shortcut; `nil` unless the masks mark the shortcut.
+  /// The quantity that measures which fraction of a heatmap lies on the shortcut; `nil` unless masks mark the shortcut.
   package var shortcutQuantity: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.

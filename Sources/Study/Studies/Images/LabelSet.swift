@@ -3,15 +3,16 @@ import Datasets
 import Documents
 import Files
 
-/// The labels into which the field `labels` divides an experiment of a study file. Each is an `Experiment` of its own.
+/// The labels of a multi-label experiment, which the field `labels` selects. Each label is trained as a binary
+/// classification in a separate `Experiment`.
 package struct LabelSet: Codable, Sendable, Equatable {
   /// The name of the experiment in the study file.
   package let name: String
 
-  /// The labels that have an experiment.
+  /// The labels for which an `Experiment` is created.
   package let labels: [String]
 
-  /// The requested labels that have too few images.
+  /// The requested labels that get no experiment, because they have too few examples.
   package let omitted: [String]
 
   package init(name: String, labels: [String], omitted: [String]) {
@@ -20,7 +21,7 @@ package struct LabelSet: Codable, Sendable, Equatable {
     self.omitted = omitted
   }
 
-  /// - Parameter listed: the labels that the field names; empty for `all`.
+  /// - Parameter listed: the labels that the field `labels` names; empty for `labels: all`.
   init(
     _ field: DocumentField, listing listed: [String], name: String, among all: [LabelSummary], columns: ColumnScreening
   ) throws {
@@ -46,7 +47,8 @@ package struct LabelSet: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the name of a label's experiment, such as `chest-Edema`. Its seeds follow from it.
+  /// Returns the name of a label's experiment, such as `chest-Edema`. The experiment's seeds are derived from this
+  /// name.
   /// - Parameter all: all labels of the dataset, whether they are requested or not.
   func experimentName(of label: String, among all: [String]) -> String {
     func joined(_ label: String) -> String {
@@ -66,22 +68,24 @@ extension ImageSource {
   /// The preprocessing of the test images that the models of all labels share.
   package var sharedPreprocessing: Preprocessing { preprocessing.shared(byLabels: labelSet?.labels ?? []) }
 
-  /// The number of labels that are tested in the same way, and for which each finding is corrected.
+  /// The number of labels that have an experiment, or 1 without `labels`. Statistical tests are corrected for multiple
+  /// testing over this many labels.
   package var labelCount: Int { labelSet?.labels.count ?? 1 }
 }
 
 extension Experiment {
-  /// The name in the study file, which the experiments of several labels share.
+  /// The experiment's name in the study file. The per-label experiments of a multi-label dataset share this name.
   package var baseName: String { source.labelSet?.name ?? name }
 }
 
 extension Study {
-  /// The experiments for each one in the study file: itself, or those of its labels.
+  /// The experiments, grouped by the item of the study file that defines them. A group has one experiment per label, or
+  /// a single experiment if the field `labels` is not set.
   package var experimentsByBaseName: [[Experiment]] {
     experiments.map(\.baseName).uniqued().map { name in experiments.filter { $0.baseName == name } }
   }
 
-  /// Warnings about the labels that have no experiment, or lack some arms.
+  /// Warnings about labels that are left out entirely, and about labels for which some arms cannot be trained.
   package var labelWarnings: [String] {
     experimentsByBaseName.flatMap { experiments -> [String] in
       var lines: [String] = []

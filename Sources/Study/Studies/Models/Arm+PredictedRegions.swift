@@ -2,8 +2,8 @@ import Images
 import Networks
 
 extension Arm {
-  /// Returns whether the pretrained layers can predict regions (masks for new images): by a segmentation head if the
-  /// dataset has masks to train it on, or else by attention.
+  /// Returns whether the arm's pretrained network can predict the relevant region of an image. If the dataset has
+  /// masks, the network must support a segmentation head; otherwise it must have attention maps.
   package func canPredictRegions(with network: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
     let hasMasks = !format.segments.isEmpty
@@ -12,7 +12,7 @@ extension Arm {
 }
 
 extension Experiment {
-  /// Returns whether the mitigations of an arm use regions predicted from attention, since there are no masks.
+  /// Returns whether an arm's mitigations take their regions from the network's attention, as the dataset has no masks.
   package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
     let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
     guard usesRegions, !source.mayHaveMasks, let network = try? arm.backbone(for: source.format) else { return false }

@@ -1,13 +1,13 @@
 import Documents
 
-/// A list of warnings that merges equal ones, and names the arms to which each applies.
+/// A list of warnings about arms. Identical warnings are merged into one line that names the affected arms.
 struct ArmWarnings {
   private static let maxNamedArms = 3
 
   private var entries: [(text: String, arm: String?)] = []
 
-  /// Adds a warning, unless it is `nil`.
-  /// - Parameter arm: the arm whose name is put before the text; `nil` if the text itself says what it is about.
+  /// Adds a warning, unless `text` is `nil`.
+  /// - Parameter arm: the arm whose name is shown before the text; `nil` to show the text alone.
   mutating func add(_ text: String?, about arm: Arm? = nil) {
     if let text { entries.append((text, arm?.name)) }
   }

@@ -5,7 +5,8 @@ import Images
 import Models
 import PixelProcessing
 
-/// Warnings about settings of third-party networks, such as input size, that neither study nor model file specifies.
+/// Warnings about the inference settings of a third-party network, such as its input size, that heatsweep has to assume
+/// because neither the study file nor the model file specifies them.
 extension Experiment {
   /// Returns a warning that lists the assumed inference settings of an arm's network; `nil` if there are none.
   func assumedInferenceSettingsWarning(for arm: Arm) -> String? {
@@ -18,15 +19,15 @@ extension Experiment {
     return "\(file.title): assuming \(phrases.joined(separator: "; "))"
   }
 
-  /// Returns a warning for each network that classifies the training images clearly better under other inference
-  /// settings than the assumed ones.
-  /// - Throws: `WeightsError` if its file is missing or has changed.
+  /// Tries other inference settings than the assumed ones on a sample of the training images, and returns a warning for
+  /// each third-party network that then classifies clearly better.
+  /// - Throws: `WeightsError` if a network's file is missing or has changed.
   package func wrongInferenceSettingsWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
     let sample = InferenceSettingsCheck.sample(ofClasses: training.classIndices)
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
       let normalization = arms.first { $0.weights == file }?.inputNormalization
-      // A backbone that was trained for other classes cannot be evaluated on these.
+      // A network that was trained for other classes cannot be evaluated on this dataset's classes.
       guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.inference.classes == source.format.classes
       else { return nil }
@@ -45,7 +46,11 @@ extension Experiment {
     let assumed = Int((100 * finding.assumedAccuracy).rounded())
     return DatasetWarning(
       "\(file) probably needs \(fields): it then gets \(better) % of a sample right, instead of \(assumed) %.",
-      details: "These are \(finding.imageCount) training images, before any training. The study keeps its settings.",
+      details:
+        """
+        The sample is \(finding.imageCount) training images, classified before any training. The study keeps its \
+        settings.
+        """,
       canOverturnConclusion: true)
   }
 }

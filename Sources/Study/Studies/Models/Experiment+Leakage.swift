@@ -3,9 +3,9 @@ import Documents
 import Images
 
 extension Experiment {
-  /// Returns a data leakage warning for each file of weights that was trained on test or validation images.
-  /// Both arguments have one element per fold.
-  /// - Throws: `WeightsError` if such a file is missing or has changed.
+  /// Returns a data leakage warning for each weights file that was trained on test or validation images of this
+  /// experiment. `test` and `validation` each have one element per fold.
+  /// - Throws: `WeightsError` if a weights file that records its training images is missing or has changed.
   package func leakageWarnings(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
@@ -29,7 +29,7 @@ extension Experiment {
       guard let images = overlap(with: validation, noun: "validation image") else { return nil }
       return DatasetWarning(
         "Probabilities may be too confident: \(weights) were trained on \(images).",
-        details: "These images also choose thresholds, epochs and settings. Validate \(remedy)",
+        details: "These images are also used to choose thresholds, epochs and settings. Validate \(remedy)",
         canOverturnConclusion: true)
     }
   }

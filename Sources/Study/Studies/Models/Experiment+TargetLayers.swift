@@ -2,7 +2,8 @@ import Documents
 import Networks
 
 extension Experiment {
-  /// The arms' networks, except those whose files have not been read. The parser has already reported other errors.
+  /// The networks of the arms, except networks whose files have not been read. Other errors in building a network are
+  /// ignored here, since the parser has already reported them.
   private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
 
   /// Whether HiResCAM and Grad-CAM give the same map in all arms.
@@ -11,7 +12,7 @@ extension Experiment {
     return !networks.isEmpty && networks.allSatisfy(\.hasIdenticalCAMs)
   }
 
-  /// The size of the first evaluated CAM that is too coarse to localize a region; `nil` if all arms have finer ones.
+  /// The size of the first evaluated CAM that is too coarse to localize a region; `nil` if no arm has such a CAM.
   package var coarseMapSize: (rows: Int, columns: Int)? {
     let sizes = backbones.flatMap { network in network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) } }
     return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
@@ -34,14 +35,14 @@ extension Experiment {
       let receptiveField = geometry.receptiveFieldDescription.map { "\($0) pixels\(coverage)" } ?? "the whole image"
       return """
         Target layer \(layer): \(geometry.rows.cellCount) x \(geometry.columns.cellCount) cells for images of \
-        \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(receptiveField).
+        \(network.imageHeight) x \(network.imageWidth) pixels. The receptive field of a cell is \(receptiveField).
         """
     }
   }
 }
 
 extension MapGeometry {
-  /// The size of the receptive field, such as `78 x 78`; `nil` if there is no limit.
+  /// The size of the receptive field in pixels, such as `78 x 78`; `nil` if the receptive field is unbounded.
   package var receptiveFieldDescription: String? {
     // The receptive field may not fit an `Int`, since a network from a file can have any number of strides.
     let maxSide = 1e9

@@ -1,15 +1,16 @@
 import Foundation
 
-/// The directory in which the libraries of Hugging Face keep their downloads. heatsweep only reads it.
+/// The download cache of the Hugging Face libraries. heatsweep reads from this cache, but never writes to it.
 package struct HubCache {
-  /// The cache itself, or the folder of one repository in it.
+  /// The root directory of the cache, or the folder of a single repository within the cache.
   package let directory: URL
 
   package init(directory: URL) {
     self.directory = directory
   }
 
-  /// Returns the folder of the revision `main` or, without `refs/main`, of the only cached revision; otherwise `nil`.
+  /// Returns the cached folder of a repository's revision `main`. If `refs/main` is missing, returns the folder of the
+  /// only cached revision. Returns `nil` if neither exists.
   package func snapshot(of weights: HubWeights) -> URL? {
     let name = "models--" + weights.repository.replacing("/", with: "--")
     let repository = directory.lastPathComponent == name ? directory : directory.appending(path: name)
@@ -20,8 +21,8 @@ package struct HubCache {
     return matching.count == 1 ? snapshots.appending(path: matching[0]) : nil
   }
 
-  /// Returns whether the cache has recorded that the repository has no file of this name. Other files that the cache
-  /// lacks may just not have been downloaded.
+  /// Returns whether the cache records, in `.no_exist`, that the repository has no file of this name. A file that is
+  /// merely absent from the cache may still exist on the Hub.
   package func recordsAbsence(of file: String, in weights: HubWeights) -> Bool {
     guard let snapshot = snapshot(of: weights) else { return false }
     let repository = snapshot.deletingLastPathComponent().deletingLastPathComponent()

@@ -28,27 +28,27 @@ package struct HubWeights: Sendable {
     return String(name.prefix { $0 != "." })
   }
 
-  /// The architecture that these weights are for, as far as their name tells; `nil` unless it is built in.
+  /// The built-in architecture that the repository's name refers to; `nil` if the name matches no built-in
+  /// architecture.
   var builtInArchitecture: Architecture? {
     Architecture.all.first { $0.timmName == architecture || $0.pretrainedWeights == repository }
   }
 
   package var directory: URL { UserDirectory.data.appending(path: "weights").appending(path: repository) }
 
-  /// The downloaded weights. The file `config.json` next to them declares the preprocessing of images.
+  /// The location of the downloaded weights. The file `config.json` in the same folder declares the preprocessing.
   package var file: URL { directory.appending(path: Self.weightsFileName) }
 
   package var isDownloaded: Bool { FileManager.default.fileExists(atPath: file.path) }
 
   package static let weightsFileName = "model.safetensors"
 
-  /// What to do with a model that lacks that file.
+  /// The advice that error messages give for a model that has no `model.safetensors`.
   package static let conversionAdvice = """
     convert weights in another format with heatsweep-pth-to-safetensors, or export the model with heatsweep-export-model
     """
 
-  /// The error for a file that a repository, or a copy of it, does not have. Unlike other errors, it is no reason to
-  /// stop if the file is optional.
+  /// The error that a repository, or a local copy of it, lacks a file. `fetch` ignores this error for optional files.
   package struct MissingFile: Error, CustomStringConvertible {
     package let description: String
 
@@ -57,21 +57,22 @@ package struct HubWeights: Sendable {
     }
   }
 
-  /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
+  /// Downloads the weights and their configuration. If a download fails or is invalid, `directory` is unchanged.
   /// - Parameters:
-  ///   - asTransformer: whether the configuration has to describe the network. That is checked before the weights
-  ///     are downloaded.
+  ///   - asTransformer: whether `config.json` must describe a supported transformer. The configuration is checked
+  ///     before the weights are downloaded.
   ///   - download: downloads the named file of the repository to `target`, or throws `MissingFile`.
   package func fetch(asTransformer: Bool = false, download: (_ file: String, _ target: URL) throws -> Void) throws {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: staging) }
-    // The small file is downloaded first, to find wrong names early.
+    // The small configuration file is downloaded before the weights, so that a wrong repository name fails early.
     let configuration = staging.appending(path: WeightsConfiguration.timmFileName)
     try download(configuration.lastPathComponent, configuration)
     if asTransformer { _ = try TransformerConfiguration(contentsOf: configuration, name: repository) }
     let weights = staging.appending(path: Self.weightsFileName)
-    // The `transformers` library declares the preprocessing in an optional file. Without it, studies get a warning.
+    // The `transformers` library declares the preprocessing in a separate, optional file. If that file is missing,
+    // studies that use the weights get a warning.
     let optional = WeightsConfiguration.transformersFileName
     do {
       if WeightsConfiguration(beside: weights) == nil { try download(optional, staging.appending(path: optional)) }
@@ -84,7 +85,8 @@ package struct HubWeights: Sendable {
     try FileManager.default.moveItem(at: staging, to: directory)
   }
 
-  /// Returns a network with these weights, which must have been downloaded, and with a random placeholder as its head.
+  /// Returns a network and its parameters, loaded from these weights, with a randomly initialized two-class head as a
+  /// placeholder. The weights must have been downloaded.
   package func model(
     _ builtIn: Architecture, size: PixelSize, channels: Int
   ) throws -> (network: Network, parameters: Parameters) {

@@ -13,13 +13,14 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// The path of an ONNX file that has not been read, since the study file was parsed without reading other files.
   case file(String)
 
-  /// A vision transformer from the Hugging Face Hub or from a folder, by the last part of that name.
+  /// A vision transformer from the Hugging Face Hub or from a folder. `name` is the last component of its path.
   case transformer(name: String, TransformerConfiguration)
 
-  /// The name on the Hub or the folder of a transformer whose configuration has not been read.
+  /// The Hub repository or the folder of a transformer whose configuration has not been read.
   case unreadTransformer(String)
 
-  /// Five convolutions, whose feature maps are as large as in VGG16's five blocks; trained from scratch.
+  /// A small network that is trained from scratch. Its five convolutions have the same feature-map sizes as the five
+  /// blocks of VGG16.
   package static let compact = ModelKind.named("compact")
 
   /// The citations of the papers that introduced the built-in architectures.
@@ -58,7 +59,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     }
   }
 
-  /// Whether the head depends on a `GlobalPool`.
+  /// Whether the setting `global_pool` affects the model's head.
   package var hasGlobalPool: Bool {
     if case .unreadTransformer = self { true } else { architecture?.hasGlobalPool == true }
   }
@@ -100,7 +101,8 @@ extension Arm {
     return network
   }
 
-  /// The means and standard deviations that normalize the images; `nil` if images range from -1 to 1.
+  /// A phrase for reports that gives the means and standard deviations of the input normalization; `nil` if pixels are
+  /// simply scaled to -1...1.
   package var preprocessingDescription: String? {
     guard let normalization = inputNormalization, normalization != .inception else { return nil }
     let means = normalization.mean.map(\.description).joined(separator: ", ")

@@ -4,7 +4,7 @@ import Mitigations
 import Networks
 
 extension Network {
-  /// Returns an error message if a name is listed twice, or is not that of a layer with a feature map.
+  /// Returns an error message if `names` has a duplicate, or a name that is not a layer with a spatial feature map.
   func layerNameError(in names: [String]) -> String? {
     if let duplicate = names.firstDuplicate(by: \.self) { return "duplicate layer `\(duplicate)`" }
     guard let unknown = names.first(where: { mapSize(ofLayer: $0) == nil }) else { return nil }
@@ -14,7 +14,7 @@ extension Network {
     return "\(name) has no layer `\(unknown)` with a feature map; its layers are \(listed)\(rest)"
   }
 
-  /// Returns an error message if all class activation maps of one of the layers are zero, whatever the weights.
+  /// Returns an error message if any of `layers` has class activation maps that are always zero, whatever the weights.
   func emptyMapError(ofLayers layers: [String]) -> String? {
     layers.first { !logitsDepend(onPixelsOf: $0) }.map { layer in
       """
@@ -26,7 +26,7 @@ extension Network {
 }
 
 extension MitigationSettings {
-  /// Returns the layers whose class activation maps the loss is computed from; empty if it uses none.
+  /// Returns the layers whose class activation maps the mitigation's loss uses; empty if the loss uses no such maps.
   func lossTargetLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
     return targetLayers.isEmpty ? network.attributionLayers : targetLayers

@@ -7,18 +7,18 @@ import Networks
 package struct PretrainedModel {
   package let name: String
 
-  /// Returns `nil` unless the name has a slash, which tells it from that of an architecture.
+  /// Returns `nil` for an ONNX file, and for a name without a slash, which denotes a built-in architecture.
   package init?(_ name: String) {
     guard name.contains("/"), !name.hasSuffix(".onnx") else { return nil }
     self.name = name
   }
 
-  /// The built-in architecture that the name shows; `nil` if the file `config.json` has to describe the network.
+  /// The built-in architecture that `name` refers to; `nil` if the architecture must be read from `config.json`.
   package var builtInArchitecture: Architecture? { HubWeights(repository: name)?.builtInArchitecture }
 
-  /// Returns the architecture, whose `pretrainedWeights` are this name.
-  /// - Parameter directory: the base of a relative path. Unless the name shows a built-in architecture, an existing
-  ///   folder takes precedence over the Hub.
+  /// Returns the model's architecture, with `pretrainedWeights` set to `name`.
+  /// - Parameter directory: the base of a relative path. Unless `name` refers to a built-in architecture, an existing
+  ///   folder takes precedence over a Hub repository of the same name.
   /// - Throws: `NetworkError` if the model has not been downloaded, or is not supported.
   package func architecture(relativeTo directory: URL) throws -> Architecture {
     func described() throws -> Architecture {
@@ -31,7 +31,7 @@ package struct PretrainedModel {
     return architecture
   }
 
-  /// Returns the name of the model's folder, and the configuration in it.
+  /// Returns the name of the model's folder, and the transformer configuration that the folder contains.
   func transformer(relativeTo directory: URL) throws -> (name: String, configuration: TransformerConfiguration) {
     var folder = URL(fileURLWithPath: name, relativeTo: directory).standardizedFileURL
     if PathKind(of: folder.path) != .directory {

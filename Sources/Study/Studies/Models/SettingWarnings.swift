@@ -6,7 +6,7 @@ import Networks
 extension Study {
   private static let refitWarning = """
     the models learn from fewer images than the linear probes, which are refitted with the validation images; set \
-    `refit: false` for all arms, with another --output if they have results
+    `refit: false` for all arms, and use another --output if the arms already have results
     """
 
   /// Warnings about settings that probably do not do what the user intends, one line each.
@@ -21,7 +21,7 @@ extension Study {
         if !arm.refit, isAnyRefitted { warnings.add(Self.refitWarning, about: arm) }
       }
     }
-    // Each file is read once. Fused layers do not matter if only the head is trained.
+    // Each weights file is checked once for fused batch normalization, which matters only if the backbone is trained.
     let fineTuned = experiments.flatMap(\.alternatives).filter { $0.trainableLayers != .head }.compactMap(\.weights)
     for weights in fineTuned.uniqued() {
       warnings.add(weights.fusedNormalizationWarning())
@@ -64,8 +64,8 @@ extension Experiment {
     if needsUniformLastLayer, arm.lastLayerInit == .nearZero {
       warnings.add(
         """
-        with a last layer near zero, the heatmap loss can keep models from learning the classes; set \
-        `last_layer_init: uniform` for all arms
+        if the weights of the last layer start near zero, the heatmap loss can keep models from learning the classes; \
+        set `last_layer_init: uniform` for all arms
         """, about: arm)
     }
     for mitigation in arm.mitigations where mitigation.maskFraction == 0 || mitigation.isSwitchedOff {
@@ -82,7 +82,7 @@ extension Experiment {
         about: arm)
     }
     guard freezesRandomWeights(arm) else { return }
-    warnings.add("the layers that are not trained keep random weights; set \(arm.fixForRandomWeights)", about: arm)
+    warnings.add("the layers that are not trained keep random weights; set \(arm.randomWeightsAdvice)", about: arm)
   }
 
   /// Returns whether an arm has layers that are neither pretrained nor trained.
@@ -115,7 +115,8 @@ extension Experiment {
       """
   }
 
-  /// The warnings about heatmap losses that a model can evade, each once, with the arms to which it applies.
+  /// The warnings about heatmap losses that a model can minimize while it still uses a shortcut. Each warning appears
+  /// once, and names the affected arms.
   package var heatmapLossWarnings: [String] {
     var warnings = ArmWarnings()
     for arm in alternatives {
@@ -125,7 +126,7 @@ extension Experiment {
     return warnings.lines
   }
 
-  /// Returns a warning if the maps of a loss account for only a part of the prediction.
+  /// Returns a warning if some path to the logits, such as a class token, bypasses the layers of a heatmap loss.
   private func bypassWarning(for arm: Arm) -> String? {
     guard arm.mitigations.contains(where: \.type.usesActivationMaps),
       let backbone = try? arm.backbone(for: source.format)
@@ -147,7 +148,8 @@ extension Experiment {
   /// A model can then satisfy the loss by reading the shortcut from the positions inside the mask.
   private func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format) else { return nil }
-    // The variance loss also acts on what the cells inside the mask see.
+    // Mitigations with a variance loss are exempt, since that loss also penalizes background information that reaches
+    // the positions inside the mask.
     let layers = arm.mitigations.filter { !$0.type.effects.contains(.penalizesVariance) }
       .flatMap { $0.lossTargetLayers(in: network) }
     guard let layer = layers.first,
@@ -163,8 +165,8 @@ extension Experiment {
 }
 
 extension Arm {
-  /// The lines of a study file, one of which gives frozen random layers useful weights.
-  package var fixForRandomWeights: String {
+  /// The advice for an arm whose frozen layers have random weights: train all layers, or load pretrained weights.
+  package var randomWeightsAdvice: String {
     "`trainable_layers: all`" + (model.architecture?.pretrainedWeights.map { ", or `weights: \($0)`" } ?? "")
   }
 

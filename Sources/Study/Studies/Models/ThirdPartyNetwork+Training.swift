@@ -13,10 +13,12 @@ extension ThirdPartyNetwork {
     return isPermuted ? "its outputs are in another order; set `\(inference.field(of: .classes))` in `data`" : nil
   }
 
-  /// Returns the inference settings that are assumed, since neither the network's file nor the study declares them.
+  /// Returns the kinds of inference settings that heatsweep has to assume, since neither the network's file nor the
+  /// study file declares them.
   func assumptions(for source: ImageSource, isNormalizationKnown: Bool, isLossKnown: Bool) -> [InferenceSettings.Kind] {
     let settings = source.customDataset?.settings
-    // The original outputs matter only if there is one per class, since the head is replaced otherwise.
+    // The class order and the activation matter only if the network has one output per class of the dataset. Otherwise,
+    // its head is replaced.
     let reusesHeadWithoutClassNames = inference.classes.count == source.format.classes.count && declaredClasses == nil
     return InferenceSettings.Kind.allCases.filter { kind in
       switch kind {

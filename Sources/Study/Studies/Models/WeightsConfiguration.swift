@@ -21,7 +21,8 @@ struct WeightsConfiguration {
     let doRescale: Bool?
     let rescaleFactor: Double?
 
-    /// The value of white before the normalization. It is rounded, so that the usual factor of 1 / 255 gives 1.
+    /// The value of a white pixel after rescaling and before normalization. The value is rounded to `Float`, so that
+    /// the usual factor of 1 / 255 gives exactly 1.
     var white: Double { Double(Float(255 * (doRescale == false ? 1 : rescaleFactor ?? 1 / 255))) }
   }
 
@@ -42,7 +43,8 @@ struct WeightsConfiguration {
 
   let normalization: InputNormalization
 
-  /// Reads the first of the files that declares a normalization; `nil` if none does. Other schemas are skipped.
+  /// Reads timm's `config.json` or else the `preprocessor_config.json` of transformers from the folder of `weights`.
+  /// Returns `nil` if neither file declares a normalization in a known format.
   init?(beside weights: URL) {
     func decode<Contents: Decodable>(_ type: Contents.Type, from name: String) -> Contents? {
       let decoder = JSONDecoder()

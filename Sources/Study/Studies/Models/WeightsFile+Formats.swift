@@ -10,7 +10,7 @@ import Networks
 extension WeightsFile {
   var isONNX: Bool { path.lowercased().hasSuffix(".onnx") }
 
-  /// Reads the file, or a copy of it, without verifying its digest. For ONNX, that includes the weights next to it.
+  /// Reads the weights file at `url` without verifying its digest. For ONNX, external weight data is read as well.
   func unverifiedContents(at url: URL) throws -> Data {
     try mappingNetworkErrors { try isONNX ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url) }
   }
@@ -20,8 +20,8 @@ extension WeightsFile {
     return try Safetensors(data: data, name: path, isIncluded: { _ in false }).metadata
   }
 
-  /// Returns the normalization that the file or a configuration next to it declares; `nil` if the file has not been
-  /// read, or has none for the channels of the network.
+  /// Returns the input normalization that the weights file, or a configuration file in its folder, declares. Returns
+  /// `nil` if the file has not been read, or if no declared normalization fits the network's input channels.
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
     guard isResolved else { return nil }
     let data = try contents()
@@ -41,10 +41,10 @@ extension WeightsFile {
     return try isONNX ? onnxWeights(for: network, in: data) : PretrainedWeights(of: network, data: data, name: path)
   }
 
-  /// Returns whether data is a ZIP archive or, as before PyTorch 1.6, a pickle.
+  /// Returns whether `data` looks like a PyTorch checkpoint: a ZIP archive or, before PyTorch 1.6, a pickle.
   private static func isPyTorchFile(_ data: Data) -> Bool {
     let pickleMarker: UInt8 = 0x80
-    // The length of a safetensors header may begin with the same bytes, but is followed by JSON.
+    // A safetensors file may begin with the same bytes by chance, but always has JSON after its 8-byte header length.
     let isSafetensors = data.dropFirst(MemoryLayout<UInt64>.size).first == UInt8(ascii: "{")
     return !isSafetensors && (data.starts(with: "PK".utf8) || data.first == pickleMarker)
   }
@@ -58,7 +58,8 @@ extension WeightsFile {
     guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
     }
-    // Only the classifier can still differ, by its number of classes. It is then initialized randomly.
+    // Only the classifier's shape can still differ, if the file has another number of classes. The classifier is then
+    // left out, and so initialized randomly.
     return PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
   }
 
@@ -71,7 +72,8 @@ extension WeightsFile {
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
     let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // A backbone's outputs do not match the dataset's classes, so retry without them. Other errors recur there.
+    // If the file's outputs do not match the dataset's classes, as for a backbone, it is loaded again without class
+    // names. Any other error of the first attempt is thrown by the second attempt.
     return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
   }
 }

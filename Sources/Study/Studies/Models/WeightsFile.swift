@@ -4,18 +4,20 @@ import Images
 import Models
 import Networks
 
-/// A file of pretrained weights, identified by its digest, so that all workers use the same ones.
+/// A file of pretrained weights. The file is identified by its digest, so that all workers use the same weights.
 package struct WeightsFile: Codable, Sendable, Hashable {
-  /// The location of the file. The parser makes it absolute when it reads the file, since workers run elsewhere.
+  /// The path of the file. The parser makes the path absolute, since workers run in other directories.
   package var path: String
 
   /// The SHA-256 of the contents, in hexadecimal; `nil` if the study was parsed only for validation, without its files.
   package var digest: String?
 
-  /// The number of recorded hashes of training images; 0 unless heatsweep produced the weights from image files.
+  /// The number of training images whose hashes the file records for the data leakage check. It is 0 unless heatsweep
+  /// trained the weights on image files.
   package private(set) var imageHashCount = 0
 
-  /// The inference settings of the weights, such as their input size, that are assumed, and not declared.
+  /// The inference settings, such as the input size, that heatsweep assumes for these weights, since no file states
+  /// them.
   package var assumptions: [InferenceSettings.Kind] = []
 
   /// The name of the file, or of its folder if the file has the generic name `model.safetensors`.
@@ -27,7 +29,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   var isResolved: Bool { digest != nil }
 
-  /// The key by which workers request the file from the coordinator. Files with the same digest share it.
+  /// The key by which workers request the file from the coordinator. Files with the same digest have the same key.
   package var requestKey: String { "weights \(digest ?? path)" }
 
   package init(path: String, digest: String? = nil) {
@@ -45,7 +47,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     self.init(path: url.path)
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     digest = sha256(data)
-    // This precedes `trainingImages`, since it has the best advice for files in other formats.
+    // The weights are parsed before the image hashes, since `weights(for:in:)` has better errors for unsupported
+    // formats.
     _ = try weights(for: network, in: data)
     imageHashCount = try trainingImages(in: data).count
   }
@@ -74,7 +77,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   package func contents() throws -> Data {
     let expected = try requireDigest()
     let path = try localPath()
-    // The path may come from another machine: reading a device or a pipe might never end. A missing file fails below.
+    // Only regular files are read, since a path from another machine could name a device or a pipe, which might block
+    // forever. A missing file is reported by the read below.
     if let status = URL(fileURLWithPath: path).fileStatus, status.st_mode & S_IFMT != S_IFREG {
       throw WeightsError("\(path): not a regular file")
     }
@@ -90,7 +94,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     return data
   }
 
-  /// Returns the path on this machine. For a study from another machine, that is the staged copy or a Hub download.
+  /// Returns the path of the file on this machine. The first existing candidate is used: the copy at `pathOfCopy()`,
+  /// the original `path`, or a download of the same Hub repository.
   private func localPath() throws -> String {
     let copy = UserDirectory.data.appending(path: try pathOfCopy()).path
     let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)

@@ -1,10 +1,12 @@
 import Search
 
 extension Arm {
-  /// A range is narrow if `high / low` is below this: just under 10, so that a rounded decade is not narrow.
+  /// A learning-rate range is narrow if `high / low` is below this ratio. The ratio is just under 10, so that a range
+  /// of one decade is never narrow despite rounding errors.
   private static let maxNarrowRatio = 9.99
 
-  /// Whether a trial's hyperparameters depend on the results of others, and are unknown until it begins.
+  /// Whether the arm has a Bayesian search, in which a trial's hyperparameters depend on the results of earlier trials,
+  /// and so are unknown until the trial begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
   /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
@@ -12,26 +14,28 @@ extension Arm {
     !earlierStages.isEmpty || !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
   }
 
-  /// Returns whether a dimension only varies the replicates, and is not searched for its best value.
+  /// Returns whether a dimension is sampled only to add variation between replicates, rather than to find its best
+  /// value.
   ///
-  /// That is the case for a narrow range of random learning rates, such as `{low: 1e-3, high: 2e-3}`. The range
-  /// `{low: 1e-4, high: 1e-2}` is a search, and so is any range with `sampler: sobol`.
+  /// Only a randomly sampled learning rate with a range of less than a decade qualifies, such as
+  /// `{low: 1e-3, high: 2e-3}`. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range with
+  /// `sampler: sobol`.
   func variesOnlyReplicates(_ dimension: SearchDimension) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, sampler == .random, let rates = dimension.distribution.bounds
     else { return false }
     return rates.upperBound < Self.maxNarrowRatio * rates.lowerBound
   }
 
-  /// The configurations among which the `{choice: [...]}` fields choose, in the order of `searchSpace.subspaces`.
+  /// One configuration of the arm per combination of its `{choice: [...]}` values, in the order of
+  /// `searchSpace.subspaces`. The alternatives of `earlierStages` follow at the end.
   ///
-  /// For example, `optimizer: {choice: [adam, sgd]}` gives two, and an arm without choices has one. Like `Trial.arm`,
-  /// each is a single configuration, and its own only alternative. It keeps this `searchSpace` for reference only.
-  /// Those of `earlierStages` come last.
+  /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives, and an arm without choices has one. An
+  /// alternative has no further alternatives besides itself, and keeps the whole `searchSpace` only for reference.
   package var alternatives: [Arm] {
     (0...otherAlternatives.count).map(alternative(at:)) + earlierStages.flatMap(\.arm.alternatives)
   }
 
-  /// Returns one of `alternatives`. The arm's own settings are the first one.
+  /// Returns the alternative for `searchSpace.subspaces[index]`. Alternative 0 has the arm's own settings.
   /// - Precondition: the arm is one of `Experiment.arms`, unless `index` is 0.
   func alternative(at index: Int) -> Arm {
     precondition(index <= otherAlternatives.count, "arm \(name) has no alternative \(index)")
@@ -52,8 +56,8 @@ extension Arm {
     }
   }
 
-  /// Returns the search dimensions of a field and of the fields within it.
-  /// - Parameter field: a `SettingPath` without its number: `mitigation.weight` also matches `mitigation2.weight`.
+  /// Returns the search dimensions of a field and of its nested fields.
+  /// - Parameter field: a `SettingPath` without a list index: `mitigation.weight` also matches `mitigation2.weight`.
   package func dimensions(within field: String) -> [SearchDimension] {
     searchSpace.dimensions.filter { dimension in
       let path = SettingPath(dimension.name).withoutIndex
@@ -61,8 +65,9 @@ extension Arm {
     }
   }
 
-  /// Returns whether the trials of two arms are matched pairs: trial k has the same seed, learning rate and, if both
-  /// sample them, other settings. Bayesian searches are never matched, since their values depend on the results.
+  /// Returns whether the trials of two arms form matched pairs. In a matched pair, trial k of both arms has the same
+  /// seed, the same learning rate, and the same value of every setting that both arms sample. Bayesian searches are
+  /// never matched, since their values depend on earlier results.
   package func isMatched(with other: Arm) -> Bool {
     guard earlierStages.isEmpty, other.earlierStages.isEmpty else { return false }
     guard !isAdaptive, !other.isAdaptive, hasSameSamples(as: other) else { return false }
@@ -79,7 +84,8 @@ extension Arm {
     let theirs = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
     guard !ours.isEmpty else { return true }
     guard sampler == other.sampler else { return false }
-    // A random value depends on the name of its setting, and that of a Sobol sequence on the index of its dimension.
+    // The random sampler derives a value from the name of the setting, whereas the Sobol sampler derives it from the
+    // index of the dimension, which must then match too.
     return ours.elementsEqual(theirs) { here, there in
       here.element == there.element && (sampler == .random || here.offset == there.offset)
     }

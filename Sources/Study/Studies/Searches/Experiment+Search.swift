@@ -7,12 +7,14 @@ extension Experiment {
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
   package var isSearch: Bool { arms.contains { $0.sweep != nil || $0.samplesTunedHyperparameters } }
 
-  /// Returns the number of an arm's trials that are not final.
+  /// Returns the number of an arm's trials, excluding its final trials. With `final_trials`, an arm that tunes nothing
+  /// has only final trials, so the result is 0.
   package func searchTrialCount(of arm: Arm) -> Int {
     finalTrials == nil || arm.samplesTunedHyperparameters ? trialsPerArm : 0
   }
 
-  /// Returns the maximum number of an arm's final trials. Without randomness, further seeds would give the same model.
+  /// Returns the maximum number of an arm's final trials: seeds times folds. A deterministic arm uses only one seed,
+  /// since further seeds would give the same model.
   package func finalTrialCount(of arm: Arm) -> Int {
     guard let finalTrials else { return 0 }
     return (arm.alternatives.allSatisfy(\.isDeterministic) ? 1 : finalTrials) * (source.foldCount ?? 1)
@@ -31,13 +33,15 @@ extension Experiment {
   /// The maximum number of trials in all arms.
   package var trialCount: Int { arms.map(trialCount(of:)).reduce(0, +) }
 
-  /// The field that says how many models of each arm are compared, and its value.
+  /// The name and the value of the field that sets how many models per arm are compared: `final_trials` if it is set,
+  /// and otherwise `trials_per_arm`.
   package var comparedTrials: (field: String, count: Int) {
     finalTrials.map { ("final_trials", $0) } ?? ("trials_per_arm", trialsPerArm)
   }
 
-  /// Returns the sampled settings that tell the configurations of an arm apart. Without folds, these are all of them.
-  /// A cross-validation trains each configuration once per fold, so that settings that vary between folds are left out.
+  /// Returns the paths of the sampled settings that identify a hyperparameter configuration of an arm. Without
+  /// cross-validation, all sampled settings are returned. With cross-validation, a narrow learning-rate range is left
+  /// out, since its value differs between the folds of one configuration.
   package func tunedSettings(of arm: Arm) -> [String] {
     arm.stages.flatMap { stage in
       stage.searchSpace.dimensions.filter { source.foldCount == nil || !stage.variesOnlyReplicates($0) }.map(\.name)

@@ -2,15 +2,16 @@ import Documents
 import Search
 
 extension Experiment {
-  /// The hyperparameters that vary, those of grids before the sampled ones, each with the union of its values
-  /// over all arms. They are the columns of the table of trials, and the axes of plots.
+  /// The hyperparameters that any arm varies: first the grid settings, then the sampled settings. Each has the union of
+  /// its values over all arms. These dimensions are the columns of the table of trials, and the axes of plots.
   package var sweptSettings: [SearchDimension] {
     let gridSettings = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
     let sampledSettings = arms.flatMap(\.stages).flatMap(\.searchSpace.dimensions).map(\.name)
     return (gridSettings + sampledSettings).uniqued().map { SearchDimension($0, combinedDistribution(of: $0)) }
   }
 
-  /// Returns the range that covers the values of a setting in all arms or, if no arm samples a range, these values.
+  /// Returns a distribution that covers a setting's values in all arms: a range if any arm samples the setting from a
+  /// range, and otherwise the list of the distinct values.
   private func combinedDistribution(of setting: String) -> Distribution {
     let distributions = arms.flatMap(\.stages).flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(
       \.distribution)
@@ -23,13 +24,14 @@ extension Experiment {
     guard !bounds.isEmpty, let low = numbers.min(), let high = numbers.max() else {
       return Distribution(choices: choices.uniqued())
     }
-    // An axis needs only the bounds, so that ranges of integers are not told apart.
+    // Integer ranges also become `.float`, since a plot's axis needs only the bounds.
     return .float(low: low, high: high)
   }
 }
 
 extension Arm {
-  /// Returns the arm's value of a grid-searched hyperparameter; `nil` if it has none, or samples it.
+  /// Returns the arm's value of a grid-searched setting; `nil` if the arm's grid lacks the setting, or the arm samples
+  /// it.
   fileprivate func gridValue(of setting: String) -> SettingValue? {
     guard let value = sweep?.values.first(where: { $0.setting == setting }), !searchSpace.contains(setting) else {
       return nil
@@ -40,13 +42,14 @@ extension Arm {
 }
 
 extension Trial {
-  /// Returns the trial's value of one of `Experiment.sweptSettings`; `nil` if its arm does not vary the setting, if it
-  /// does not apply to the sampled categorical values, or if the sampler has yet to choose it.
+  /// Returns the trial's value for a dimension of `Experiment.sweptSettings`. Returns `nil` if the trial's arm does not
+  /// vary the setting, if the dimension is inactive for the trial, or if the sampler has not chosen a value yet.
   package func value(of dimension: SearchDimension) -> SettingValue? {
     value(ofSetting: dimension.name)
   }
 
-  /// Returns the value of the dimension with this name. Other stages of a search may vary what this one has fixed.
+  /// Returns the trial's value of the setting with the given path: a sampled value, a grid value, or a value that is
+  /// fixed in the trial's stage of a refined search but sampled in another stage.
   package func value(ofSetting name: String) -> SettingValue? {
     sampledValues[name] ?? arm.gridValue(of: name) ?? (hasUnsampledValues ? nil : fixedValues?[name])
   }

@@ -20,7 +20,7 @@ package struct NumericSetting: Sendable {
 }
 
 extension NumericSetting {
-  /// The numeric settings of an arm with one mitigation.
+  /// All numeric settings of an arm, including the numeric fields of its first mitigation.
   package static let all = ArmSetting.all.flatMap(\.numericSettings) + MitigationSettings.numericSettings(at: 0)
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
@@ -37,8 +37,8 @@ extension NumericSetting {
       apply: { $0[keyPath: property] = Int($1) })
   }
 
-  /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none. If the path is that of a
-  /// mitigation, `apply` and `rangeError` require an arm with a mitigation at the path's index.
+  /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none. For a path such as `mitigation2.weight`,
+  /// `apply` and `rangeError` must only be called with an arm that has that many mitigations.
   init?(named name: String) {
     let path = SettingPath(name)
     let candidates = path.index == 0 ? Self.all : MitigationSettings.numericSettings(at: path.index)

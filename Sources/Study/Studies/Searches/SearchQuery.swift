@@ -1,14 +1,15 @@
-/// A request from a running trial to the coordinator's `SearchService`. Repeating it gives the same answer, so that a
-/// trial can be resumed.
+/// A request from a running trial to the coordinator's `SearchService`. A repeated request gets the same response, so
+/// that an interrupted trial can be resumed.
 package enum SearchQuery: Equatable, Sendable {
-  /// Asks for the `Trial` with the values that the coordinator chooses for it.
+  /// Requests the `Trial` with the hyperparameter values that the coordinator's sampler chooses for it.
   case trial
 
-  /// Reports the `SelectionMetric` after an epoch, counted from 1, and asks whether the trial is pruned.
-  /// `isLast` says whether that was its last epoch.
+  /// Reports the `SelectionMetric` after an epoch, counted from 1, and asks whether the trial is pruned. `isLast` is
+  /// `true` if the epoch was the trial's last.
   case shouldPrune(epoch: Int, value: Double, isLast: Bool)
 
-  /// Returns the text that is sent. It names the trial, so that a delayed answer is not taken for that of the next one.
+  /// Returns the query as the text that is sent to the coordinator. The text includes the trial ID, so that a delayed
+  /// response is not mistaken for a response to the worker's next trial.
   package func text(trialID: String) -> String {
     switch self {
     case .trial: "trial \(trialID)"
@@ -25,7 +26,7 @@ package enum SearchQuery: Equatable, Sendable {
     } else {
       self = .trial
     }
-    // This checks the keyword and the trial, and admits only one spelling of each query.
+    // Comparing with the re-encoded query checks the keyword and the trial ID, and rejects non-canonical spellings.
     guard text == self.text(trialID: trialID) else { return nil }
   }
 }

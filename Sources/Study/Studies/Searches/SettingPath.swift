@@ -1,13 +1,14 @@
-/// The path of a setting or of a field within it, such as `mitigation.weight`. In a list of several mitigations, these
-/// are numbered from 1: `mitigation2.weight`. The names of settings themselves contain no digits.
+/// The path of a setting or of a nested field, such as `mitigation.weight`. If an arm has several mitigations, their
+/// paths are numbered from 1, as in `mitigation2.weight`. The names of settings themselves contain no digits.
 struct SettingPath {
   /// The name of the arm's setting, such as `mitigation`.
   let root: String
 
-  /// The position in a list, from 0; also 0 if the path has no number. It is not checked against the list.
+  /// The zero-based list index, such as 1 for `mitigation2.weight`; 0 if the path has no number. The index may be out
+  /// of bounds for an arm's list.
   let index: Int
 
-  /// The path without the position, such as `mitigation.weight`.
+  /// The path without its list index: `mitigation.weight` for `mitigation2.weight`.
   let withoutIndex: String
 
   /// The last component, such as `weight`.

@@ -1,13 +1,14 @@
 import Search
 
 extension Study {
-  /// Returns the study with the earlier stages of its searches, so that their finished trials stay as they are.
+  /// Returns this study with `Arm.earlierStages` filled in from the stored study, so that finished trials stay valid
+  /// after the user has edited a search.
   ///
-  /// A search begins a new stage if it is the only arm of its experiment, and only what it samples has changed. Other
-  /// arms would not have had the same chance to be tuned.
+  /// An edit begins a new stage only if the arm is the only arm of its experiment, and nothing but its search space or
+  /// sampler has changed. With several arms, refining one search would give that arm more tuning than the other arms.
   /// - Parameters:
-  ///   - stored: the study of the output directory, and its file.
-  ///   - file: the file of this study.
+  ///   - stored: the study that is stored in the output directory, and its study file.
+  ///   - file: the study file of this study.
   ///   - finishedTrials: returns the stored trials that have a result.
   package func continuingSearches(
     of stored: (study: Study, file: StudyFile?), in file: StudyFile, finishedTrials: () throws -> [Trial]
@@ -21,7 +22,7 @@ extension Study {
         if let omitted, arm.settings(differingFrom: omitted.currentStage).isEmpty {
           return arm.continuing(omitted.earlierStages)
         }
-        // An only arm may have been renamed.
+        // If the experiment has a single arm before and after the edit, the two arms match even if their names differ.
         guard let old = oldArms.first(where: { $0.name == arm.name || (isAlone && oldArms.count == 1) }),
           old.samplesTunedHyperparameters || arm.samplesTunedHyperparameters
         else { return arm }
@@ -31,7 +32,7 @@ extension Study {
           of: arm.settings(differingFrom: old.currentStage), since: WrittenArm(id, in: stored.file))
         var stages = old.earlierStages
         guard !changes.isEmpty else { return arm.continuing(stages) }
-        guard isAlone, old.name == arm.name, changes.allSatisfy(\.isOfSearchSpace) else { return arm }
+        guard isAlone, old.name == arm.name, changes.allSatisfy(\.changesSearchSpace) else { return arm }
         let rounds = Set(try finishedTrials().filter { $0.armID == id && !$0.isFinal }.map(\.round)).subtracting(
           stages.flatMap(\.rounds))
         if !rounds.isEmpty { stages.append(SearchStage(arm: old.currentStage, rounds: rounds.sorted())) }
@@ -65,7 +66,7 @@ extension Arm {
     return arm
   }
 
-  /// Returns the names of the settings whose values or distributions differ, however they are written.
+  /// Returns the names of the settings whose parsed values or distributions differ between the two arms.
   fileprivate func settings(differingFrom other: Arm) -> [String] {
     ArmSetting.all.filter { setting in
       let pairs = [(alternatives, other.alternatives), (other.alternatives, alternatives)]

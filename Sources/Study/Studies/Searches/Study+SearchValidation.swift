@@ -1,9 +1,10 @@
 import Search
 
 extension Study {
-  /// An error message if the search space of an arm does not fit its alternatives; otherwise `nil`.
+  /// An error message if an arm's search space is inconsistent with the arm's alternatives; otherwise `nil`.
   ///
-  /// `trials()` and `applying(_:to:)` require that it does. Only a study that was decoded from a file needs the check.
+  /// `trials()` and `applying(_:to:)` require consistent search spaces. Only a study that was decoded from a stored
+  /// file needs this check.
   package var searchSpaceError: String? {
     experiments.flatMap(\.arms).flatMap(\.stages).first { !$0.fitsSearchSpace }.map {
       "arm `\($0.name)` does not fit its search space"
@@ -12,7 +13,7 @@ extension Study {
 }
 
 extension Arm {
-  /// Whether each subspace has an alternative, which accepts all values of the subspace.
+  /// Whether there is exactly one alternative per subspace, and each alternative accepts all numbers of its subspace.
   fileprivate var fitsSearchSpace: Bool {
     guard otherAlternatives.count + 1 == searchSpace.subspaces.count else { return false }
     return zip(alternatives, searchSpace.subspaces).allSatisfy { alternative, subspace in
@@ -20,7 +21,8 @@ extension Arm {
     }
   }
 
-  /// Returns whether the arm has the setting of a numeric dimension, and all of its numbers are valid values.
+  /// Returns whether the bounds or numeric choices of a dimension are valid values of the corresponding setting of this
+  /// arm. Returns `true` for a non-numeric setting.
   private func acceptsNumbers(of dimension: SearchDimension) -> Bool {
     guard let setting = NumericSetting(named: dimension.name) else { return true }
     let path = SettingPath(dimension.name)

@@ -3,13 +3,13 @@ package struct Experiment: Codable, Sendable, Equatable {
   package var name: String
   package var source: ImageSource
 
-  /// The numbers of images. All trials of the experiment share these images.
+  /// The number of images in each split. All trials of the experiment use the same images.
   package var images: ImageCounts
 
-  /// The precision that the study file requests for frozen layers; see `usesBFloat16` for the resolved one.
+  /// The precision that the study file requests for frozen layers. `usesBFloat16` is the precision actually used.
   package var precision = Precision.auto
 
-  /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
+  /// Whether frozen layers compute in bfloat16. The value is decided when the study begins, and applies to all workers.
   package var usesBFloat16 = false
 
   /// The number of trials (replicates) per arm. Trial k has the same seed in every arm.
@@ -18,22 +18,23 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The study file's `trials_per_arm` if it was rounded up to a multiple of the number of folds; otherwise `nil`.
   package var requestedTrialsPerArm: Int?
 
-  /// The number of seeds with which the winner of each search is trained again; `nil` if a search is represented by
-  /// the trial that has won it.
+  /// The number of new seeds with which the best configuration of each search is trained again. If it is `nil`, the
+  /// best trial of each search is used for comparisons directly.
   package var finalTrials: Int?
 
   /// The validation accuracy below which models are excluded from comparisons; 0 excludes none.
   package var minValidationAccuracy: Double
 
-  /// A second minimum, for the model-selection metric (`EpochResult.selectionAccuracy`); `nil` for none.
+  /// The minimum `EpochResult.selectionAccuracy` that a model needs to be included in comparisons; `nil` for no
+  /// minimum.
   package var minSelectionAccuracy: Double?
 
-  /// The tests of each model; by default, its class activation maps are scored.
+  /// The tests that are run on each trained model. By default, its HiResCAM and Grad-CAM heatmaps are evaluated.
   package var evaluation = EvaluationPlan.activationMaps
 
   package var arms: [Arm]
 
-  /// The names of the arms that are left out, since the experiment's label has too few masks.
+  /// The names of the arms that are left out, because the experiment's label has too few masks or has no groups.
   package var omittedArms: [String] = []
 
   package init(
@@ -48,6 +49,6 @@ package struct Experiment: Codable, Sendable, Equatable {
     self.arms = arms
   }
 
-  /// The number of training images; in a cross-validation, that of the smallest fold.
+  /// The number of training images; in a cross-validation, the minimum over the folds.
   var minTrainingImageCount: Int { source.foldCounts?.map(\.training).min() ?? images.training }
 }

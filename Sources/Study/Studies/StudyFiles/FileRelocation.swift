@@ -2,10 +2,10 @@ import DatasetSources
 import Datasets
 import Foundation
 
-/// Finds images and weights that were moved since a study was saved. It only proposes paths: the files are compared
-/// with their digests when they are read.
+/// A search for images and weights that were moved after a study was saved. The search only proposes paths; the files
+/// are verified against their digests when they are read.
 package struct FileRelocation: Sendable {
-  /// The maximum number of levels above the output directory at which files are searched for.
+  /// The number of parent directories of the output directory in which moved files are searched for.
   private static let maxLevels = 3
 
   private let searchedFolders: [URL]
@@ -34,7 +34,7 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// Returns an external test set at its new location. It is unchanged if `dataFolder` is set.
+  /// Returns an external test set with its paths updated. With `--data`, the test set is returned unchanged.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
     guard dataFolder == nil else { return dataset }
     var dataset = dataset
@@ -50,7 +50,7 @@ package struct FileRelocation: Sendable {
     case .generated(let generator):
       experiment.source = .generated(generator.mappingPath { location(of: $0, fallback: dataFolder) })
     case .custom(var dataset):
-      // The folder of the images may have been renamed, in which case no search finds it.
+      // A renamed image folder cannot be found by its old name, so `--data` is then taken to be that folder itself.
       let root = dataset.settings.source.layout?.root
       dataset.settings = dataset.settings.mappingPaths { location(of: $0, fallback: $0 == root ? dataFolder : nil) }
       experiment.source = .custom(dataset)
@@ -77,8 +77,9 @@ package struct FileRelocation: Sendable {
     return paths.first(where: isMissing)
   }
 
-  /// Returns `path` if it exists. Otherwise returns, in order of preference, the file in `searchedFolders` that shares
-  /// the longest suffix with it, `fallback`, or `path`.
+  /// Returns the current location of a file, which is `path` itself if that exists. Otherwise, the result is the file
+  /// in `searchedFolders` that shares the most trailing path components with `path`. If there is no such file, the
+  /// result is `fallback`, or else `path`.
   private func location(of path: String, fallback: URL? = nil) -> String {
     guard Self.isMissing(path) else { return path }
     let components = path.split(separator: "/")
@@ -88,7 +89,8 @@ package struct FileRelocation: Sendable {
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? fallback?.path ?? path
   }
 
-  /// Only absolute paths can be missing, since resolving a study makes the paths of all its files absolute.
+  /// Returns whether `path` is an absolute path that does not exist. Other strings are not paths of files, since
+  /// resolving a study makes all file paths absolute.
   private static func isMissing(_ path: String) -> Bool {
     path.hasPrefix("/") && !FileManager.default.fileExists(atPath: path)
   }

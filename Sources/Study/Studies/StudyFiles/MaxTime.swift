@@ -1,6 +1,7 @@
 import Documents
 
-/// The field `max_time`: the time limits in seconds, after which unfinished trials are cancelled; `nil` for no limit.
+/// The field `max_time`: the time limits in seconds per trial and for the whole study, after which unfinished trials
+/// are cancelled. A limit of `nil` means no limit.
 package struct MaxTime: Codable, Sendable, Equatable {
   package var trial: Int?
   package var study: Int?

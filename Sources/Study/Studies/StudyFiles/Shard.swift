@@ -20,8 +20,8 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   package var description: String { "\(number)/\(count)" }
 
-  /// Returns the numbers of the trials that belong to other shards.
-  /// - Throws: `HeatsweepError` if the study cannot be divided.
+  /// Returns the `Trial.number` of each trial that belongs to another shard.
+  /// - Throws: `HeatsweepError` if the study cannot be sharded, or if this shard would be empty.
   package func excludedTrialNumbers(among trials: [Trial]) throws -> Set<Int> {
     if let reason = Self.reasonNotShardable(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }

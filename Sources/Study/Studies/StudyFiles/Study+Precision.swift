@@ -1,8 +1,9 @@
 extension Study {
-  /// Returns the study with the floating-point precision with which it began, unless its file sets one.
+  /// Returns this study with `precision: auto` resolved in the same way as when the study began.
   ///
-  /// The default depends on the CPU, and a change would invalidate the results of the arms to which it applies.
-  /// - Parameter storedStudy: the study of the output directory.
+  /// `auto` depends on the CPU. Resolving it differently on another machine would invalidate the results of the arms
+  /// that use bfloat16.
+  /// - Parameter storedStudy: the study that is stored in the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {
     func withStoredPrecision(_ experiment: Experiment) -> Experiment {
       guard experiment.precision == .auto,

@@ -14,10 +14,11 @@ package struct Study: Codable, Sendable, Equatable {
   /// The research question, which the report shows at the top.
   package var question: String?
 
-  /// The comparisons in the study file; empty for the default ones (see `plannedComparisons`).
+  /// The comparisons that the study file lists; empty if it uses the default comparisons (see `plannedComparisons`).
   package var comparisons: [PlannedComparison] = []
 
-  /// The difference below which arms count as equivalent, as a fraction: 0.03 is three percentage points.
+  /// The difference in a metric below which two arms count as equivalent, as a fraction: 0.03 is three percentage
+  /// points.
   package var equivalenceMargin = 0.03
 
   /// The published results that the study replicates.
@@ -26,18 +27,21 @@ package struct Study: Codable, Sendable, Equatable {
   /// Folders or tables of images on which all models are tested after the training.
   package var external: [ExternalDataset] = []
 
-  /// The refined searches that an edit has left out, by experiment, so that they can return.
+  /// The arms with refined searches that were removed from the study file, keyed by experiment name. They are kept so
+  /// that their earlier stages can be restored if the user adds the arms again.
   var omittedSearches: [String: [Arm]] = [:]
 
   package var subset: StudySubset?
 
-  /// The SIMD instruction set of all workers, for identical results on different CPUs; `nil` for each CPU's widest.
+  /// The SIMD instruction set that all workers must use, so that different CPUs give identical results; `nil` to let
+  /// each worker use the widest instruction set of its CPU.
   package var instructionSet: InstructionSet?
 
   package var device = StudyDevice.auto
   package var maxTime: MaxTime?
 
-  /// Creates a study. Unlike `StudyFile`, this initializer and those of the study's parts do not validate values.
+  /// Creates a study without validating it. Values are validated only when a `StudyFile` is parsed, and not by the
+  /// memberwise initializers of `Study`, `Experiment` and `Arm`.
   package init(name: String, seed: UInt64, experiments: [Experiment]) {
     self.name = name
     self.seed = seed
@@ -52,6 +56,6 @@ package enum StudyDevice: String, Codable, Sendable, CaseIterable {
 
   case cpu, gpu
 
-  /// Each trial uses the device of its worker, even if trials that are compared then run on different kinds.
+  /// Each trial uses the device of its worker, even if a trial on a CPU is then compared with a trial on a GPU.
   case any
 }

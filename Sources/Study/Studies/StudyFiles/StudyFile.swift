@@ -2,13 +2,13 @@ import Datasets
 import Documents
 import Foundation
 
-/// A study as it is written: YAML with the fields of `Study`, `Experiment` and `Arm`. Arms inherit fields that they do
-/// not set from their experiment or the study, and experiments from the study.
+/// A study file: YAML with the fields of `Study`, `Experiment` and `Arm`. An arm inherits the fields that it does not
+/// set from its experiment, and an experiment inherits from the study.
 ///
 /// Parsing reads no other file, so that mistakes are reported at once. `resolved(with:)` then reads the images and
 /// weights, and returns the `Study` that can be run.
 package struct StudyFile {
-  /// The maximum size of a file: ten times the size of a study with a hundred arms.
+  /// The maximum size of a study file in bytes, which is ten times the size of a file with a hundred arms.
   package static let maxBytes = 65_536
 
   /// The file's name in error messages.

@@ -1,4 +1,4 @@
-/// The ranges of numbers in study files, and in trials received from another machine.
+/// The allowed ranges of numbers in study files, and in trials received from another machine.
 enum StudyLimits {
   static let epochs = 1...10_000
   static let delayEpochs = 0...epochs.upperBound
@@ -21,6 +21,7 @@ enum StudyLimits {
   static let weightDecay = 0...1000.0
   static let gradientNorm = 0...1e6
 
-  /// The maximum number of combinations of an arm's grid values or categorical values. More are probably a mistake.
+  /// The maximum number of combinations of an arm's grid values or categorical values. A study file that exceeds the
+  /// limit probably has a mistake.
   static let maxCombinations = 1000
 }

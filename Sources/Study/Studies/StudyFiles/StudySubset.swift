@@ -1,6 +1,6 @@
 import Documents
 
-/// A subset of a study: the first trials of each arm, on the first images. A limit of `nil` means all.
+/// Limits that reduce a study to the first trials of each arm and the first images of each split. `nil` means no limit.
 package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
@@ -24,12 +24,13 @@ package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertibl
 }
 
 extension Study {
-  /// The experiments of the full study, of which a subset may be run.
+  /// The experiments before any `subset` limits were applied.
   package var fullExperiments: [Experiment] { subset?.fullExperiments ?? experiments }
 
   package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialCount } }
 
-  /// Returns what is expected of the number of images per split, such as `a multiple of 4`; `nil` if `count` is valid.
+  /// Checks a value of `images_per_split`. Returns the requirement that `count` violates, such as `a multiple of 4`, or
+  /// `nil` if `count` is valid.
   fileprivate func unmetRequirement(imagesPerSplit count: Int) -> String? {
     let largestBatchSize = experiments.flatMap(\.alternatives).map(\.batchSize).max() ?? 1
     guard count >= largestBatchSize else { return "at least the largest batch size, \(largestBatchSize)" }
@@ -73,7 +74,7 @@ extension StudyFile {
     let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
     // Appending text, instead of writing the study again, preserves the user's comments and line numbers.
     let extended = text + entries.yaml
-    // A file in flow style, or with an end marker, cannot take another field at its end.
+    // Appending a field gives invalid YAML if the file is in flow style (`{...}`), or has a document end marker.
     guard (try? DocumentField(document: extended, file: name, expected: "a study")) != nil else {
       throw DocumentError(
         file: name, "--trials and --images need a file in block style; write each top-level field on its own line")

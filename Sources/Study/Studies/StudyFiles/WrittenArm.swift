@@ -19,7 +19,7 @@ package struct WrittenArm {
     return scopes.compactMap { scope in path.reduce(Optional(scope)) { $0?[entry: $1] } }.first
   }
 
-  /// Returns the edits of some fields, or of the fields within them.
+  /// Returns the differences between `old` and this arm in the named fields, down to nested fields if possible.
   package func changes(of fields: [String], since old: WrittenArm) -> [SettingChange] {
     fields.flatMap { Self.changes(of: $0, from: old.value(atPath: $0), to: value(atPath: $0)) }
   }
@@ -39,7 +39,7 @@ package struct WrittenArm {
           of: "\(field).\(name)", from: oldEntries.first { $0.name == name }?.value,
           to: newEntries.first { $0.name == name }?.value)
       }
-      if (old?.fields != nil && new?.fields != nil) || nested.contains(where: \.isOfSearchSpace) { return nested }
+      if (old?.fields != nil && new?.fields != nil) || nested.contains(where: \.changesSearchSpace) { return nested }
     }
     if field == ArmSetting.mitigationName, let oldItems = old?.list, let newItems = new?.list,
       oldItems.count == newItems.count
@@ -49,7 +49,8 @@ package struct WrittenArm {
     return [SettingChange(field, .values(old: oldText, new: newText))]
   }
 
-  /// Returns the entries of a field that is a mapping, stands for one, or is not set; otherwise `nil`.
+  /// Returns the entries of a field as a mapping. A field that is not set has no entries, and a mitigation's name
+  /// counts as `{type: NAME}`. Returns `nil` for any other value that is not a mapping.
   private static func entries(of node: YAMLNode?, at field: String) -> [(name: String, value: YAMLNode)]? {
     guard let node else { return [] }
     if field == ArmSetting.mitigationName, node.text != nil { return [("type", node)] }
@@ -58,7 +59,8 @@ package struct WrittenArm {
 }
 
 extension YAMLNode {
-  /// Returns the list item whose `name` is the longest prefix of `name`: grid search appends values to the names.
+  /// Returns the list item whose field `name` is the longest prefix of the argument. Prefixes are matched because a
+  /// grid search appends its values to the names of arms.
   fileprivate func item(named name: String) -> YAMLNode? {
     let items = (list ?? []).map { (name: $0[entry: "name"]?.text ?? "", node: $0) }
     return items.filter { name.hasPrefix($0.name) }.max { $0.name.count < $1.name.count }?.node

@@ -12,13 +12,13 @@ package enum FeaturePlan: Sendable {
   /// The features of the images are cached, and the loss computes heatmaps from them.
   case cachedForHeatmaps
 
-  /// The features of a few augmented views of each training image, made by a mitigation, are cached for all epochs.
+  /// A mitigation creates a few augmented views of each training image, whose features are cached for all epochs.
   case cachedViews
 }
 
 extension Trial {
   package var featurePlan: FeaturePlan {
-    // This avoids building the network, which is expensive.
+    // The early return avoids building the network, which is expensive.
     guard arm.allowedPlan != .recomputed else { return .recomputed }
     let hasFrozenLayers = networkForTraining.featureLayerIndex != Network.imagesIndex
     return hasFrozenLayers ? arm.allowedPlan : .recomputed
@@ -26,7 +26,7 @@ extension Trial {
 }
 
 extension Arm {
-  /// The plan that the settings allow, whatever the network.
+  /// The caching plan that the arm's settings allow, assuming that the network has frozen layers.
   fileprivate var allowedPlan: FeaturePlan {
     guard trainableLayers != .all, !augmentation.changesImages else { return .recomputed }
     switch mitigationInput {
@@ -37,19 +37,21 @@ extension Arm {
     }
   }
 
-  /// What a training step needs besides the logits for all mitigations together, such as feature maps or edited images.
+  /// The input that the arm's mitigations need in a training step besides the logits, such as feature maps or edited
+  /// images.
   ///
-  /// A step runs all layers if the mitigations need different inputs, or need edited images only after a delay.
+  /// The value is `allLayers` if the mitigations need different inputs, or need edited images only after a delay.
   var mitigationInput: MitigationInput {
-    // A linear probe gets a quadratic loss as a matrix, before it is fitted.
-    let inSteps = mitigations.filter { !(isLinearProbe && $0.type.effects.contains(.penalizesVariance)) }
-    let inputs = Set(inSteps.map(\.input)).subtracting([.nothing])
+    // For a linear probe, the variance loss needs no input per step: it is quadratic in the weights, and its matrix is
+    // computed once before fitting.
+    let perStepMitigations = mitigations.filter { !(isLinearProbe && $0.type.effects.contains(.penalizesVariance)) }
+    let inputs = Set(perStepMitigations.map(\.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
     let startsLater = mitigations.contains { $0.delayEpochs != 0 }
     return inputs.count > 1 || (input == .changedImages && startsLater) ? .allLayers : input
   }
 
-  /// The plan if the arm trains only a head on a frozen backbone without augmentation; otherwise `nil`.
+  /// The caching plan if the arm trains only a head on a frozen backbone without augmentation; otherwise `nil`.
   var frozenBackbonePlan: FeaturePlan? {
     trainsPretrainedHead && !augmentation.changesImages ? allowedPlan : nil
   }

@@ -6,13 +6,15 @@ package struct SettingChange: Hashable, CustomStringConvertible {
 
     case values(old: String, new: String)
 
-    /// A range, a list of choices or the sampler has changed, or a setting is sampled on only one side.
+    /// A range, a list of choices or the sampler has changed, or the setting is sampled in only one of the two
+    /// revisions.
     case distributions(old: String, new: String)
 
-    /// The setting names files whose contents have changed, as the text describes.
+    /// The contents of the files that the setting names have changed. The associated text describes the change.
     case contents(String)
 
-    /// An item of a `{choice: [...]}` of a Bayesian sampler has changed. Only the digest of all items is known.
+    /// Some item of a `{choice: [...]}` in a Bayesian search has changed. Which item is unknown, since only a digest of
+    /// all items is stored.
     case withinChoice
   }
 
@@ -33,7 +35,7 @@ package struct SettingChange: Hashable, CustomStringConvertible {
   /// Whether the dataset as a whole has changed, as opposed to one of its fields.
   package var isDataset: Bool { field == "data" }
 
-  package var isOfSearchSpace: Bool { if case .distributions = detail { true } else { false } }
+  package var changesSearchSpace: Bool { if case .distributions = detail { true } else { false } }
 
   package var isFileContentChange: Bool { if case .contents = detail { true } else { false } }
 

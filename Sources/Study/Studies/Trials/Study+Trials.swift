@@ -3,10 +3,11 @@ import Randomness
 import Search
 
 extension Study {
-  /// Returns the trials that exist from the start, ordered by number. See `finalTrials(repeating:)` for the others.
+  /// Returns the trials that exist from the start, ordered by number. The final trials of a search are created later,
+  /// by `finalTrials(repeating:)`.
   ///
-  /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that additional experiments,
-  /// arms or trials do not change the existing ones.
+  /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that adding experiments, arms
+  /// or trials does not change the seeds of existing trials.
   package func trials() -> [Trial] {
     var trials: [Trial] = []
     for experiment in experiments {
@@ -34,13 +35,15 @@ extension Study {
     return trials
   }
 
-  /// Returns all trials. Those whose settings have not changed in the study file keep their stored values, even if the
-  /// samplers of this version would give other ones.
-  /// - Parameter storedStudy: the study of the output directory, of which this one may be an edited version.
+  /// Returns `trials()`, except that trials whose settings are unchanged keep their stored hyperparameter values, even
+  /// if the samplers of this version of heatsweep would choose different values.
+  /// - Parameter storedStudy: the study that is stored in the output directory. This study may be an edited version of
+  ///   it.
   package func trials(reusingHyperparametersOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(stored.map { ($0.id, $0.sampledValues) }) { first, _ in first }
-    // `overrides` maps the identity (settings hash) that the current sampler gives a stored trial to its stored values.
-    // A trial of this study has such an identity if, and only if, its settings have not changed.
+    // Each stored trial is sampled again with the current samplers, and `overrides` maps the resulting identity
+    // (settings hash) to the stored values. A trial of this study has the same identity exactly if its settings are
+    // unchanged.
     var overrides: [String: SettingValues] = [:]
     for resampled in storedStudy.trials() {
       guard let values = storedValues[resampled.id], values != resampled.sampledValues else { continue }
@@ -49,12 +52,13 @@ extension Study {
     guard !overrides.isEmpty else { return trials() }
     return trials().map { trial in
       guard let values = overrides[trial.identity] else { return trial }
-      // If an edited search space excludes the stored values, the trial keeps its new ones.
+      // If an edited search space excludes the stored values, the trial keeps its newly sampled values.
       return applying(values, to: trial) ?? trial
     }
   }
 
-  /// Returns one of the trials with other sampled values; `nil` if they are not in the search space of its arm.
+  /// Returns a copy of `trial` with `values` as its sampled hyperparameters; `nil` if the study lacks the trial's arm,
+  /// or if the values are not in the arm's search space.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
     guard let (_, arm) = arm(of: trial) else { return nil }
     let stage = arm.stages[arm.stageIndex(ofRound: trial.round) ?? 0]
@@ -67,17 +71,18 @@ extension Study {
     return trial
   }
 
-  /// Returns the experiment and the arm of a trial, with all their configurations; `nil` if the study lacks them.
+  /// Returns the study's experiment and arm to which a trial belongs; `nil` if the study lacks either. Unlike
+  /// `trial.arm`, the returned arm includes all its alternatives.
   package func arm(of trial: Trial) -> (experiment: Experiment, arm: Arm)? {
     guard let experiment = experiments.first(where: { $0.name == trial.experiment.name }) else { return nil }
     return experiment.arms.first { $0.name == trial.arm.name }.map { (experiment, $0) }
   }
 
-  /// Returns the trials that train the winner of a search again with new seeds, numbered from 0.
+  /// Returns the final trials of a search, numbered from 0, which train the best configuration again with new seeds.
   ///
-  /// Their IDs begin with that of the winner's first fold, as in `birds-baseline-07.final00`, since a search that is
-  /// continued may get another winner.
-  /// - Parameter winner: one of `trials()`, with its sampled values.
+  /// The ID of each final trial begins with the ID of the winner's first fold, as in `birds-baseline-07.final00`. IDs
+  /// thus stay unique if the search is continued and gets another winner.
+  /// - Parameter winner: the best trial of the search, from `trials()`, with its sampled values.
   package func finalTrials(repeating winner: Trial) -> [Trial] {
     guard let (experiment, arm) = arm(of: winner), arm.samplesTunedHyperparameters else { return [] }
     let stage = arm.stages[arm.stageIndex(ofRound: winner.round) ?? 0]
@@ -111,7 +116,7 @@ extension Study {
 
   private func finalTrial(_ index: Int, number: Int, idPrefix: String, of arm: Arm, in experiment: Experiment) -> Trial
   {
-    // Other IDs have only digits after their last hyphen, so that no name of an arm can give the same ID.
+    // The IDs of non-final trials have only digits after their last hyphen, so this ID cannot collide with any of them.
     let id = idPrefix + String(format: "final%02ld", index)
     var trial = trial(number: number, id: id, replicate: index, of: arm, in: experiment)
     trial.isFinal = true
@@ -150,7 +155,8 @@ extension Study {
     guard arm.sampler == .random else {
       return SobolSampler(dimensions: dimensions.count, seed: searchSeed(of: experiment)).point(repetition)
     }
-    // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
+    // The seed depends on the setting's name but not on the arm, so that arms with the same distribution sample the
+    // same value.
     return dimensions.map { dimension in
       let index = arm.variesOnlyReplicates(dimension) ? replicate : repetition
       // Seeds depend on the spelling of this label, which therefore must not change.
@@ -167,7 +173,8 @@ extension Study {
 }
 
 extension Arm {
-  /// Returns an alternative with the sampled values of its numeric settings. It already has all other values.
+  /// Returns this alternative with its numeric settings replaced by the sampled `values`. Non-numeric values are
+  /// ignored, since an alternative already has them.
   fileprivate func applyingNumbers(of values: SettingValues) -> Arm {
     var arm = self
     for (name, value) in values {

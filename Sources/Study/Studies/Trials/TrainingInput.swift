@@ -7,12 +7,12 @@ struct TrainingInput {
 
   let value: any Encodable
 
-  /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
+  /// Returns the path and the displayed text of each nested field, for messages; empty if the value cannot be shown.
   var displayValues: () -> [(field: String, text: String)] = { [] }
 
   private static let maxTextLength = 24
 
-  /// The value in a form that is equal for equal values.
+  /// The value as JSON with sorted keys, so that equal values give equal strings.
   var json: String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
@@ -25,7 +25,8 @@ struct TrainingInput {
     }
   }
 
-  /// Returns the nested fields that differ from those of an earlier value, or else the name of the whole field.
+  /// Returns a change for each nested field that differs from `old`. If no nested field differs visibly, returns a
+  /// single change for the whole field.
   func changes(since old: TrainingInput) -> [SettingChange] {
     let oldValues = old.displayValues()
     let changes = displayValues().compactMap { field, text -> SettingChange? in

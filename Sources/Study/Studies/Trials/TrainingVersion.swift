@@ -1,7 +1,8 @@
-/// The version of everything that turns a study into results: its defaults, samplers, training and evaluation.
+/// The version of the code that determines a study's results: the defaults, the samplers, training and evaluation.
 ///
-/// Results of different versions are not comparable. This version is independent of the `StoreFormat`.
+/// Results of different training versions are not comparable. The training version is independent of `StoreFormat`.
 package enum TrainingVersion {
-  /// Incremented whenever a change alters a study's results, apart from rounding. `VersionTests` notices most cases.
+  /// The current version, which must be incremented whenever a code change alters results by more than rounding errors.
+  /// `VersionTests` detects most such changes.
   package static let current = 4
 }

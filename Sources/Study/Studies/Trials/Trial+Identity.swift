@@ -7,9 +7,9 @@ import Search
 extension Trial {
   /// The SHA-256 digest of everything that determines the trained model, in hexadecimal digits.
   ///
-  /// If a study file is edited, a trial keeps the result of a stored trial with the same identity. Names, paths, the
-  /// number of trials and the evaluation are therefore not part of it. Neither is the device, which only affects the
-  /// rounding, unless the user asks for identical rounding with `instruction_set`.
+  /// If a study file is edited, a trial reuses the result of a stored trial with the same identity. The identity
+  /// therefore excludes names, paths, the number of trials and the evaluation settings. It also excludes the device,
+  /// which affects only rounding, but includes `instruction_set`, with which the user asks for identical rounding.
   package var identity: String {
     let lines = trainingInputs.map { "\($0.field) \($0.json)\n" }.joined()
     // If the sampler picks a categorical value only when the trial starts, all candidate configurations are hashed.
@@ -18,7 +18,7 @@ extension Trial {
 
   /// Returns the changes since an earlier trial that require retraining.
   package func trainingChanges(since old: Trial) -> [SettingChange] {
-    // All random numbers and sampled values depend on the seed.
+    // A changed seed is reported alone, since it also changes all sampled values.
     guard seed == old.seed else { return [SettingChange("seed")] }
     let changedInputs = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
     let changes = changedInputs.flatMap { old, new in new.changes(since: old) }.uniqued()
@@ -28,10 +28,10 @@ extension Trial {
     return changes
   }
 
-  /// The inputs of `identity`, except `alternativesDigest`, which belongs to no single field of the study file.
+  /// The values that are hashed into `identity`, except `alternativesDigest`, which belongs to no single field.
   ///
-  /// Identities are saved with results, so that a change of these inputs, of their order or of their `Codable` forms
-  /// needs a migration in `StoreFormat`. `CompatibilityTests` checks that.
+  /// Identities are saved with results. Changing these inputs, their order or their `Codable` encoding therefore needs
+  /// a migration in `StoreFormat`. `CompatibilityTests` detects such changes.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
@@ -46,13 +46,14 @@ extension Trial {
     ] + arm.settingInputs
   }
 
-  /// The search space of a Bayesian sampler. It is hashed, since the trial's values are unknown until it begins.
+  /// The search space of a Bayesian sampler, which is hashed since the trial's values are unknown until the trial
+  /// begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
     return TrainingInput(field: "sampler", value: space, displayValues: { space.dimensions.map { ($0.name, "\($0)") } })
   }
 
-  /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
+  /// The digest of the images' group labels; `nil` if training does not depend on the groups.
   private var groupDigest: String? {
     let mayUseGroups = arm.alwaysUsesGroups(of: experiment.source.format) || hasDeferredChoice
     // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
@@ -92,7 +93,7 @@ extension Arm {
   }
 }
 
-/// The images of a user's dataset that a trial learns from.
+/// The values that identify which images of a user's dataset a trial is trained on.
 private struct DatasetContents: Encodable {
   let digest: String
   let format: ImageFormat

@@ -29,7 +29,7 @@ extension Trial {
     return network
   }
 
-  /// A trial for each branch (member of an ensemble, whose logits are averaged); only this trial without an ensemble.
+  /// One trial per member of the arm's ensemble, whose members' logits are averaged; `[self]` if there is no ensemble.
   package var branches: [Trial] {
     guard let index = arm.mitigations.firstIndex(where: \.isEnsemble) else { return [self] }
     return arm.mitigations[index].type.parts.map { type in
@@ -41,7 +41,8 @@ extension Trial {
 }
 
 extension Arm {
-  /// Whether a mitigation protects the logits, while the features may still show the shortcut.
+  /// Whether a mitigation removes the shortcut only from the logits, so that the features may still encode the
+  /// shortcut.
   package var mitigatesOnlyLogits: Bool {
     // Group logit adjustment does not count: `PatientClassifier` applies the same offsets itself.
     mitigationsExceptLogitOffsets.contains {

@@ -5,14 +5,15 @@ import Images
 import Mitigations
 
 extension Trial {
-  /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their values
-  /// are used as allocation sizes.
+  /// The first validation error of the trial, or `nil` if the trial is valid. Trials must be validated, since they may
+  /// come from another machine, and their values determine how much memory is allocated.
   package var rejectionReason: String? {
     // The order matters: later checks would trap on invalid numbers of images.
     storedValueError ?? imageCountError ?? arm.conflictingSettingsError ?? networkError
   }
 
-  /// The first value that no study file of any version can give, or `nil`.
+  /// An error message about the first value that could not come from a valid study file of any version; otherwise
+  /// `nil`.
   package var storedValueError: String? {
     let errors = [
       (0...Study.maxTrials).error(for: number, of: "number"),
@@ -22,7 +23,8 @@ extension Trial {
   }
 
   fileprivate var imageCountError: String? {
-    // Generated images are held in memory, whereas those of a dataset are mapped from its file.
+    // Generated datasets have a lower limit, since they are held in memory, whereas the user's datasets are
+    // memory-mapped.
     let allowed = experiment.source.customDataset == nil ? 1...ImageCounts.maxCount : StudyLimits.imageCount
     return DatasetSplit.allCases.map { allowed.error(for: experiment.images[$0], of: "images.\($0)") }
       .firstError ?? (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size")
@@ -44,10 +46,10 @@ extension Trial {
 }
 
 extension Study {
-  /// Returns a trial for each configuration that the study may train, with the upper bound of each range.
-  /// - Parameter trials: at least one trial of each experiment.
+  /// Returns one example trial per valid alternative of each arm, with each sampled range at its upper bound.
+  /// - Parameter trials: templates for the result, with at least one trial of each experiment.
   package func validConfigurations(like trials: [Trial]) -> [Trial] {
-    // A stored study may have others, whose networks cannot be built.
+    // A stored study may contain invalid configurations, whose networks cannot be built.
     configurations(like: trials).filter { $0.rejectionReason == nil }
   }
 
@@ -69,11 +71,13 @@ extension Study {
       }.firstError
     }
 
-    // Only the numbers of images differ between folds. The other rules take too long for thousands of trials.
+    // Every trial is checked for its image counts, which differ between folds. The other checks run only once per
+    // configuration, since they would take too long for thousands of trials.
     return firstError(in: trials, \.imageCountError) ?? firstError(in: configurations(like: trials), \.rejectionReason)
   }
 
-  /// The first value that no study file of any version can give, or `nil`. A stored study may be from another person.
+  /// An error message about the first value that could not come from a valid study file of any version; otherwise
+  /// `nil`. A stored study needs this check, since it may come from another person.
   package var storedValueError: String? {
     let errors = [
       nameError(name, of: "name"),
@@ -94,7 +98,7 @@ extension Study {
   }
 }
 
-/// Returns an error unless a text can be part of a file's name, as the names and digests of a study are.
+/// Returns an error message unless `text` is safe to use in a file name. A study's names and digests are used in paths.
 private func nameError(_ text: String, of field: String) -> String? {
   guard !DocumentField.isName(text) else { return nil }
   return "\(field): expected letters, digits, `.`, `-` and `_`, found \(DocumentField.quoted(text))"
@@ -129,7 +133,7 @@ extension Experiment {
 
   fileprivate func valueError(of arm: Arm) -> String? {
     let classCount = source.format.classes.count
-    // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
+    // The learning rate is checked separately, since a linear probe stores the rate 0, which a study file cannot set.
     let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
     let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
     var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }

@@ -48,7 +48,7 @@ package struct EditConflict: Error {
     }
     let renaming = otherArmCount == 0 ? "give the arm a new name" : "give the arms new names"
     let hint = "restore the settings, or \(renaming) to train them beside the old results"
-    guard changes.contains(where: \.isOfSearchSpace) else { return hint }
+    guard changes.contains(where: \.changesSearchSpace) else { return hint }
     return "\(hint). A search can change its ranges and choices if it is the only arm, and its other settings stay"
   }
 }

@@ -39,7 +39,7 @@ package struct StudyDiff {
     let edits = new.written.changes(of: settings, since: old.written)
     let hasOtherSpace = old.trial.searchStage != nil || old.trial.arm.searchSpace != new.trial.arm.searchSpace
     // Trials from different search spaces also differ in what they have drawn, which is not an edit.
-    if edits.contains(where: \.isOfSearchSpace) || (hasOtherSpace && !edits.isEmpty) {
+    if edits.contains(where: \.changesSearchSpace) || (hasOtherSpace && !edits.isEmpty) {
       changes = changes.filter { !settings.contains($0.topLevelField) } + edits
     }
     if changes.contains(where: \.isDataset) {

@@ -73,7 +73,7 @@ extension DashboardLeaderboard {
         settings: Dictionary(uniqueKeysWithValues: hyperparameters), value: configuration.value,
         loss: configuration.loss)
     }
-    let meansByConfiguration = leaderboard.plotsMeansOverFolds ? leaderboard.finalValues : nil
+    let meansByConfiguration = leaderboard.plotsMeansOverFolds ? leaderboard.representativeValues : nil
     self.init(
       experiment: leaderboard.experiment.name, metric: metric.title, values: valuesByTrial, configurations: best,
       means: meansByConfiguration, title: leaderboard.title)

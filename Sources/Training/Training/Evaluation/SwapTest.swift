@@ -35,7 +35,7 @@ package struct SwapTest {
   private var objects: [Int: [Bool]] = [:]
 
   /// An image without the finding has no object. In its place, it keeps the region that another image has marked.
-  private let lenders: [Int: Int]
+  private let maskDonors: [Int: Int]
 
   private var swaps: [Swap] = []
   private var obstacle: SwapResult.Obstacle?
@@ -48,14 +48,14 @@ package struct SwapTest {
   /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
   package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Localizer?) throws {
     self.images = images
-    let lenders = images.maskLenders(seed: seed)
-    self.lenders = lenders
+    let maskDonors = images.randomMaskDonors(seed: seed)
+    self.maskDonors = maskDonors
     // A localizer would find no object in a negative image.
-    let locate = lenders.isEmpty ? locate : nil
+    let locate = maskDonors.isEmpty ? locate : nil
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
     // A patient can have several classes, and images are listed by class.
     let independent = images.imagesByPatient.compactMap { all -> Int? in
-      let usable = all.filter { locate != nil || images.hasMask[lenders[$0] ?? $0] }
+      let usable = all.filter { locate != nil || images.hasMask[maskDonors[$0] ?? $0] }
       return usable.count > 1 ? usable[random.uniform(below: usable.count)] : usable.first
     }
     let shuffled = random.permutation(of: independent.count).map { independent[$0] }
@@ -68,7 +68,8 @@ package struct SwapTest {
     }
 
     // Negatives are often twenty times as many, and would decide the result alone.
-    let objectCount = lenders.isEmpty ? objectCount : min(objectCount, 2 * (byClass(shuffled).map(\.count).min() ?? 0))
+    let objectCount =
+      maskDonors.isEmpty ? objectCount : min(objectCount, 2 * (byClass(shuffled).map(\.count).min() ?? 0))
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
     let parts = try findObjects(in: candidates, locate)
     let usable = byClass(candidates.filter { objects[$0] != nil && !parts.contains($0) })
@@ -93,7 +94,7 @@ package struct SwapTest {
     var unknown: [Int] = []
     for image in candidates {
       // A box contains much of the background.
-      let source = lenders[image] ?? image
+      let source = maskDonors[image] ?? image
       if images.hasMask[source], locate == nil || MaskBoxes(images.mask(of: image), images.format) == nil {
         objects[image] = images.mask(of: .inside, image: source)
       } else {

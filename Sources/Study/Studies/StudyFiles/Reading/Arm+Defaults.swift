@@ -1,12 +1,12 @@
 import Networks
 
-/// The defaults that are not constants.
+/// The defaults that depend on other settings or on the dataset.
 ///
-/// A default may follow the network, its weights and trainable layers, the dataset, and the optimizer to which the
-/// setting belongs. It never depends on which fields are written, on the mitigation, or on another arm.
+/// A default may depend on the network, its weights and trainable layers, the dataset and the optimizer. A default
+/// never depends on which fields the study file spells out, on the mitigation, or on another arm.
 extension Arm {
   /// Returns L-BFGS for a linear head on a frozen, pretrained network, and otherwise AdamW.
-  /// - Parameter backbone: `nil` if it is unknown, in which case its head is taken to be linear.
+  /// - Parameter backbone: the arm's network; `nil` if it is unknown, in which case its head is assumed to be linear.
   func defaultOptimizer(on backbone: Network?) -> OptimizerKind {
     trainsPretrainedHead && backbone?.hasLinearHead != false ? .lbfgs : .adamw
   }
@@ -53,14 +53,15 @@ extension Arm {
     batchSize = min(batchSize, max(imageCount / minStepsPerEpoch, 1))
   }
 
-  /// Sets the rates that `cluster/evidence.md` has measured. Other kinds of networks get one in between.
+  /// Sets the default learning rates for fine-tuning. The rates for transformers and for networks with batch
+  /// normalization were measured in `cluster/evidence.md`; all other networks get a rate between those two.
   private mutating func applyFineTuningRates(on backbone: Network?) {
     guard let backbone, backbone.isTransformer else {
       learningRate = backbone?.layers.contains { $0.operation is BatchNormalization } == true ? 1e-3 : 3e-4
       return
     }
     learningRate = 1e-5
-    // At a rate that keeps the pretrained layers intact, a new head would hardly learn.
+    // The new head gets a higher learning rate, since it would hardly learn at the low rate of the pretrained layers.
     let hasHead = !backbone.headParameterNames.isEmpty
     learningRateMultipliers = hasHead ? [LearningRateMultiplier(layers: .head, factor: 100)] : []
   }

@@ -1,9 +1,10 @@
 import Documents
 import Files
 
-/// The fields of one arm or grid point, including the inherited ones. Each list is expanded to a single value.
+/// The fields of one arm or grid point, including inherited fields. Each grid is replaced by this point's value.
 struct ArmFields {
-  /// Leaves room for the experiment name and the trial number in a 128-byte trial ID. Names are ASCII.
+  /// The maximum length of an arm's name, which is ASCII. The limit leaves room for the experiment name and the trial
+  /// number in a 128-byte trial ID.
   private static let maxNameLength = 80
 
   let fields: DocumentFields
@@ -20,16 +21,16 @@ struct ArmFields {
     gridValues.isEmpty ? nil : GridPoint(baseName: baseName ?? "", values: gridValues.map(\.value))
   }
 
-  /// Returns the fields with only the grid values of some settings, by which the arm is then named.
+  /// Returns a copy whose name and `gridPoint` include only the grid values of the settings in `settingNames`.
   func keepingGridValues(of settingNames: Set<String>) -> ArmFields {
     let kept = gridValues.filter { settingNames.contains($0.settingName) }
-    // Without a name, the values are kept, so that `checkForDuplicateGridPoints` rejects the grid.
+    // If no name would remain, all grid values are kept, so that `checkForDuplicateGridPoints` rejects the grid.
     return baseName == nil && kept.isEmpty ? self : ArmFields(fields: fields, baseName: baseName, gridValues: kept)
   }
 
   /// Throws if an item of `arms` is invalid, even if no experiment uses it.
   static func check(list: DocumentField) throws {
-    // Names must differ in more than their case, which some file systems ignore.
+    // Arm names are compared case-insensitively, since some file systems ignore case.
     var names: Set<String> = []
     for item in try list.items(expected: "arms") {
       let fields = try ownFields(of: item)
@@ -58,7 +59,8 @@ struct ArmFields {
     try item.fields(known: ["name"] + Arm.fields.names)
   }
 
-  /// Returns the arms of an experiment. Without the field `arms`, they are the points of the experiment's own grid.
+  /// Returns the fields of each arm of an experiment, with grids expanded. Without the field `arms`, each point of the
+  /// experiment's own grid is an arm.
   static func all(of experiment: DocumentFields) throws -> [ArmFields] {
     guard let list = experiment["arms"] else {
       let arms = try gridPoints(of: experiment, baseName: nil)
@@ -76,7 +78,7 @@ struct ArmFields {
     }
   }
 
-  /// Joins the parts of a name. If it is too long, a digest replaces its end.
+  /// Joins the parts of an arm's name with hyphens. A name longer than `maxNameLength` is cut off, and ends in a hash.
   private static func joinedName(_ parts: [String?]) -> String {
     let name = parts.compactMap(\.self).joined(separator: "-")
     guard name.count > maxNameLength else { return name }

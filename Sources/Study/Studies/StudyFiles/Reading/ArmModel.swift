@@ -4,15 +4,16 @@ import Images
 import Models
 import Networks
 
-/// The settings of an arm that define its network and initial weights, resolved against the images and the files that
-/// they name.
+/// The settings of an arm that define its network and initial weights, resolved using the dataset's image format and
+/// the model and weights files.
 struct ArmModel {
-  /// The models of an experiment. Its arms share them, since reading a model or its weights may take seconds.
+  /// A cache of the models that an experiment's arms share, since reading a model or its weights may take seconds.
   struct Cache {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
-    /// The models by the YAML texts of `fieldNames`, and their pooling; a text is `nil` if its field is not set.
+    /// The loaded models. A key has the YAML text of each of `fieldNames` (`nil` if not set), and then the global
+    /// pooling.
     private(set) var models: [[String?]: ArmModel] = [:]
 
     mutating func load(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
@@ -32,7 +33,7 @@ struct ArmModel {
   /// The network; `nil` if it depends on files that are not read.
   let network: Network?
 
-  /// All fields that the initializer reads, besides those of `globalPool(in:)`.
+  /// All fields that the initializer reads, except the fields that `globalPool(in:)` reads.
   private static let fieldNames = ["model", "target_layers", "weights", "preprocessing", "classification_loss"]
 
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
@@ -51,7 +52,7 @@ struct ArmModel {
     }
     let normalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
 
-    // If the weights are in an ONNX file that heatsweep has not exported, what it does not state is guessed.
+    // For an ONNX file that heatsweep did not export, the inference settings that the file does not state are guessed.
     let thirdParty =
       try network == nil ? nil : weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
     if let thirdParty {
@@ -62,7 +63,8 @@ struct ArmModel {
     } else if normalization == nil, weights?.isResolved == true {
       weights?.assumptions = [.preprocessing]
     }
-    // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
+    // Values that equal the default are stored as if they were not set, so that spelling out a default in the study
+    // file does not invalidate existing results.
     let defaultLayers =
       layers.isEmpty || network == nil ? [] : (try? kind.network(for: format, globalPool: pool))?.attributionLayers
     targetLayers = layers == defaultLayers ? [] : layers
@@ -74,13 +76,15 @@ struct ArmModel {
     inputNormalization = isDefault ? nil : normalization ?? thirdParty?.inference.normalization
   }
 
-  /// Reads `global_pool`. By default, trained layers get no class token, through which they could bypass a heatmap.
+  /// Reads `global_pool`. The default includes the class token only if the backbone is frozen, since a trained backbone
+  /// could use the class token to bypass a heatmap loss.
   private static func globalPool(in fields: DocumentFields) throws -> GlobalPool {
     let trainsOnlyHead = try fields["trainable_layers"].map(TrainableLayers.init) == .head
     return try fields["global_pool"]?.choice(GlobalPool.self) ?? (trainsOnlyHead ? .tokenAndAverage : .average)
   }
 
-  /// Returns whether the weights are random, or are known to state no normalization.
+  /// Returns whether `weights` is `nil` (random initialization), or is a file that was read and declares no
+  /// normalization.
   private static func lacksNormalization(_ weights: WeightsFile?, of network: Network?) -> Bool {
     guard let weights else { return true }
     guard let network, weights.isResolved else { return false }
@@ -92,7 +96,8 @@ struct ArmModel {
     _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL?
   ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
     if let field = fields["model"], let directory, case .pretrained(let model) = try ModelField(field) {
-      // These errors have nothing to do with the size of the images, unlike those below.
+      // Errors in the architecture are reported separately, since the `catch` below attributes errors to the image
+      // size.
       do {
         _ = try model.architecture(relativeTo: directory)
       } catch {
@@ -119,7 +124,8 @@ struct ArmModel {
 }
 
 extension Network {
-  /// Throws for the errors that do not depend on the weights, so that users see them before downloading any.
+  /// Throws for errors that do not depend on the weights, so that users see these errors before downloading any
+  /// weights.
   fileprivate func validate(
     against fields: DocumentFields, normalization: InputNormalization?, evaluation: EvaluationPlan
   ) throws {

@@ -18,10 +18,11 @@ struct ArmReader {
   let model: ArmModel
   let experiment: Experiment
 
-  /// - Parameter ranges: the ranges of the search space. In `fields`, each is replaced by its upper bound.
+  /// - Parameter ranges: the numeric ranges of the search space. In `fields`, each range is replaced by its upper
+  ///   bound.
   func arm(named name: String, ranges: [SearchDimension]) throws -> Arm {
     var arm = try armWithDefaults(named: name)
-    // The pruner decides whether `grace_period` is read.
+    // `pruner` is read first, since it determines whether `grace_period` is among the used settings.
     arm.pruner = try fields["pruner"]?.choice(PrunerKind.self) ?? arm.pruner
     let defaultMultipliers = arm.learningRateMultipliers
     try fields.read(usedSettings(of: arm).compactMap(\.reader), into: &arm)
@@ -41,16 +42,18 @@ struct ArmReader {
 
   /// Returns the settings that have an effect on an arm.
   ///
-  /// A study file is first checked without any other file. The network, and so the default optimizer, may then be
-  /// unknown, and all settings count.
+  /// When a study file is first checked, no other file is read, so the network and the default optimizer may be
+  /// unknown. In that case, all settings are returned.
   func usedSettings(of arm: Arm) -> [ArmSetting] {
     let isOptimizerKnown = model.network != nil || fields["optimizer"] != nil
     return isOptimizerKnown ? ArmSetting.all.filter(arm.uses) : ArmSetting.all
   }
 
-  /// Reads only the settings that defaults may follow, so that no other field can change one.
+  /// Returns an arm with default values. Only the fields on which defaults may depend are read, so that no other field
+  /// can change a default.
   private func armWithDefaults(named name: String) throws -> Arm {
-    // A linear probe has none of these three settings (see `Arm.uses`), and is stored and hashed with these values.
+    // A linear probe ignores the learning rate, the epochs and the batch size (see `Arm.uses`), and is stored and
+    // hashed with these placeholder values.
     var arm = Arm(name: name, learningRate: 0, epochs: 1, batchSize: 1)
     arm.model = model.kind
     arm.targetLayers = model.targetLayers
@@ -68,13 +71,15 @@ struct ArmReader {
     let recommended = recommendedMitigation(for: arm)
     arm.mitigations = requested.flatMap { $0.settings.map { [$0] } ?? recommended }
     if recommended.allSatisfy(arm.mitigations.contains) { arm.recommendation = recommended.map(\.type) }
-    // A default is stored in one way, whether it is written or not, so that writing it keeps the results of a study.
+    // Target layers that equal the default are stored as if they were not set, so that spelling out the default in the
+    // study file does not invalidate existing results.
     for index in arm.mitigations.indices where arm.mitigations[index].targetLayers == model.network?.attributionLayers {
       arm.mitigations[index].targetLayers = []
     }
   }
 
-  /// Returns the meaning of `mitigation: recommended`. Without masks, a transformer's attention can mark the objects.
+  /// Returns the mitigations that `mitigation: recommended` resolves to. If the dataset has no masks, the attention of
+  /// a pretrained transformer takes the place of object masks.
   private func recommendedMitigation(for arm: Arm) -> [MitigationSettings] {
     let source = experiment.source
     let hasAttention = arm.isPretrained && model.network?.hasAttentionOverFeatureMap == true
@@ -95,7 +100,8 @@ struct ArmReader {
     }
   }
 
-  /// Throws if the lower bound of an integer range is invalid, such as fewer `epochs` than a mitigation is delayed by.
+  /// Throws if the arm is invalid at the lower bound of an integer range, for example if the lowest `epochs` does not
+  /// exceed a mitigation's `delay_epochs`.
   private func validate(_ arm: Arm, atLowerBoundsOf ranges: [SearchDimension]) throws {
     for range in ranges {
       guard case .integer(let low, _) = range.distribution else { continue }

@@ -1,9 +1,10 @@
 import Documents
 
-/// Results name a nested setting by its path, such as `mitigation.weight`, and so may a study file. Such a field
-/// changes one entry of the value that stands beside it, is inherited, or is the default.
+/// Support for dotted paths, such as `mitigation.weight`, as field names in a study file. A dotted field overrides one
+/// entry of a setting. The other entries come from the same mapping, from an enclosing mapping, or from the default.
 extension DocumentField {
-  /// Returns a study with nested fields in place of paths.
+  /// Returns the study's YAML with dotted fields rewritten as nested fields: `augmentation.shift: 0.1` becomes
+  /// `augmentation: {shift: 0.1}`.
   func nestingSettingPaths() throws -> DocumentField {
     let study = try nestingPaths(inheriting: []).updatingItems(of: "experiments") { experiment, study in
       try experiment.nestingPaths(inheriting: [study]).updatingItems(of: "arms") { arm, experiment in
@@ -22,7 +23,8 @@ extension DocumentField {
     }
   }
 
-  /// - Parameter outer: the mappings from which this one inherits, the innermost first.
+  /// Returns this mapping with its own dotted fields rewritten as nested fields.
+  /// - Parameter outer: the mappings from which this mapping inherits, the innermost first.
   private func nestingPaths(inheriting outer: [DocumentField]) throws -> DocumentField {
     var mapping = self
     for name in node.fields?.compactMap(\.name.text) ?? [] {
@@ -36,8 +38,8 @@ extension DocumentField {
     return mapping
   }
 
-  /// Returns the value of a setting with this value at a path.
-  /// - Parameter base: the value of the setting so far; `nil` if it is not written.
+  /// Returns the whole value of the setting `path.root`, with the entry at `path` set to this field's value.
+  /// - Parameter base: the value of the setting before the change; `nil` if the study file does not set it.
   private func nested(at path: SettingPath, in base: DocumentField?) throws -> DocumentField {
     let isMitigation = path.root == ArmSetting.mitigationName
     let empty = removingEntries(named: node.fields?.compactMap(\.name.text) ?? [])
@@ -54,8 +56,9 @@ extension DocumentField {
     return base.replacingValues(by: items)
   }
 
-  /// Returns the value of a setting as a mapping, so that a path can change one entry and keep the others.
-  /// - Parameter value: `nil` for the default.
+  /// Returns the value of a setting as a mapping, so that a dotted field can change one entry and keep the other
+  /// entries.
+  /// - Parameter value: the value in the study file; `nil` to use the setting's default.
   private func entries(of value: DocumentField?, in setting: String) throws -> DocumentField {
     if let value, value.node.fields != nil { return value }
     let text: String
@@ -78,7 +81,8 @@ extension DocumentField {
     try? entries(expected: "fields").first { $0.name.node.text == name }?.value
   }
 
-  /// Returns this mapping with other items in a list. Mistakes in its structure are left to the reader of the study.
+  /// Returns this mapping with `update` applied to each item of its list `name`. If the list is missing or malformed,
+  /// the mapping is unchanged, and the study's parser reports any error later.
   private func updatingItems(
     of name: String, _ update: (_ item: DocumentField, _ parent: DocumentField) throws -> DocumentField
   ) throws -> DocumentField {

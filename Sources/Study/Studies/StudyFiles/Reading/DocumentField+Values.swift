@@ -2,7 +2,7 @@ import Documents
 import Search
 
 extension [DocumentField] {
-  /// Throws if a value equals an earlier one, even if it is spelled differently.
+  /// Throws if the list contains a value twice, even in different spellings such as `0.1` and `1e-1`.
   func checkValuesAreDistinct() throws {
     var earlierTexts: [SettingValue: String] = [:]
     for item in self {

@@ -9,11 +9,11 @@ extension DocumentField {
       expected: "`auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k")
   }
 
-  /// Returns the file that the field names; `nil` for random weights.
+  /// Returns the weights file that the field names; `nil` for `none`, which means random initialization.
   /// - Parameters:
   ///   - network: the network of `model`; `nil` if it is not known yet.
   ///   - directory: the base of relative paths; `nil` to read no files.
-  /// - Precondition: the value is not `auto`.
+  /// - Precondition: the field's value is not `auto`.
   func weights(for model: ModelKind, network: Network?, directory: URL?) throws -> WeightsFile? {
     let name = try weightsSpecifier()
     if name == "none" {
@@ -34,11 +34,12 @@ extension DocumentField {
     }
   }
 
-  /// Throws if a file is known to be for another architecture. Related architectures have weights of the same names and
-  /// shapes, but compute something else.
+  /// Throws if a weights file is known to be for another architecture. Comparing parameter names and shapes is not
+  /// enough, since related architectures can share both and still compute different functions.
   private func checkWeights(at url: URL, belongTo architecture: Architecture) throws {
     let name = url.deletingPathExtension().lastPathComponent
-    // Only timm's prefix `tf_` is reliable in a file name. It marks TensorFlow ports, which need another padding.
+    // Without a configuration file, the file name is trusted only if it has timm's prefix `tf_`. That prefix marks
+    // ports from TensorFlow, which need different padding.
     let declared = WeightsConfiguration(beside: url)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
     guard let found = declared, found != architecture.timmName else { return }
     let problem = "these are weights of \(found), and the model is \(architecture.name)"

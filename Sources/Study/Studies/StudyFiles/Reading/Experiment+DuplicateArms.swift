@@ -3,8 +3,8 @@ import Files
 import Foundation
 
 extension Experiment {
-  /// Throws if two grid points are written differently but give the same arm, such as `none` and `{rotation: 0}`. Arms
-  /// with names of their own may be equal, since that shows how much results vary.
+  /// Throws if two grid points are written differently but give the same arm, such as `none` and `{rotation: 0}`.
+  /// Separately named arms are allowed to be identical, since comparing them shows how much results vary.
   func checkForDuplicateGridPoints(readFrom armFields: [ArmFields]) throws {
     // Defaults depend on the images and the model, so that arms can be compared only after these have been read.
     guard source.format.isResolved else { return }
@@ -23,7 +23,8 @@ extension Experiment {
 }
 
 extension Arm {
-  /// The arm without differences that do not affect training: names, paths, list order, and the scale of class weights.
+  /// The arm in a normalized form for detecting duplicates. The form ignores what does not affect training: names, file
+  /// paths, the order of lists, and the overall scale of the class weights.
   fileprivate var canonicalForm: Arm {
     var arm = self
     arm.name = baseName

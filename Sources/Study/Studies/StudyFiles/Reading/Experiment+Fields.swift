@@ -70,7 +70,7 @@ extension Experiment {
 
   static let fieldNames = fields.names + Arm.fields.names
 
-  /// The fields that select the dataset. Only an experiment has them.
+  /// The fields that select the dataset. These fields can be set only for an experiment, not for the study or an arm.
   package static let sourceFields = [
     FieldDefinition(
       "scenario",
@@ -128,7 +128,7 @@ extension Experiment {
     roundTrialsUpToFolds()
   }
 
-  /// Reads `arms`, and returns the fields of each.
+  /// Reads the arms into `self.arms`, and returns the fields of each arm in the same order.
   private mutating func readArms(_ fields: DocumentFields, directory: URL?, usage: inout FieldUsage) throws
     -> [ArmFields]
   {
@@ -139,7 +139,7 @@ extension Experiment {
       let (arm, usedNames) = try readArm(point, models: &models)
       usage.record(point.fields, using: usedNames)
       if let earlier = armsByName.updateValue(arm, forKey: arm.name.lowercased()) {
-        // Grid points that differ only in values without an effect are the same arm.
+        // Grid points that differ only in settings without an effect are merged into one arm.
         if earlier.sweep == arm.sweep { continue }
         let name = DocumentField.quoted(arm.name)
         throw point.fields.mapping.error("two arms get the name \(name); remove one, or name them in `arms`")
@@ -184,7 +184,8 @@ extension Experiment {
     } else {
       guard let field = fields["images"] else { throw fields.missingSettingError("images") }
       source = try ImageSource(scenarioIn: ownFields, images: images, directory: context?.directory)
-      // Reads the field again, to check it against the number of classes, which depends on the source.
+      // `images` is parsed again, since each count must be a multiple of the number of classes, which is only now
+      // known.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }
   }

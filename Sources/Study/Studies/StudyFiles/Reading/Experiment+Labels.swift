@@ -5,7 +5,8 @@ import Images
 import Mitigations
 
 extension Experiment {
-  /// The number of masks among the training images of each fold from which a label gets the arms that use them.
+  /// The minimum number of training masks per fold that a label needs. A label with fewer masks does not get the arms
+  /// that use masks.
   static let minMaskCount = 5
 
   /// Reads an item of `experiments`: one experiment or, once the images are known, one for each of its `labels`.
@@ -26,7 +27,8 @@ extension Experiment {
     let set = try LabelSet(
       labels, listing: dataset.settings.labelPolicy?.names ?? [], name: whole.name, among: all.labelSummaries,
       columns: all.summary.screening)
-    // Findings occur together, and are no shortcuts of each other unless one is made the group.
+    // Other labels are not reported as shortcuts, since findings naturally occur together. The exception is a label
+    // that the user has set as the `group`.
     let dismissed = all.labelSummaries.map(\.name).filter { name in
       let isLabel = (set.labels + set.omitted).contains(name) || !MultiLabel.isFinding(label: name)
       return isLabel && name != dataset.settings.group && all.summary.screening.hasColumn(named: name)
@@ -43,13 +45,18 @@ extension Experiment {
       return (label: label, dataset: selected, lacksMasks: images.lacksMasks)
     }
     guard let grouped = datasets.first(where: { !$0.dataset.lacksGroup })?.dataset else {
-      throw labels.error("the property in `group` reveals none of these labels, and so has no values; remove `group`")
+      throw labels.error(
+        """
+        the image property in `group` reveals none of these labels, so that no groups can be formed from it; remove \
+        `group`
+        """)
     }
     return try datasets.map { label, dataset, lacksMasks in
       var experiment = whole
       experiment.name = set.experimentName(of: label, among: all.labelSummaries.map(\.name))
       experiment.images = dataset.counts
-      // The arms are read as for the labels that have masks and groups, so that each means the same for all.
+      // The arms are parsed as if this label had masks and groups, so that each arm resolves to the same settings for
+      // all labels. Arms that this label cannot train are removed afterwards.
       experiment.source = .custom(dataset.completed(withMasks: lacksMasks, groupsOf: grouped))
       try experiment.addArms(fields, context: context, usage: &usage)
       experiment.source = .custom(dataset)
@@ -58,7 +65,8 @@ extension Experiment {
     }
   }
 
-  /// A phrase for the labels that lack some arms, as this one does.
+  /// The reason why some arms are omitted for this experiment's label, as a phrase that follows the word "labels", such
+  /// as `with fewer than 5 training masks`.
   var omissionReason: String {
     let masks = "with fewer than \(Self.minMaskCount) training masks"
     guard source.customDataset?.lacksGroup == true else { return masks }
@@ -72,16 +80,18 @@ extension Experiment {
     guard !arms.isEmpty else {
       throw fields.mapping.error("no arm can be trained for `\(name)`, a label \(omissionReason); add a baseline")
     }
-    // The images of the swap test differ by label, so that it would take far longer than all baselines together.
+    // If no arm uses masks, the swap test is skipped. Each label would need its own swapped images, so that the test
+    // would take far longer than training all baselines.
     if evaluation.swapTest == .auto, !arms.contains(where: \.usesMasks) { evaluation.swapTest = .never }
   }
 }
 
 extension CustomDataset {
-  /// Whether the group is a property of the images that only reveals other labels.
+  /// Whether `group` is set, but yields no groups for this label. That happens if `group` names a property of the
+  /// images that is associated only with other labels.
   fileprivate var lacksGroup: Bool { settings.group != nil && format.groups == nil }
 
-  /// Returns the dataset as if it had masks, and the groups of another label unless it has its own.
+  /// Returns the dataset with a placeholder mask format if `addsMasks`, and with the groups of `other` if `lacksGroup`.
   fileprivate func completed(withMasks addsMasks: Bool, groupsOf other: CustomDataset) -> CustomDataset {
     var dataset = self
     if addsMasks, format.segments.isEmpty {
@@ -108,7 +118,8 @@ extension Arm {
 }
 
 extension PreparedDataset {
-  /// Whether labels have masks of their own, and this one has too few.
+  /// Whether masks are specific to each label, and this label has fewer than `minMaskCount` training masks in some
+  /// fold.
   fileprivate var lacksMasks: Bool {
     let count = foldCount ?? 1
     return sets.training.format.backgroundClass != nil

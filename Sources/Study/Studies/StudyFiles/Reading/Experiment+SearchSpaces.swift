@@ -13,23 +13,25 @@ private struct Alternative {
 }
 
 extension Experiment {
-  /// Reads an arm with its `alternatives` and its search space, which has one subspace for each of them.
+  /// Reads an arm with its `alternatives` and its search space, which has one subspace per alternative.
   ///
-  /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives. Each is read like an arm of its own, so
-  /// that it gets the defaults of its optimizer, and its mistakes are reported before any trial samples it.
-  /// - Returns: the arm, and the names of the settings that one of its alternatives uses.
+  /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives. Each alternative is parsed like a separate
+  /// arm, so that it gets the defaults of its optimizer, and its errors are reported before any trial samples it.
+  /// - Returns: the arm, and the names of the settings that have an effect on at least one alternative.
   func readArm(_ armFields: ArmFields, models: inout ArmModel.Cache) throws -> (arm: Arm, usedNames: Set<String>) {
     var alternatives: [Alternative] = []
     var seen: Set<SettingValues> = []
     var usedNames: Set<String> = []
-    // Values without an effect do not count: with L-BFGS, all values of `epochs` give the same alternative or arm.
+    // Combinations that differ only in settings without an effect are merged. With L-BFGS, for example, all values of
+    // `epochs` give the same alternative.
     for (fields, values) in try SweepExpander<SampledValue>.expand(arm: armFields.fields) {
       let reader = ArmReader(fields: fields, model: try models.load(fields, in: self), experiment: self)
       let arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
       let names = reader.usedSettings(of: arm).map(\.name)
-      // A pruner compares epochs. It is read in any case, since all alternatives of an arm have the same one.
-      let isPrunerIdle = arm.pruner != .none && !names.contains("epochs")
-      usedNames.formUnion(names.filter { $0 != "pruner" || !isPrunerIdle })
+      // A pruner has no effect on an alternative without epochs. `pruner` is still stored for that alternative, since
+      // all alternatives of an arm must have the same pruner, but it is not counted as used.
+      let prunerHasNoEffect = arm.pruner != .none && !names.contains("epochs")
+      usedNames.formUnion(names.filter { $0 != "pruner" || !prunerHasNoEffect })
       let alternative = Alternative(arm: arm, sampledValues: values.filter { names.contains($0.settingName) })
       if seen.insert(alternative.choices).inserted { alternatives.append(alternative) }
     }
@@ -47,11 +49,13 @@ extension Experiment {
 }
 
 extension SearchSpace {
-  /// The order of the dimensions. The learning rate is first, so that a Sobol sequence gives all arms the same rates.
+  /// The names of the settings, in the order of their search dimensions. The learning rate comes first, so that a Sobol
+  /// sequence gives all arms the same learning rates.
   private static let settingOrder = ([ArmSetting.learningRateName] + ArmSetting.all.map(\.name)).uniqued()
 
-  /// Creates a dimension for each distribution in the study file. They are identified by location and not by name,
-  /// since each item of a choice of mitigations may have its own range of `mitigation.weight`.
+  /// Creates a search space with a dimension for each distribution in the study file. Distributions are identified by
+  /// their location in the file and not by the name of their setting, since each item of a choice of mitigations may
+  /// have its own range of `mitigation.weight`.
   fileprivate init(of alternatives: [Alternative]) {
     let values = alternatives.flatMap(\.sampledValues)
     let orderedValues = Self.settingOrder.flatMap { name in values.filter { $0.settingName == name } }

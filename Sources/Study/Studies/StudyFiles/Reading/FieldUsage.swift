@@ -1,11 +1,13 @@
 import Documents
 
-/// A record of the fields that arms use and ignore. An inherited field may suit only some arms, but not none.
+/// A record of which fields of the study file have an effect on some arm. An inherited field may be ignored by some
+/// arms, but a field that all arms ignore is an error.
 struct FieldUsage {
   private var usedPaths: Set<String?> = []
   private var ignored: [(name: String, field: DocumentField)] = []
 
-  /// Records the fields of an arm, including the inherited ones.
+  /// Records each of an arm's fields, including inherited fields, as used if it is in `settingNames`, or else as
+  /// ignored.
   mutating func record(_ fields: DocumentFields, using settingNames: Set<String>) {
     for name in Arm.fields.names {
       guard let field = fields[name] else { continue }
@@ -17,7 +19,7 @@ struct FieldUsage {
     }
   }
 
-  /// Throws if all arms that have a field ignore it.
+  /// Throws if a field has no effect on any of the arms that set or inherit it.
   func requireAllUsed() throws {
     guard let (name, field) = ignored.first(where: { !usedPaths.contains($0.field.path) }) else { return }
     guard name != "grace_period" else {

@@ -9,8 +9,8 @@ struct GridValue: SweepValue {
 
   var settingName: String { SettingPath(value.setting).root }
 
-  /// Values that need the name of their field in an arm's name. Stored trial IDs contain these names, so this set
-  /// must not change.
+  /// Values that are prefixed with the name of their field in an arm's name, as in `weights_none`. Stored trial IDs
+  /// contain these arm names, so this set must not change.
   private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]
 
   static func expand(_ field: DocumentField, at path: String) throws -> [Expansion<GridValue>]? {

@@ -6,13 +6,13 @@ import Foundation
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
   /// Synthetic cardiac MRI images, whose class is the size of the heart. `tag` adds a small white square that
-  /// correlates with the sex or, by `shortcut_strength`, with the class.
+  /// correlates with the patient's sex or, if `shortcut_strength` is set, with the class.
   case size, tag
 
   /// Synthetic cardiac MRI images, whose class is the position of a white box in a corner, at an edge or by the heart.
   case corner, edge, near
 
-  /// Images with a patch whose gray level encodes the class, and images without any shortcut.
+  /// `decoy` has images with a patch whose gray level encodes the class, and `clean` has images without any shortcut.
   case decoy, clean
 
   /// Photographs of solar cells with a timestamp in one corner, or at a random position.
@@ -77,7 +77,7 @@ extension ImageSource {
       self = .generated(
         try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
     } catch let error as DatasetError {
-      // A misspelled name has been interpreted as the path of a folder.
+      // A misspelled dataset name fails as a missing folder, so the error also suggests similar built-in names.
       throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))
     }
   }

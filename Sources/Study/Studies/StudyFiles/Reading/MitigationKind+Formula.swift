@@ -18,7 +18,7 @@ extension MitigationKind {
       try formula.checkOnExamples()
       return MitigationKind(formula: formula)
     } catch {
-      // In a flow mapping of YAML, a plain scalar ends at its first comma.
+      // Inside `{...}`, YAML ends an unquoted value at its first comma, which may have truncated the formula.
       let isCutOff = isPlain && error.column > text.unicodeScalars.count && entries.count > 1
       throw field.error("\(error)" + (isCutOff ? "; put the formula in quotes" : error.nameSuggestion))
     }

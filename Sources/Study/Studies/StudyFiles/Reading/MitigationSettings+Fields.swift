@@ -6,7 +6,8 @@ extension MitigationSettings {
   private typealias Field = MitigationField
 
   init(_ field: DocumentField) throws {
-    // The formula is read first, since YAML splits an unquoted one at commas into what look like unknown fields.
+    // The formula is read first, to give the right error: YAML splits an unquoted formula at its commas, and the pieces
+    // would otherwise be reported as unknown fields.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)

@@ -15,13 +15,13 @@ enum ModelField {
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
-  /// The side lengths of images with which layers are validated until the real size is known.
+  /// The image sides in pixels at which a list of layers is tried, as long as the real image size is unknown.
   private static let candidateSides = [28, 56, 112, PixelSize.allowedSides.upperBound]
 
-  /// The side length for which an error is reported if the layers are valid for none of `candidateSides`.
+  /// The image side in pixels that the error message uses if the layers are valid for none of `candidateSides`.
   private static let typicalSide = 224
 
-  /// The maximum length of a layer's text, which is far more than any valid one needs.
+  /// The maximum number of characters in the definition of a layer, far more than any valid definition needs.
   private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {
@@ -46,7 +46,8 @@ enum ModelField {
     }
   }
 
-  /// Returns what to write instead if the name of a model is that of a file or of weights; otherwise `nil`.
+  /// Returns advice on what to write instead if `model` names a model file or an unsupported timm model; otherwise
+  /// `nil`.
   private static func advice(forName name: String) -> String? {
     if name.hasSuffix(".onnx") { return "write `{onnx: \(DocumentField.truncated(name))}` for a model in a file" }
     if let advice = ImportedNetwork.exportAdvice(for: name) { return advice }
@@ -81,7 +82,7 @@ enum ModelField {
     }
 
     guard format.isResolved else {
-      // The layers need only be valid for one input size.
+      // While the image size is unknown, the layers are accepted if they are valid for any of `candidateSides`.
       let firstValid = candidateSides.lazy.compactMap { try? build(height: $0, width: $0) }.first
       return try firstValid ?? build(height: typicalSide, width: typicalSide)
     }
@@ -98,7 +99,7 @@ enum ModelField {
     let network = try ImportedNetwork(
       onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count
     ).network
-    // Gray images are repeated over the channels.
+    // Grayscale images fit any network, since their single channel is repeated.
     guard format.channels == 1 || network.imageChannels == format.channels else {
       throw NetworkError(
         "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")

@@ -1,7 +1,8 @@
 import Documents
 
 extension PlannedComparison {
-  /// The maximum number of comparisons. With more, the correction of p-values would leave hardly any statistical power.
+  /// The maximum number of comparisons. With more comparisons, the correction for multiple testing would leave hardly
+  /// any statistical power.
   private static let maxCount = 200
 
   static func parseList(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
@@ -19,13 +20,13 @@ extension PlannedComparison {
     return all
   }
 
-  /// Reads an item of the list `comparisons`: each of its arms is compared with the reference by each of its metrics.
+  /// Reads an item of the list `comparisons`, and returns one comparison with the reference per listed arm and metric.
   private static func comparisons(_ item: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     let fields = try item.fields(known: ["experiment", "metrics", "reference", "arms"])
     let experiment = try fields["experiment"]?.choice(
       among: experiments.map(\.baseName).uniqued(), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.baseName == experiment }
-    // A name refers to one arm of a hyperparameter grid or, as the base name, to all of them.
+    // A comparison can name a single grid point by its full name, or all points of a grid by their base name.
     let omitted = candidates.flatMap(\.omittedArms)
     let armNames = omitted + candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")

@@ -3,7 +3,7 @@ import Mitigations
 
 /// A mitigation as it is written in the field `mitigation`, before `recommended` is resolved.
 enum RequestedMitigation: Equatable {
-  /// The mitigation that suits the masks and the network, which are not known when the field is read.
+  /// The mitigation that heatsweep recommends. It is resolved later, once the masks and the network are known.
   case recommended
 
   case explicit(MitigationSettings)

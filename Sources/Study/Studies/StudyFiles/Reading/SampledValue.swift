@@ -4,7 +4,8 @@ import Search
 
 /// What a trial can sample for a setting: one item of a `{choice: [...]}`, or a range such as `{low: 1, high: 10}`.
 struct SampledValue: SweepValue {
-  /// The `DocumentField.path` of the distribution. Unlike `dimension.name`, it differs between the items of a choice.
+  /// The location of the distribution in the study file, as a `DocumentField.path`. Distributions that are nested in
+  /// different items of a choice can have the same `dimension.name`, but never the same location.
   let location: String?
 
   let dimension: SearchDimension
@@ -20,9 +21,9 @@ struct SampledValue: SweepValue {
     return node.fields != nil && node[entry: "grid"] == nil && NumericSetting(named: path) != nil
   }
 
-  /// Returns an expansion per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range has one
-  /// expansion, whose field is the upper bound: a valid placeholder until a trial samples the value.
-  /// - Precondition: the field has no grids; see `GridValue`.
+  /// Returns one expansion per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range gives a
+  /// single expansion, whose field is the upper bound, as a valid placeholder until a trial samples the value.
+  /// - Precondition: all grids in the field have already been expanded; see `GridValue`.
   static func expand(_ field: DocumentField, at path: String) throws -> [Expansion<Self>]? {
     if field.node[entry: "choice"] != nil { return try expand(choice: field, at: path) }
     if let expansion = try expand(range: field, at: path) { return [expansion] }
@@ -42,7 +43,7 @@ struct SampledValue: SweepValue {
       values: mitigation.values.filter { !unusedPaths.contains($0.dimension.name) })
   }
 
-  /// Returns `nil` unless the field is a mapping in place of a number.
+  /// Expands a range `{low: ..., high: ...}`. Returns `nil` unless the field is a mapping and its setting is numeric.
   private static func expand(range field: DocumentField, at path: String) throws -> Expansion<Self>? {
     guard field.node.fields != nil, let setting = NumericSetting(named: path) else { return nil }
     if field.node[entry: "values"] != nil {
@@ -80,7 +81,7 @@ struct SampledValue: SweepValue {
   }
 
   /// Returns the names of the items of a choice, such as `{type: dice}` for `{type: dice, weight: {low: 1, high: 5}}`.
-  /// Nested distributions are kept only if the names would otherwise be empty or ambiguous.
+  /// A name includes nested distributions only if some name would otherwise be empty or ambiguous.
   private static func names(of items: [DocumentField], at path: String) throws -> [SettingValue] {
     if let item = items.first(where: { isDistribution($0.node, at: path) }) {
       throw item.error("an item of a choice cannot be a range or another choice; write single values")

@@ -73,7 +73,8 @@ extension Study {
     for item in items {
       var dataset = try ExternalDataset(item, directory: context?.directory)
       dataset.skipsDamagedFiles = context?.skipsDamagedFiles == true
-      // Results are stored by the location of the images, so that those of the earlier item would be replaced.
+      // External results are stored under the location of the images, so a test set that is listed twice would
+      // overwrite its own results.
       guard !external.contains(where: dataset.hasSameImages) else {
         throw item.error("\(dataset.path) is listed twice; give each test set a table or a folder of its own")
       }

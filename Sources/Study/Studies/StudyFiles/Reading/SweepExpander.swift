@@ -5,7 +5,8 @@ protocol SweepValue {
   /// The name of the arm's setting that contains the value, such as `mitigation`.
   var settingName: String { get }
 
-  /// Expands a field that has this type's syntax, such as a list for a grid; `nil` for other fields.
+  /// Expands a field that uses this type's syntax, such as a list for a grid, into one `Expansion` per value. Returns
+  /// `nil` for a field that does not use that syntax.
   static func expand(_ field: DocumentField, at path: String) throws -> [Expansion<Self>]?
 }
 
@@ -13,7 +14,7 @@ protocol SweepValue {
 struct Expansion<Value: SweepValue> {
   let field: DocumentField
 
-  /// The values that were substituted.
+  /// The grid values or sampled values that were substituted into `field`.
   var values: [Value] = []
 }
 
@@ -28,7 +29,8 @@ struct Expansion<Value: SweepValue> {
 enum SweepExpander<Value: SweepValue> {
   private typealias Child = (field: DocumentField, path: String)
 
-  /// Expands all settings of an arm, and removes those that the substituted values make inapplicable.
+  /// Returns the fields of an arm for each combination of its swept values. Settings that conflict with the values of a
+  /// combination are removed from it; see `ArmSetting.inapplicableNames`.
   static func expand(arm: DocumentFields) throws -> [(fields: DocumentFields, values: [Value])] {
     let settings = Arm.fields.names.compactMap { name in arm[name].map { (field: $0, path: name) } }
     return try combinations(of: settings, in: arm.mapping).map { combination in
@@ -49,7 +51,8 @@ enum SweepExpander<Value: SweepValue> {
     try Value.expand(field, at: path) ?? expandChildren(of: field, at: path)
   }
 
-  /// Returns an expansion for each combination of the expansions of the fields within a field.
+  /// Expands each nested field of `field`, and returns one expansion per element of the Cartesian product of the
+  /// results.
   static func expandChildren(of field: DocumentField, at path: String) throws -> [Expansion<Value>] {
     let children = try children(of: field, at: path)
     guard !children.isEmpty else { return [Expansion(field: field)] }
@@ -58,7 +61,7 @@ enum SweepExpander<Value: SweepValue> {
     }
   }
 
-  /// Returns the entries of a mapping, or the items of a list whose items have settings of their own.
+  /// Returns the nested fields with their paths: the entries of a mapping, or the items of a list of mitigations.
   private static func children(of field: DocumentField, at path: String) throws -> [Child] {
     if field.node.fields != nil {
       return try field.entries(expected: "fields").map { ($0.value, "\(path).\($0.name.node.text ?? "")") }
