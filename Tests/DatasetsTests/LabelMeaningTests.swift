@@ -55,6 +55,78 @@ import Testing
     }
   }
 
+  @Test func `image without a row in a joined table has no label, whatever the values mean`() throws {
+    try withTable("patient") {
+      "p\($0)"
+    } check: { folder in
+      let rows = (0..<90).map { "\(Self.paths[$0]),\($0 % 2 == 0 ? "1" : "n/a"),\($0 % 3 / 2)" }
+      try folder.write("image,Edema,Mass", rows, to: "u.csv")
+      let yaml = "table: [t.csv, u.csv]\nlabels: [Edema]\nlabel_values: {n/a: negative}"
+      let classes = try dataset(of: "Edema", yaml, in: folder).sets.all.classIndices
+      #expect(classes.count == 90 && classes.reduce(0, +) == 45)
+    }
+  }
+
+  @Test func `list of labels has the same missing values as a column, and the same warning about blanks`() throws {
+    try withTable("label") {
+      ["Edema", "Mass|Edema", "No Finding", "Mass", "unknown", ""][$0 % 6]
+    } check: { folder in
+      let unstated = try dataset(of: "Edema", "table: t.csv\nlabels: [Edema]", in: folder)
+      #expect(unstated.sets.all.count == 100 && unstated.seriousWarnings.contains("Blank cells"))
+      let stated = try dataset(of: "Edema", "table: t.csv\nlabels: [Edema]\nlabel_values: {'': missing}", in: folder)
+      #expect(stated.sets.all.count == 80 && !stated.seriousWarnings.contains("Blank cells"))
+    }
+  }
+
+  /// The first 40 images have an object.
+  @Test(arguments: [(40, 120), (80, 80)])
+  func `unlisted images are negative only if the annotations list no negative ones`(listed: Int, used: Int) throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      let images = (0..<listed).map { #"{"id": \#($0), "file_name": "\#(Self.paths[$0])"}"# }.joined(separator: ",")
+      let objects = (0..<40).map { #"{"image_id": \#($0), "category_id": 1, "bbox": [2, 2, 9, 9]}"# }
+      try folder.write(
+        """
+        {"images": [\(images)], "annotations": [\(objects.joined(separator: ","))],
+         "categories": [{"id": 1, "name": "Nodule"}]}
+        """, to: "coco.json")
+      let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: coco.json\nlabels: all", in: folder)
+      #expect(nodules.sets.all.count == used && nodules.sets.all.classIndices.reduce(0, +) == 40)
+      #expect(nodules.seriousWarnings.contains("the annotations do not list: 40") == (used < 120))
+    }
+  }
+
+  @Test func `test table is read by the column of the training table, in any case`() throws {
+    try withTable("Pneumonia,Target") {
+      "\($0 % 2),\($0 % 3 / 2)"
+    } check: { folder in
+      let yaml = "table: t.csv\ncolumns: {label: pneumonia}"
+      let model = Preprocessing(try settings(yaml, in: folder.url), format: try folder.prepare(yaml).test.format)
+      #expect(try model.labeledImages(at: folder.url.appending(path: "t.csv").path).classIndices.reduce(0, +) == 60)
+    }
+  }
+
+  @Test func `alias is found in any case, like a label`() throws {
+    try withTable("label") {
+      ["Mass", "lung_mass", "Edema", "Edema"][$0 % 4]
+    } check: { folder in
+      let yaml = "table: t.csv\nlabels: [Mass]\nlabel_aliases: {Lung Mass: Mass}"
+      #expect(try dataset(of: "Mass", yaml, in: folder).sets.all.classIndices.reduce(0, +) == 60)
+    }
+  }
+
+  @Test(arguments: [("{1: positive, -1: uncertain}", false), ("{-1: negative}", true)])
+  func `test of another table says which values the study has redefined`(values: String, isSaid: Bool) throws {
+    try withTable("Edema,Mass") {
+      "\($0 % 3 - 1),\($0 % 2)"
+    } check: { folder in
+      let yaml = "table: t.csv\nlabels: [Edema]\nlabel_values: \(values)"
+      let format = try dataset(of: "Edema", yaml, in: folder).test.format
+      let model = Preprocessing(try settings(yaml, in: folder.url), format: format).shared(byLabels: ["Edema"])
+      let list = try ImageList(ExternalDataset(path: folder.url.appending(path: "t.csv").path), for: model)
+      #expect(list.omissions.contains { $0.text.contains("`-1` is read as negative") } == isSaid)
+    }
+  }
+
   @Test(arguments: ["ignore", "negative", "positive"], ["", "split: {folds: 3}"])
   func `uncertain labels are replaced only for training`(replacement: String, split: String) throws {
     try withTable("Edema,Mass") {

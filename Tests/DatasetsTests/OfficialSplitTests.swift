@@ -150,7 +150,7 @@ import Testing
       try folder.write("image,fold", (0..<24).map { "\($0),\($0 % 3)" }, to: "f.csv")
       #expect(folder.message(yaml)?.contains("is in the folds 0 and 1") == true)
       try folder.write("image,fold", (0..<12).map { "\($0),\($0 / 4)" }, to: "f.csv")
-      #expect(try folder.prepare(yaml).seriousWarnings.contains("the table of splits lacks"))
+      #expect(try folder.prepare(yaml).seriousWarnings.contains("not in the table of splits"))
       #expect(folder.message(yaml.replacing("3", with: "4"))?.contains("the numbers of 4 folds") == true)
     }
   }
@@ -162,6 +162,38 @@ import Testing
       let dataset = try folder.prepare("table: [a.csv, b.csv]")
       #expect(dataset.labels == Dictionary(uniqueKeysWithValues: (0..<24).map { ("\($0).png", "\($0 % 2)") }))
       #expect(dataset.account.omissions.map { $0.hasPrefix("Left out 1 of 25 rows") } == [true])
+    }
+  }
+
+  @Test func `table of splits is never matched on its row numbers`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      try folder.write("scan,label", (0..<24).map { "\($0),\($0 % 2)" }, to: "t.csv")
+      let rows = (0..<24).map { "\($0),\(23 - $0),\($0 < 4 ? "test" : "train")" }
+      let yaml = "table: t.csv\ncolumns: {image: scan}\nsplit: {table: s.csv}"
+      try folder.write("id,scan,split", rows, to: "s.csv")
+      #expect(try folder.prepare(yaml).names[.test] == ["20.png", "21.png", "22.png", "23.png"])
+      try folder.write("id,photo,split", rows, to: "s.csv")
+      #expect(folder.message(yaml)?.contains("not clear which column names the images") == true)
+    }
+  }
+
+  @Test func `absent mask with a path of another machine is not taken from another folder`() throws {
+    let files = (0..<24).flatMap { ["images/c\($0).png", "lungs/c\($0).png"] } + (1..<24).map { "tumors/c\($0).png" }
+    try ImageFolder.withNoise(files) { folder in
+      let rows = (0..<24).map { "/home/anna/images/c\($0).png,\($0 % 2),/home/anna/tumors/c\($0).png" }
+      try folder.write("image,label,mask", rows, to: "t.csv")
+      let manifest = try settings("table: t.csv", in: folder.url).manifest()
+      #expect(manifest.entries.count == 23 && manifest.unusableFiles.count == 1)
+    }
+  }
+
+  @Test func `tables are joined on all digits of long identifiers`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      let first = 100_000_000_000_000_000
+      try folder.write("image,accession", (0..<24).map { "\($0).png,\(first + $0)" }, to: "a.csv")
+      try folder.write("accession,label", (0..<24).map { "\(first + $0),\($0 % 2)" }, to: "b.csv")
+      let labels = try folder.prepare("table: [a.csv, b.csv]").labels
+      #expect(labels == Dictionary(uniqueKeysWithValues: (0..<24).map { ("\($0).png", "\($0 % 2)") }))
     }
   }
 

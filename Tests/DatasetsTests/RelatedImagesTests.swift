@@ -290,7 +290,7 @@ import Testing
       }
       let prepared = try folder.prepare("folder: .\nslices: all")
       #expect(prepared.sets.all.imagesByPatient.count == 12)
-      #expect(prepared.summary.duplicateCount == 0 && !prepared.hasWarning("also in another class"))
+      #expect(prepared.summary.duplicateCount == 0 && !prepared.hasWarning("image in another class"))
     }
   }
 

@@ -193,7 +193,8 @@ import Testing
       try folder.write(speckles(32 * 32), to: "dog/copy.png")
       var warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)
       #expect(
-        warnings.contains("1 image is also in another class, such as dog/copy.png (dog) and cat/0.jpg (cat)."),
+        warnings.contains(
+          "1 image looks like a copy of an image in another class, such as dog/copy.png (dog) and cat/0.jpg (cat)."),
         "\(warnings)")
       for number in 0..<4 {
         let values = (0..<32 * 32).map { Float($0 * (number + 3) % 1000) }
@@ -206,7 +207,9 @@ import Testing
 
       warnings = try folder.prepare("folder: .\ncrop: {size: [40, 40], center: mask}").summary.warnings.map(\.text)
       #expect(warnings.contains("`center: mask` has no effect: no image has a mask."))
-      #expect(warnings.contains("`crop` is larger than 13 images; the rest is filled with black."), "\(warnings)")
+      #expect(
+        warnings.contains("`crop` is larger than 13 images; the area outside the image is filled with black."),
+        "\(warnings)")
       #expect(
         folder.message("folder: .\nintensities: {range: [2000, 3000]}")?.contains("found 0.0 to 999.0") == true)
     }

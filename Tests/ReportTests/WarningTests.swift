@@ -16,6 +16,15 @@ import TrialResults
     #expect(report.warningKinds == [.untested] && report.warnings[0].text.contains("“scanner”"))
   }
 
+  @Test(arguments: [(0.003, true), (0.5, false)])
+  func `localizer that misses the masks is a warning`(dice: Double, isWarning: Bool) {
+    var study = PatientStudy(.init(skills: [3], foldCount: 5))
+    for index in study.records.indices {
+      study.records[index].result?.regionOverlap = RegionOverlap(dice: dice, missingFraction: 0)
+    }
+    #expect(study.report().warnings.contains { $0.text.contains("not learned to find the regions") } == isWarning)
+  }
+
   @Test func `better arm that guesses is not advised`() {
     let shape = PatientStudy.Shape(skills: [0.8, 0], hasMasks: false, swaps: [[1, 0], [1, 1]], seed: 3)
     let report = PatientStudy(shape).report()

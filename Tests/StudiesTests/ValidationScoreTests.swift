@@ -9,14 +9,14 @@ import TrialResults
   /// Wrong decisions are less confident than right ones.
   private func score(
     _ areCorrect: [Bool], _ classes: [Int], subgroups: [[Int]] = [], robust: Double? = nil,
-    metric: SelectionMetric = .score, loss: Double = log(4)
+    metric: SelectionMetric = .score
   ) -> ValidationScore {
     let decisions = zip(areCorrect, classes).map { isCorrect, own in
       let logit: Float = isCorrect ? 2 : -1
       return Decision(logits: own == 0 ? [logit, 0] : [0, logit], operatingPoint: OperatingPoint(classCount: 2))
     }
     return ValidationScore(
-      metric, decisions: decisions, classes: classes, subgroups: subgroups, robustAccuracy: robust, loss: loss)
+      metric, decisions: decisions, classes: classes, subgroups: subgroups, robustAccuracy: robust)
   }
 
   @Test(arguments: [(nil, 0.5), (0.8, 0.5), (0.1, 0.1)] as [(Double?, Double)])
@@ -28,7 +28,9 @@ import TrialResults
 
   /// The model errs on 10 of 80 images of one class, and on none of 20 of the other.
   @Test(arguments: [
-    (SelectionMetric.score, 0.725), (.balancedAccuracy, 0.9375), (.auroc, 1), (.worstGroupAccuracy, 0.5), (.loss, 0.25),
+    (SelectionMetric.score, 0.725), (.balancedAccuracy, 0.9375), (.auroc, 1), (.worstGroupAccuracy, 0.5),
+    // The loss is `log(1 + e)` for each error, and `log(1 + e^-2)` for each other image.
+    (.loss, 0.7822652679),
   ])
   func `each metric has its own value`(metric: SelectionMetric, expected: Double) {
     let found = score(
@@ -39,7 +41,8 @@ import TrialResults
 
   @Test func `score without a worst case is the balanced accuracy, and an undefined loss is the worst`() {
     #expect(score([true, false, true], [0, 0, 1]).value == 0.75)
-    #expect(score([true, true], [0, 1], metric: .loss, loss: .nan).value == 0)
+    let undefined = Decision(logits: [.nan, 0], operatingPoint: OperatingPoint(classCount: 2))
+    #expect(ValidationScore(.loss, decisions: [undefined], classes: [0], subgroups: [], robustAccuracy: nil).value == 0)
   }
 
   @Test(arguments: [1, 50]) func `shortcut at 89 percent ranks below a robust model, on few images too`(size: Int) {
@@ -61,7 +64,7 @@ import TrialResults
       let logits = classes.map { _ in sizes.map { _ in Float(random.normal()) } }
       let rule = DecisionRule(logits: logits, classes: classes).withPrevalences(of: classes)
       return ValidationScore(
-        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], robustAccuracy: nil, loss: 1
+        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], robustAccuracy: nil
       ).value
     }
     let misled = score([true, true], [0, 1], robust: 0)

@@ -30,6 +30,29 @@ package struct ImageNameList {
     names = table.rows.map { trimmed($0.cells[column]) }
   }
 
+  /// Returns the name in each row, and makes sure that these are from the right column.
+  /// - Parameter stated: the column of the images in the dataset's own table. It is used if this table has it too.
+  /// - Throws: `DatasetError` if the names could as well be in another column. That happens if the images are numbered,
+  ///   and so are the rows or the patients.
+  func names(of images: ImageNameIndex, inColumn stated: String?) throws -> [String] {
+    func cells(in column: Int) -> [String] { table.rows.map { trimmed($0.cells[column]) } }
+    func imageCount(of names: [String]) -> Int {
+      Set(names).count { (try? images.indices(of: $0, location: ""))?.isEmpty == false }
+    }
+
+    if let column = stated.flatMap({ TableColumns.index(of: $0, among: table.columns) }) { return cells(in: column) }
+    guard !CSVTable.containsImageName(Array(names.prefix(1))) else { return names }
+    let minCount = max(imageCount(of: names), 1)
+    let rival = table.namedColumns.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }
+    guard let rival else { return names }
+    throw DatasetError(
+      table.file,
+      """
+      it is not clear which column names the images; it may be \(quoted(table.columns[rival])). Remove the other \
+      columns of identifiers
+      """)
+  }
+
   /// Returns a line without the class that may follow the name of a file, as in `cat/1.png 0`.
   private static func name(inLine line: Substring) -> String {
     let start = line.lastIndex(where: \.isWhitespace).map { trimmed(line[..<$0]) } ?? ""

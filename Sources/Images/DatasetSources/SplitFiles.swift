@@ -44,11 +44,13 @@ package enum SplitFiles: Codable, Sendable, Equatable {
   }
 
   /// Gives the images their splits or their folds.
-  /// - Parameter foldCount: the number of folds in the study file; `nil` for a single split.
+  /// - Parameters:
+  ///   - foldCount: the number of folds in the study file; `nil` for a single split.
+  ///   - imageColumn: the column of the images in the dataset's table; `nil` if the study file names none.
   /// - Throws: `DatasetError` if a file names none of the images, an image is in two splits, or a patient in two folds.
-  func apply(to manifest: inout DatasetManifest, foldCount: Int?) throws {
+  func apply(to manifest: inout DatasetManifest, foldCount: Int?, imageColumn: String?) throws {
     let hasFolds = foldCount != nil
-    let values = try values(in: &manifest, column: hasFolds ? "fold" : FieldName.split)
+    let values = try values(in: &manifest, column: hasFolds ? "fold" : FieldName.split, imageColumn: imageColumn)
     let splits = DatasetSplit.splits(named: Set(values.values))
     if case .lists(let paths) = self {
       for index in manifest.entries.indices {
@@ -76,12 +78,17 @@ package enum SplitFiles: Codable, Sendable, Equatable {
     let count = manifest.entries.count
     manifest.notes.add(
       ManifestNote.kind(ofUnused: count - values.count, among: count),
-      "Images that the table of splits lacks join their patient, or else \(hasFolds ? "any fold" : "training")",
+      """
+      Images that are not in the table of splits go to the split of their patient, or else to \
+      \(hasFolds ? "any fold" : "training")
+      """,
       files: manifest.entries.indices.filter { values[$0] == nil }.map { manifest.entries[$0].name })
   }
 
   /// Returns the name of the split or fold by the index of each listed entry, and notes the names without an image.
-  private func values(in manifest: inout DatasetManifest, column name: String) throws -> [Int: String] {
+  private func values(in manifest: inout DatasetManifest, column name: String, imageColumn: String?) throws -> [Int:
+    String]
+  {
     let images = ImageNameIndex(manifest.entries)
     var values: [Int: String] = [:]
     for (field, path) in entries {
@@ -91,7 +98,7 @@ package enum SplitFiles: Codable, Sendable, Equatable {
         throw DatasetError(path, expected: "a column `\(name)`", found: list.table.columns.quotedList())
       }
       var absent: [String] = []
-      for (image, row) in zip(list.names, list.table.rows) {
+      for (image, row) in zip(try list.names(of: images, inColumn: imageColumn), list.table.rows) {
         let value = if case .table = self, let column { LabelPolicy.key(of: row.cells[column]) } else { field }
         let indices = try images.indices(of: image, location: row.location)
         if indices.isEmpty { absent.append(image) }

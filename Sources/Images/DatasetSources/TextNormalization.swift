@@ -2,7 +2,7 @@ import Images
 
 /// Normalizes cell values and parts of paths, so that different spellings of a value or a patient compare equal.
 package enum TextNormalization {
-  /// The words for a missing value in a column, in lower case. Labels use a shorter list, as `unknown` can be a class.
+  /// The words for a missing value in a column, in lower case. Classes use a shorter list: `unknown` can be a class.
   private static let missingValues = ClassName.missingValues.union([
     "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])

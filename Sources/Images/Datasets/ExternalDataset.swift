@@ -8,7 +8,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// A folder or a table.
   package var path: String
 
-  /// The layout that the user states; `nil` for that of the training images, or else a proposed one.
+  /// The layout that the user has specified. If `nil`, the layout of the training images is tried first, and then
+  /// automatically detected layouts.
   package var layout: DatasetLayout?
 
   /// The folder of the masks; `nil` for the masks that the layout has, or that are recognized beside the images.
@@ -16,7 +17,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
   package var patients = PatientRule.unstated
 
-  /// Whether files are classified although they cannot be made like the training files: `--allow-mismatch`.
+  /// Whether files are classified even if they cannot be converted to match the training files: the option
+  /// `--allow-mismatch`.
   package var allowsMismatch = false
 
   /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
@@ -58,10 +60,11 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     return dataset
   }
 
-  /// The patterns that select the images; empty if all of the folder or table are taken.
+  /// The patterns that select the images, or an empty array if all images in the folder or table are used.
   package var selection: [WildcardPattern] { layout.flatMap { $0.isFolder ? nil : $0.images } ?? [] }
 
-  /// The classes that the dataset defines itself, for a network that names none. Folders are in torchvision's order.
+  /// Returns the class names that the dataset itself defines, for use with a network that has no class names. Class
+  /// folders are sorted as torchvision sorts them.
   package func classes() throws -> [String] {
     var table = ColumnDetector.isTable(path) ? ColumnDetector(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
@@ -81,13 +84,15 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       .adding(details: readings.uniqued().map { "  \($0)" })
   }
 
-  /// Whether both select the same files of the same folder or table, however they find classes and masks.
+  /// Returns whether both datasets select the same files from the same folder or table, regardless of how they find
+  /// classes and masks.
   package func hasSameImages(as other: ExternalDataset) -> Bool {
     path == other.path && selection == other.selection
   }
 
-  /// Lists the images in the first layout that has the classes of a model: the stated one, that of the training images,
-  /// which a person has checked, a proposed one, or a folder per class.
+  /// Lists the images, using the stated layout if there is one. Otherwise, uses the first of these layouts that yields
+  /// the model's classes: the layout of the training images (which a person has checked), an automatically detected
+  /// layout, or one folder per class.
   func manifest(for model: Preprocessing) throws -> DatasetManifest {
     guard let kind = PathKind(of: path) else { throw DatasetError(path, "no such folder") }
     if let layout { return try manifest(layout, for: model) }
@@ -101,7 +106,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let proposed = try ReadingFinder(folder: path).candidateLayouts.flatMap { layout in
       layout.isTableOnly ? (layout.table?.paths ?? []).map(model.layout(ofTable:)) : [layout]
     }
-    // Images of a single class have a layout that is never proposed.
+    // Layouts with a single class are never detected automatically, so class folders are tried explicitly.
     let classFolders = [try? DatasetLayout(proposingClassFoldersIn: path), .folder(path)].compactMap(\.self)
     let results = (proposed + classFolders).map { layout in Result { try manifest(layout, for: model) } }
     let fitting = results.compactMap { try? $0.get() }
@@ -123,7 +128,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let training = model.settings
     if layout.masks != nil, !layout.hasLabelField { layout.maskClass = training.source.layout?.maskClass }
     layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
-    // The truth of a test image is never replaced.
+    // Uncertain labels of test images are never mapped to positive or negative, whatever was done in training.
     var policy = training.labelPolicy
     policy?.uncertain = .ignore
     if let policy { layout.labelRule = .several(policy) }
@@ -131,7 +136,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     if training.labelPolicy == nil {
       settings.classes = model.format.classes
     } else if layout.table == nil, !layout.hasLabelField {
-      settings.annotations = try ReadingFinder(folder: layout.root).annotations.first
+      let sources = try ReadingFinder(folder: layout.root).annotations
+      guard sources.count <= 1 else { throw ambiguityError(sources) }
+      settings.annotations = sources.first
     }
     settings.phases = training.phases
     settings.maskFolder = maskFolder
@@ -148,6 +155,12 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
         throw DatasetError(path, "no image has the label \(wanted.map(quoted).list("or"))")
       }
       manifest.noteUnknownLabels(of: wanted.filter(manifest.labels.contains))
+      // The table of another hospital may follow other conventions than the study's own.
+      for (cell, meaning) in policy.redefinedValues where layout.table != nil {
+        let value = cell.isEmpty ? "a blank cell" : "the value \(quoted(cell))"
+        manifest.notes.warn(
+          "As in the study, \(value) is read as \(meaning.rawValue). If it means something else here, edit the table.")
+      }
       guard let label = training.label else { return manifest }
       return manifest.selecting(label, by: policy)
     }

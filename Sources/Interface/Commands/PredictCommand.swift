@@ -96,6 +96,10 @@ struct PredictCommand: ParsableCommand {
     if let output, !["csv", "json"].contains(outputExtension) {
       throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
     }
+    func location(of path: String) -> URL { URL(filePath: path).resolvingSymlinksInPath() }
+    if let output, images.map(location).contains(location(of: output)) {
+      throw ValidationError("--output: '\(output)' is also an input, and would be overwritten; choose another name")
+    }
   }
 
   func run() throws {

@@ -43,7 +43,7 @@ final class StudyWorkload: Workload {
 
   init(_ run: StudyRun) {
     self.run = run
-    hasSearch = run.study.experiments.contains { $0.isSearch || $0.arms.contains(where: \.samplesTunedHyperparameters) }
+    hasSearch = run.study.experiments.contains(where: \.isSearch)
     search = Mutex(SearchService(run.study))
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }

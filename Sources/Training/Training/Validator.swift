@@ -37,7 +37,7 @@ struct Validator {
     let score = ValidationScore(
       SelectionMetric(of: trial.experiment), decisions: decisions, classes: classes,
       subgroups: images.validation.scoredSubgroups,
-      robustAccuracy: trial.experiment.scoresRobustness ? robust : nil, loss: validationLoss)
+      robustAccuracy: trial.experiment.scoreIncludesRobustness ? robust : nil)
     return EpochResult(
       trainingLoss: training.loss, trainingAccuracy: training.accuracy, validationLoss: validationLoss,
       validationAccuracy: accuracy, balancedAccuracy: balanced == accuracy ? nil : balanced, robustAccuracy: robust,

@@ -6,6 +6,7 @@ import pathlib
 import shlex
 import shutil
 import subprocess
+import sys
 
 BUNDLED_PROGRAM = pathlib.Path(__file__).resolve().parent / "program" / "heatsweep"
 
@@ -42,6 +43,8 @@ def command(arguments, directory):
     answer = subprocess.run([program(), *arguments, "--", os.fspath(directory)], capture_output=True, text=True)
     if answer.returncode != 0:
         raise Error(answer.stderr.strip().replace("Error: ", "", 1), answer.returncode)
+    # These are warnings, such as what an exported file cannot do.
+    sys.stderr.write(answer.stderr)
     return answer.stdout
 
 

@@ -8,7 +8,11 @@ package struct AnnotationFiles {
 
   package static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
+  /// The images that have objects.
   private(set) var images: [AnnotatedImage] = []
+
+  /// The images that the files list without any object.
+  private(set) var emptyImages: [AnnotatedImage] = []
 
   /// The categories that the files list or use, in the order in which they occur.
   private(set) var categories: [String] = []
@@ -105,8 +109,10 @@ package struct AnnotationFiles {
     let format = type(of: annotations)
     formatNotes.insert(
       "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
-    let annotated = try annotations.images(in: file).filter { !$0.objects.isEmpty }
+    let listed = try annotations.images(in: file)
+    let annotated = listed.filter { !$0.objects.isEmpty }
     images += annotated
+    emptyImages += listed.filter(\.objects.isEmpty)
     contentsByFormat[format.name, default: ([], [])].files.append(file.location)
     contentsByFormat[format.name]?.images.formUnion(annotated.compactMap(\.matchKeys.first?.name))
     annotationsWithoutImage += annotations.annotationsWithoutImage.map { (file.path, $0) }

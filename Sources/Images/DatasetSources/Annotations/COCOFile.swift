@@ -110,13 +110,13 @@ struct COCOFile: AnnotationFormat, Decodable {
     try self.init(from: decoder)
   }
 
-  /// Returns the images that have objects. Their paths may be relative to the file, or to the folder of annotations.
+  /// Returns all listed images. Their paths may be relative to the file, or to the folder of annotations.
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     try rejectDuplicateIDs(location: file.location)
     let objectsByImage = try objectsByImage(location: file.location)
     let parent = file.path.parentFolder
-    return images.compactMap { image in
-      guard let objects = objectsByImage[image.id] else { return nil }
+    return images.map { image in
+      let objects = objectsByImage[image.id, default: []]
       let paths = parent.isEmpty ? [image.fileName] : ["\(parent)/\(image.fileName)", image.fileName]
       return AnnotatedImage(
         paths: paths, size: PixelSize(declaredHeight: image.height, width: image.width), objects: objects)

@@ -4,7 +4,7 @@ extension DatasetSettings {
   /// - Returns: `nil` unless there are annotations that define at least two classes.
   func labeledByAnnotations(_ unlabeled: DatasetManifest) throws -> DatasetManifest? {
     guard let path = annotations else { return nil }
-    let categoriesByEntry = try categories(of: unlabeled.entries, annotatedIn: path)
+    let categoriesByEntry = try categories(of: unlabeled.entries, annotatedIn: path).map { $0 ?? [] }
     guard Set(categoriesByEntry.filter { $0.count == 1 }.joined()).count > 1 else { return nil }
     var manifest = unlabeled
     let named = zip(manifest.entries.map(\.name), categoriesByEntry)
@@ -27,16 +27,20 @@ extension DatasetSettings {
 
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
   /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
-  func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>] {
-    let annotatedImages = try AnnotationFiles(path: path).images
+  ///
+  /// If the annotations list some images without objects, they say nothing about an image that they do not list, which
+  /// then gets `nil`. Otherwise, such an image has no objects.
+  func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>?] {
+    let files = try AnnotationFiles(path: path)
+    let annotatedImages = files.images + files.emptyImages
     let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.matchKeys), location: path)
     let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)
     let excluded = maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
-    var categories = [Set<String>](repeating: [], count: entries.count)
+    var categories = [Set<String>?](repeating: files.emptyImages.isEmpty ? [] : nil, count: entries.count)
     for case (let annotated, let image?) in zip(annotatedImages, images) {
       let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }
       for index in image.entryIndices {
-        categories[index].formUnion(found)
+        categories[index] = (categories[index] ?? []).union(found)
       }
     }
     return categories

@@ -31,7 +31,8 @@ struct LabelColumns {
             "\(quoted(cell)) is not known to mean `positive`, `negative`, `uncertain` or `missing`. \(fix)")
         }
         if isFinding, 2 * unknownRows.count <= table.rows.count(where: { !$0.cells[index].isEmpty }) {
-          notes.warn("\(quoted(name)) is not a label, since its value in line \(row.line) has no meaning. \(fix).")
+          notes.warn(
+            "\(quoted(name)) is not a label, since its value in line \(row.line) has no known meaning. \(fix).")
         }
         continue
       }
@@ -41,15 +42,12 @@ struct LabelColumns {
       for cell in cells { valuesByCell[cell] = policy.value(of: cell) }
       if isFinding { values.formUnion(cells.map(LabelPolicy.key)) }
       let negatives = Set(cells.filter { valuesByCell[$0] == .negative }.map(LabelPolicy.key))
-      if isFinding, policy.values[""] == nil, negatives.isStrictSuperset(of: [""]) { withBlanks.append(name) }
+      if isFinding, negatives.isStrictSuperset(of: [""]) { withBlanks.append(name) }
     }
     guard hasFinding, valuesByCell.values.contains(.positive) else { return nil }
-    guard !withBlanks.isEmpty else { return }
-    notes.warn(
-      """
-      Blank cells of \(withBlanks.map(quoted).shortList(maxCount: 3)) count as negative, although other cells say so \
-      explicitly. Set `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`.
-      """)
+    if !withBlanks.isEmpty, let note = policy.blankCellWarning(for: withBlanks.map(quoted).shortList(maxCount: 3)) {
+      notes.append(note)
+    }
   }
 
   var names: [String] { columns.map(\.name) }

@@ -18,6 +18,10 @@ struct LabelList {
       uniqueKeysWithValues: cells.map { ($0, Self.items(of: $0, separators: policy.separators)) })
     let items = Set(itemsByCell.values.joined())
     names = items.sorted().uniqued(by: MultiLabel.spellingKey)
+    let marksNegatives = items.contains { !MultiLabel.isFinding(label: $0) }
+    if cells.contains(""), marksNegatives, let note = policy.blankCellWarning(for: "the column of labels") {
+      notes.append(note)
+    }
     let others = Self.possibleSeparators(in: items, known: policy.names)
     guard let example = items.sorted().first(where: { $0.contains(where: others.contains) }) else { return }
     let all = policy.separators.filter { separator in cells.contains { $0.contains(separator) } } + others
@@ -27,7 +31,7 @@ struct LabelList {
 
   func labels(in cells: [String]) -> ImageLabels {
     let items = cells.flatMap { itemsByCell[$0] ?? Self.items(of: $0, separators: policy.separators) }
-    return policy.labels(listing: items.map { policy.label(named: $0, among: names) })
+    return policy.labels(listing: items, among: names)
   }
 
   static func items(of cell: String, separators: String) -> [String] {

@@ -84,11 +84,13 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
   /// Returns the same text for all spellings of a value, such as `1`, `1.0` and `1,00`, or `Yes` and `yes`.
   static func key(of cell: String) -> String {
     let text = trimmed(cell).lowercased()
-    return decimalNumber(text).flatMap(Int.init(exactly:)).map(String.init) ?? text
+    // Long identifiers would lose their last digits as floating-point numbers.
+    return (Int(text) ?? decimalNumber(text).flatMap(Int.init(exactly:))).map(String.init) ?? text
   }
 
   /// Returns the meaning of a cell; `nil` if neither the study file nor the defaults give it one.
   package func value(of cell: String) -> ImageLabels.Value? {
+    guard cell != CSVTable.absentCell else { return .missing }
     let key = Self.key(of: cell)
     if let stated = values[key] { return stated }
     return switch key {
@@ -99,22 +101,45 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
     }
   }
 
+  /// The values to which the study file gives another meaning than they have by default, in alphabetical order.
+  package var redefinedValues: [(cell: String, meaning: ImageLabels.Value)] {
+    values.sorted { $0.key < $1.key }.filter { cell, meaning in
+      LabelPolicy().value(of: cell).map { $0 != meaning } ?? false
+    }.map { ($0.key, $0.value) }
+  }
+
+  /// Returns the warning about blank cells in a table that marks other negative images explicitly; `nil` if the study
+  /// file says what a blank means.
+  /// - Parameter columns: the columns with such cells, as a phrase.
+  func blankCellWarning(for columns: String) -> ManifestNote? {
+    guard values[""] == nil else { return nil }
+    let text: SensitiveText = """
+      Blank cells of \(columns) count as negative, although the table marks other negative images explicitly. Set \
+      `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`.
+      """
+    return ManifestNote(text, kind: .warning)
+  }
+
   /// Returns the label for which a name stands. Case does not matter, and `_` is a space.
   /// - Parameter others: the labels that the name may stand for besides `names`.
   func label(named name: String, among others: [String] = []) -> String {
-    aliases[name] ?? MultiLabel.label(spelled: name, among: names + others) ?? name
+    let alias = MultiLabel.label(spelled: name, among: aliases.keys.sorted())
+    return alias.flatMap { aliases[$0] } ?? MultiLabel.label(spelled: name, among: names + others) ?? name
   }
 
   /// Returns the labels of an image from a list, such as that of its objects. An empty list means the same as a blank.
   /// An item such as `uncertain` or `n/a` is the value of all labels that are not listed.
-  func labels(listing names: [String]) -> ImageLabels {
+  /// - Parameter others: see `label(named:among:)`.
+  func labels(listing names: [String], among others: [String] = []) -> ImageLabels {
     guard !names.isEmpty else { return ImageLabels(others: value(of: "") ?? .missing) }
     let values = names.filter { name in
-      let key = Self.key(of: name)
-      return ClassName.missingValues.contains(key) || key == "uncertain"
-        || self.values[key].map { $0 != .positive } == true
+      guard !self.names.contains(name), let value = value(of: name) else { return false }
+      // By default, `0` and `1` are the names of labels, since some datasets number them.
+      return value == .negative ? name.isEmpty || self.values[Self.key(of: name)] != nil : value != .positive
     }
-    let listed = names.filter { !values.contains($0) }.map { (label(named: $0), ImageLabels.Value.positive) }
+    let listed = names.filter { !values.contains($0) }.map {
+      (label(named: $0, among: others), ImageLabels.Value.positive)
+    }
     return ImageLabels(Dictionary(listed) { first, _ in first }, others: values.compactMap(value).max() ?? .negative)
   }
 

@@ -6,8 +6,9 @@ extension CSVTable {
   /// The maximum size of a file. A table with 400,000 long paths has about 55 MB.
   private static let maxBytes = 200_000_000
 
-  /// The cell that a join fills in if one table lacks a row. Unlike a blank, it never means “no finding”.
-  static let absentCell = "n/a"
+  /// The cell that a join fills in if one table lacks a row. It is read as a missing value. Its unusual spelling tells
+  /// it from an `n/a` in a file, to which `label_values` may give another meaning.
+  static let absentCell = "n/A"
 
   /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
   static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {

@@ -27,8 +27,8 @@ package enum ColumnMeaning {
   private static let partWords: Set = ["slice", "frame", "instance", "tile", "patch", "crop", "view"]
 
   private static let quantityWords: Set = [
-    "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "rows",
-    "score", "size", "time", "weight", "width", "x", "y", "year", "years",
+    "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "radius",
+    "rows", "score", "size", "time", "weight", "width", "x", "y", "year", "years",
   ]
   private static let deviceWords = Set(PathKeywords.sites).union(["scanner", "device", "machine", "station"])
 

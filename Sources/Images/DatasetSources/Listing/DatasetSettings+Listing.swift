@@ -10,7 +10,8 @@ extension DatasetSettings {
     manifest.namedLabels = labelPolicy?.names ?? []
     try validatePatients(in: &manifest)
     let foldCount: Int? = if case .random(let count) = folds { count } else { nil }
-    try splitFiles?.apply(to: &manifest, foldCount: foldCount)
+    try splitFiles?.apply(
+      to: &manifest, foldCount: foldCount, imageColumn: source.layout?.table?.columns[FieldName.image])
     // The folds of sites or of a column replace the splits of the dataset.
     if folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
@@ -72,8 +73,13 @@ extension DatasetSettings {
         try listing.table?.requireColumns(for: [FieldName.label])
         throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
       }
-      for (index, categories) in try categories(of: manifest.entries, annotatedIn: annotations).enumerated() {
-        manifest.entries[index].labels = labelPolicy.labels(listing: categories.sorted())
+      let found = try Array(zip(manifest.entries, categories(of: manifest.entries, annotatedIn: annotations)))
+      manifest.notes.add(
+        .omission, "Left out images that the annotations do not list", files: found.filter { $1 == nil }.map(\.0.name))
+      manifest.entries = []
+      for case (var entry, let categories?) in found {
+        entry.labels = labelPolicy.labels(listing: categories.sorted())
+        manifest.entries.append(entry)
       }
       manifest.removeUnannotatedSplits()
     } else if listing.lacksLabels {

@@ -128,7 +128,7 @@ extension ImageListing {
   private func notes(onRowsWithoutImageIn table: MetadataTable) -> [ManifestNote] {
     // A row of a joined table, such as that of a further patient, names no image that could be absent.
     func namesImage(_ row: CSVTable.Row) -> Bool {
-      !table.name(of: row).split(separator: ", ").contains(CSVTable.absentCell[...])
+      !table.joinCells(of: row).contains(CSVTable.absentCell)
     }
     var notes: [ManifestNote] = []
     let unjoined = found.rowsWithoutImage.filter { !namesImage($0) }

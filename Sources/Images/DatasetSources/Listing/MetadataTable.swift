@@ -67,9 +67,13 @@ struct MetadataTable {
   }
 
   /// Returns the cells on which a row is joined: its file, or the values of its join keys.
+  func joinCells(of row: CSVTable.Row) -> [String] {
+    (listsFiles ? [FieldName.image] : joinKeys).compactMap { columns[$0] }.map { trimmed(row.cells[$0]) }
+  }
+
+  /// Returns the text that identifies a row in a message.
   func name(of row: CSVTable.Row) -> String {
-    (listsFiles ? [FieldName.image] : joinKeys).compactMap { columns[$0] }.map { trimmed(row.cells[$0]) }.joined(
-      separator: ", ")
+    joinCells(of: row).joined(separator: ", ")
   }
 
   /// Returns the bounding box in a row; `nil` if it has none. A volume, or an image with a mask, must not have one.
@@ -94,7 +98,7 @@ struct MetadataTable {
     }
     guard boxColumns.hasSize else { return nil }
     let names = boxColumns.names.prefix(2).map(quoted).list("and")
-    let advice = "If they are its center, subtract half of its size."
+    let advice = "If they are the center of the box, subtract half of its width and height."
     return "The columns \(names) are read as the top left corner of a box. \(advice)"
   }
 

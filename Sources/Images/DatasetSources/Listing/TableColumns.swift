@@ -1,5 +1,5 @@
 /// Finds the columns of a table by their names.
-enum TableColumns {
+package enum TableColumns {
   /// The normalized column names for each field, the most likely first.
   private static let aliases: [String: [String]] = [
     FieldName.image: [
@@ -19,7 +19,7 @@ enum TableColumns {
   ]
 
   /// Returns the index of the column with exactly this name, or else of the first whose name differs only in case.
-  static func index(of name: String, among names: [String]) -> Int? {
+  package static func index(of name: String, among names: [String]) -> Int? {
     names.firstIndex(of: name) ?? names.firstIndex { $0.lowercased() == name.lowercased() }
   }
 

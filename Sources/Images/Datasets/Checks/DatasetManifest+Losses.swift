@@ -4,11 +4,12 @@ import PixelProcessing
 
 /// Counts the images that are left out or have contradictory labels, and warns if they are many.
 extension DatasetManifest {
+  /// Adds notes about images with contradictory or unknown labels, and a warning if many images are affected.
   /// - Parameters:
   ///   - images: the images that were read.
   ///   - originals: see `RelatedImages.originals`.
-  ///   - classes: the names of the classes; a single empty one if there are several labels.
-  ///   - areSelected: whether the study file lists the classes, so that the loss of others does not matter.
+  ///   - classes: the class names, or `[""]` for a multi-label dataset.
+  ///   - areSelected: whether the study file lists the classes. If so, images lost from unlisted classes do not matter.
   mutating func accountForLosses(in images: StoredImages, originals: [Int?], classes: [String], areSelected: Bool) {
     let findings = findings
     let samples = images.samples
@@ -19,11 +20,13 @@ extension DatasetManifest {
       .filter { names($0) != names($1) && !$0.isNeighbor(of: $1) }
     if let (copy, original) = copies.first {
       let examples = [copy, original].map {
-        "\(names: $0.name) (\(names($0).joined(separator: ", ")))" as SensitiveText
+        "\(names: $0.name) (\(names($0).isEmpty ? "no label" : names($0).joined(separator: ", ")))" as SensitiveText
       }
-      let subject = copies.count == 1 ? "1 image is" : "\(copies.count) images are"
+      // Different images can look alike too, as the two breasts of a patient do.
+      let subject = copies.count == 1 ? "1 image looks" : "\(copies.count) images look"
       var note = ManifestNote(
-        "\(subject) also in another class, such as \(examples[0]) and \(examples[1]).", kind: .omission)
+        "\(subject) like a copy of an image in another class, such as \(examples[0]) and \(examples[1]).",
+        kind: .omission)
       note.affectedImages = copies.map { (names($0) + names($1)).uniqued() }
       notes.append(note)
     }
@@ -52,7 +55,8 @@ extension DatasetManifest {
     let ofClasses = classes.compactMap { name in
       affectedCounts[name].map { (name: name, fraction: $0 / ($0 + usedCounts[name, default: 0])) }
     }
-    // A class is named only if it has clearly lost more than the others.
+    // The warning names a class only if that class has lost a clearly larger fraction of its images than the dataset as
+    // a whole.
     let worst = ofClasses.filter { $0.fraction > 1.2 * ofAll }.max { $0.fraction < $1.fraction }
     guard max(ofAll, ofClasses.map(\.fraction).max() ?? 0) > ManifestNote.maxAffectedFraction else { return }
     let cause = causes.first { note in note.affectedImages.contains { $0.contains(worst?.name ?? "") } } ?? causes[0]

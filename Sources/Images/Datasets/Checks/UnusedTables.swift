@@ -10,6 +10,7 @@ struct UnusedTables {
   private let images: StoredImages
   private let index: ImageNameIndex
 
+  /// Returns warnings about unused lists and tables.
   /// - Parameter images: the images, with their splits.
   static func warnings(_ settings: DatasetSettings, _ manifest: DatasetManifest, _ images: StoredImages)
     -> [ManifestNote]
@@ -37,7 +38,7 @@ struct UnusedTables {
         ]
       }
     }
-    return texts.prefix(2).map { ManifestNote("\($0)", kind: .warning) }
+    return texts.map { ManifestNote("\($0)", kind: .warning) }
   }
 
   private func problems(with list: ImageNameList) -> [String] {
@@ -53,7 +54,8 @@ struct UnusedTables {
     if let split = DatasetSplit(inNameOf: table.file), split != .training {
       let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)
       let isAlike = own.flatMap { ColumnDetector(path: table.file)?.isSplit(of: $0) } ?? false
-      // A list of all images or of a single class serves another task, such as a segmentation.
+      // A list that contains all images, or only one class, is not a split. It serves another task, such as
+      // segmentation.
       let isSubset = rows.count < images.entries.count && Set(rows.map(\.entry.classes)).count > 1
       guard isRandom, rows.isEmpty ? isAlike : isSubset else { return [] }
       return ["\(name) \(loss) \(rows.isEmpty ? "add it to `table`, and " : "")set `split: {test: FILE}`."]
@@ -72,8 +74,8 @@ struct UnusedTables {
       .filter { settings.patients != .eachFile && $0.dividedCount(rows.map { parts[$0.entry.name] }) > 0 }
     return patients.map {
       """
-      The column \(quoted($0.name)) of \(name) is not used. If it is the patient, patients are in several splits, and \
-      the results are too good: add the file to `table`.
+      The column \(quoted($0.name)) of \(name) is not used. If this column identifies the patient, patients are in \
+      several splits, and the results are too good: add the file to `table`.
       """
     } + splits.map { "The column \(quoted($0.name)) of \(name) \(loss) add the file to `table`." }
   }

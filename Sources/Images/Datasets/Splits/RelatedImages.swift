@@ -5,22 +5,23 @@ import PixelProcessing
 
 /// Images of a dataset that are not independent: copies, neighboring frames, and files of one patient.
 struct RelatedImages {
-  /// The index of the first sample that each sample duplicates; `nil` if there is none.
+  /// For each sample, the index of an earlier sample that it duplicates, or `nil` if it is not a duplicate.
   private(set) var originals: [Int?]
 
   /// The columns and DICOM attributes that may identify patients. Their values must not be displayed.
   private let identifiers: [Identifier]
 
-  /// The names of those that group the samples. None does if the study file names the patients.
+  /// The names of the `identifiers` that are used to group the samples into patients. Empty if the study file names the
+  /// patients.
   private(set) var patientSources: [String] = []
 
-  /// The index of the first sample to which each sample is related, directly or through others.
+  /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
 
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   private(set) var grouping: String?
 
-  /// A warning if groups are in several splits.
+  /// Warnings about patients or related images that could not be kept in one split.
   private(set) var warnings: [DatasetWarning] = []
 
   /// - Parameter columns: the columns that may identify patients, with a value per sample.
@@ -44,7 +45,8 @@ struct RelatedImages {
       (areUnnamed ? Self.identifiers(of: samples) : []) + columns.filter(\.repeats)
     func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
     var ofPatients = pairs(samples.patientNumbers)
-    // An identifier with too few values to split gets only a warning, and leaves the grouping to any others.
+    // Identifiers with too few values to fill the splits are not used for grouping if there are others. They only get a
+    // warning.
     let splittable = identifiers.filter { $0.canBeSplit(classes: samples.map(\.classIndex)) }
     for identifier in splittable.isEmpty ? identifiers : splittable where areUnnamed {
       let joined =
@@ -60,8 +62,8 @@ struct RelatedImages {
     groups = connectedComponents(count: samples.count, pairs: ofPatients + pairs(originals) + similarPairs)
   }
 
-  /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all
-  /// have the same patient, or none.
+  /// Returns the patient IDs in the DICOM files as an identifier, or else the study IDs, provided that they vary and
+  /// some have several images. Anonymized files may all have the same patient ID, or none.
   private static func identifiers(of samples: [Sample]) -> [Identifier] {
     let all = [\FileOrigin.patient, \.study].map { attribute in
       Identifier(name: "the DICOM files", cells: samples.map { $0.file.stack.origin[keyPath: attribute] })
@@ -69,7 +71,8 @@ struct RelatedImages {
     return Array(all.filter { $0.count > 1 && $0.repeats }.prefix(1))
   }
 
-  /// The pairs of similar images, unless they connect most images of a class: then similarity tells nothing.
+  /// Filters pairs of similar images. Pairs are dropped if they connect most images of a class, since similarity then
+  /// does not indicate duplicates.
   private static func distinctive(_ pairs: [(Int, Int)], _ samples: [Sample]) -> [(Int, Int)] {
     let groups = connectedComponents(count: samples.count, pairs: pairs)
     let counts = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
@@ -77,7 +80,7 @@ struct RelatedImages {
     let common = counts.filter { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]
     }
-    // A rare class says nothing about the others.
+    // If the affected classes are rare (under 10 % of the images), the pairs in the other classes are kept.
     guard 10 * common.values.reduce(0, +) < samples.count else { return [] }
     return pairs.filter { common[groups[$0.0]] == nil }
   }
@@ -127,7 +130,7 @@ struct RelatedImages {
     return subset
   }
 
-  /// Returns the copies that are in another split than their original for some model, as indices in `samples`.
+  /// Returns the pairs of duplicates that are in different splits for at least one model, as indices in `samples`.
   func dividedPairs(among samples: [Sample]) -> [(original: Int, copy: Int)] {
     originals.enumerated().compactMap { copy, original in
       guard let original, !samples[original].sharesSplits(with: samples[copy]) else { return nil }
@@ -143,8 +146,8 @@ struct RelatedImages {
       if dividedCount > 0 {
         warn(
           """
-          \(dividedCount) of \(identifier.count) patients are in several splits, by \(identifier.name): models are \
-          tested on patients that they were trained on, and accuracy on new ones may be far lower.
+          \(dividedCount) of \(identifier.count) patients are in several splits, according to \(identifier.name): \
+          models are tested on patients that they were trained on, and accuracy on new patients may be far lower.
           """)
       } else if unknownCount > 0, isRandom {
         let text = "Images without a patient in \(identifier.name) count as separate patients: \(unknownCount)."
@@ -153,8 +156,11 @@ struct RelatedImages {
     }
     guard isRandom else { return }
     if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.splitOrFold)) == 0 }) {
-      let patients = "\(Set(samples.map(\.patient)).count) patients, by \(patientSources.list("and"))"
-      grouping = "All images of a patient are in the same split: \(patients). \(Self.remedy)"
+      grouping = """
+        heatsweep guesses that there are \(Set(samples.map(\.patient)).count) patients, by \
+        \(patientSources.list("and")). If that is wrong, the images of a real patient may be in several splits. \
+        \(Self.remedy)
+        """
       return
     }
     let copyCount = zip(samples, originals).count { sample, original in
@@ -180,7 +186,7 @@ struct RelatedImages {
   private static let minCopies = 0.01
 
   private static let remedy =
-    "To change this, name the `patient` in `columns` or in a pattern, or set `patients: none`."
+    "To change the guess, name the `patient` in `columns` or in a pattern, or set `patients: none`."
 }
 
 extension Sample {
@@ -191,7 +197,8 @@ extension Sample {
   }
 }
 
-/// Returns for each number below `count` the smallest number that the pairs connect it to, directly or through others.
+/// Returns, for each node in `0..<count`, the smallest node of its connected component in the graph whose edges are
+/// `pairs`.
 private func connectedComponents(count: Int, pairs: [(Int, Int)]) -> [Int] {
   var parents = Array(0..<count)
 

@@ -2,7 +2,7 @@ import Foundation
 import Statistics
 import Studies
 
-/// The one number by which epochs are selected, trials are pruned and configurations are ranked.
+/// The validation metric that is used to select the best epoch, to prune trials and to rank configurations.
 package struct ValidationScore: Codable, Sendable, Equatable {
   package let metric: SelectionMetric
 
@@ -16,12 +16,12 @@ package struct ValidationScore: Codable, Sendable, Equatable {
 
   /// - Parameters:
   ///   - decisions: the decision on each validation image; at least one.
-  ///   - classes: the true class of each.
-  ///   - subgroups: the images of each subgroup that counts; empty without groups.
+  ///   - classes: the true class of each validation image.
+  ///   - subgroups: the image indices of each subgroup that is large enough for the worst-group accuracy; empty without
+  ///     groups.
   ///   - robustAccuracy: `nil` without masks.
   package init(
-    _ metric: SelectionMetric, decisions: [Decision], classes: [Int], subgroups: [[Int]], robustAccuracy: Double?,
-    loss: Double
+    _ metric: SelectionMetric, decisions: [Decision], classes: [Int], subgroups: [[Int]], robustAccuracy: Double?
   ) {
     let areCorrect = zip(decisions, classes).map { $0.classIndex == $1 }
     let balanced = balancedAccuracy(areCorrect, classes: classes)
@@ -33,9 +33,10 @@ package struct ValidationScore: Codable, Sendable, Equatable {
       case .balancedAccuracy: balanced
       case .auroc: ClassifierPredictions(decisions, trueClasses: classes)?.auroc.overall?.value
       case .worstGroupAccuracy: worstGroup
-      case .loss: loss.isFinite ? min(exp(-loss), 1) : 0
+      case .loss: ClassifierPredictions(decisions, trueClasses: classes)?.linearizedLogLoss.map { exp(-$0.value) } ?? 0
       }
-    // If the validation images are too few for the metric, a `SampleRequirement` has warned of that.
+    // The balanced accuracy is the fallback if there are too few validation images for the metric. A
+    // `SampleRequirement` has already warned the user in that case.
     self.init(metric, value: value ?? balanced)
   }
 }

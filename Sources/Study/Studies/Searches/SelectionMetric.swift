@@ -1,6 +1,6 @@
 import Images
 
-/// The metric by which epochs are selected, trials are pruned, configurations are ranked and the model is chosen.
+/// The validation metric that is used to select checkpoints, prune trials, rank configurations and choose the model.
 package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
   /// `(2 * balanced accuracy + worst-case accuracy) / 3`.
   case score
@@ -9,28 +9,30 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
   case auroc
   case worstGroupAccuracy = "worst_group_accuracy"
 
-  /// The classification loss. On validation images, it is expressed as the likelihood `exp(-loss)`, which lies between
-  /// 0 and 1 and is maximized, like the other metrics.
+  /// The log loss of the calibrated probabilities, whichever loss a model is trained with. On validation images, it is
+  /// expressed as the likelihood `exp(-loss)`, which lies between 0 and 1 and is maximized, like the other metrics.
   case loss
 
-  /// Returns the terms whose mean is the `score`. With two classes, guessing gets 50 %, a model that reads only a
-  /// shortcut 67 %, and a robust model its accuracy.
-  /// - Parameter worstCase: the lowest accuracy on a group or with a misleading region; `nil` if none is measured.
+  /// Returns the terms whose mean is the `score`: `[balancedAccuracy, balancedAccuracy, worstCase]`. With two classes,
+  /// random guessing scores 50 %, a model that uses only a shortcut scores 67 %, and a robust model scores its
+  /// accuracy.
+  /// - Parameter worstCase: the lowest accuracy on a group or with a misleading region. If it is `nil`, the balanced
+  ///   accuracy is the only term.
   package static func termsOfScore<Value>(balancedAccuracy: Value, worstCase: Value?) -> [Value] {
     worstCase.map { [balancedAccuracy, balancedAccuracy, $0] } ?? [balancedAccuracy]
   }
 
-  /// Creates the metric of an experiment on validation images. Without a worst case, the score is the balanced
-  /// accuracy.
+  /// Creates the metric that an experiment uses on validation images. `score` becomes `balancedAccuracy` if the
+  /// experiment measures neither robust accuracy nor worst-group accuracy.
   package init(of experiment: Experiment) {
-    let hasWorstCase = experiment.scoresRobustness || experiment.source.format.hasGroupColumn
+    let hasWorstCase = experiment.scoreIncludesRobustness || experiment.source.format.hasGroupColumn
     self = experiment.evaluation.metric == .score && !hasWorstCase ? .balancedAccuracy : experiment.evaluation.metric
   }
 
-  /// The name of the metric on validation images, as a column of a file.
+  /// The metric's column name in result files, such as `validation_auroc`.
   package var columnName: String { "validation_\(self == .loss ? "likelihood" : rawValue)" }
 
-  /// The name of the metric on validation images, in a sentence.
+  /// The metric's name for use in sentences, such as `validation AUROC`.
   package var title: String {
     switch self {
     case .auroc: "validation AUROC"
@@ -41,17 +43,17 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
 }
 
 extension Experiment {
-  /// Whether the robust accuracy is a part of the score.
-  package var scoresRobustness: Bool { source.mayHaveIrrelevantRegions && !evaluation.skipsRobustness }
+  /// Whether the validation score includes the robust accuracy.
+  package var scoreIncludesRobustness: Bool { source.mayHaveIrrelevantRegions && !evaluation.skipsRobustness }
 
   /// The formula of the score on validation images.
   package var scoreDefinition: String {
-    let withGroups = scoresRobustness ? "min(worst-group accuracy, robust accuracy)" : "worst-group accuracy"
+    let withGroups = scoreIncludesRobustness ? "min(worst-group accuracy, robust accuracy)" : "worst-group accuracy"
     return "(2 × balanced accuracy + \(source.format.hasGroupColumn ? withGroups : "robust accuracy")) / 3"
   }
 
   package func hasSameValidationScore(as other: Experiment) -> Bool {
-    SelectionMetric(of: self) == SelectionMetric(of: other) && scoresRobustness == other.scoresRobustness
+    SelectionMetric(of: self) == SelectionMetric(of: other) && scoreIncludesRobustness == other.scoreIncludesRobustness
       && source.customDataset?.group?.digest == other.source.customDataset?.group?.digest
   }
 
@@ -60,7 +62,8 @@ extension Experiment {
     source.mayHaveIrrelevantRegions && (minSelectionAccuracy != nil || !evaluation.skipsRobustness)
   }
 
-  /// An error message if the dataset lacks what the metric needs. Before the images are read, there are no classes.
+  /// An error message if the selection metric needs groups and the dataset has none; otherwise `nil`. The check is
+  /// skipped until the images have been read.
   var selectionMetricError: String? {
     guard evaluation.metric == .worstGroupAccuracy, !source.format.classes.isEmpty, !source.format.hasGroupColumn else {
       return nil
