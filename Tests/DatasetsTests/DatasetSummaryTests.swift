@@ -95,7 +95,10 @@ import Testing
         1 image has a duplicate in another split, such as i11.npy (test) and i0.npy (training): the splits are not \
         independent.
         """,
-        "1 mask covers more than 80 % of the image, such as the mask of i1.npy.",
+        """
+        1 mask covers more than 80 % of the image, such as the mask of i1.npy. Check that the masks are white on \
+        black, since 0 is the background.
+        """,
         "1 image has no mask: excluded from heatmap losses and mask metrics.",
         "1 mask marks no relevant region, such as the mask of i2.npy: treated as images without a mask.",
         "Few patients in training: 1 patient of rare.", "Few patients in validation: 1 patient of rare.",

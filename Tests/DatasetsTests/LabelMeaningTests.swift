@@ -91,7 +91,18 @@ import Testing
         """, to: "coco.json")
       let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: coco.json\nlabels: all", in: folder)
       #expect(nodules.sets.all.count == used && nodules.sets.all.classIndices.reduce(0, +) == 40)
-      #expect(nodules.seriousWarnings.contains("the annotations do not list: 40") == (used < 120))
+      #expect(nodules.seriousWarnings.contains("Left out images without annotations: 40") == (used < 120))
+      #expect(nodules.account.omissions.contains { $0.contains("as having no objects: 80") } == (used == 120))
+    }
+  }
+
+  @Test func `empty file of YOLO marks a negative image, and no file an unknown one`() throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      for number in 0..<80 {
+        try folder.write(number < 40 ? "0 0.5 0.5 0.2 0.2" : "", to: "labels/\(number).txt")
+      }
+      let nodules = try dataset(of: "0", "images: images/*.png\nannotations: labels\nlabels: all", in: folder)
+      #expect(nodules.sets.all.count == 80 && nodules.sets.all.classIndices.reduce(0, +) == 40)
     }
   }
 
@@ -114,16 +125,17 @@ import Testing
     }
   }
 
-  @Test(arguments: [("{1: positive, -1: uncertain}", false), ("{-1: negative}", true)])
-  func `test of another table says which values the study has redefined`(values: String, isSaid: Bool) throws {
+  @Test(arguments: [("{-1: uncertain, '': negative}", false), ("{-1: negative}", true)])
+  func `test of another table says which meanings it takes from the study`(values: String, isSaid: Bool) throws {
     try withTable("Edema,Mass") {
-      "\($0 % 3 - 1),\($0 % 2)"
+      "\(["-1", "0", "1", ""][$0 % 4]),\($0 % 2)"
     } check: { folder in
       let yaml = "table: t.csv\nlabels: [Edema]\nlabel_values: \(values)"
       let format = try dataset(of: "Edema", yaml, in: folder).test.format
       let model = Preprocessing(try settings(yaml, in: folder.url), format: format).shared(byLabels: ["Edema"])
       let list = try ImageList(ExternalDataset(path: folder.url.appending(path: "t.csv").path), for: model)
       #expect(list.omissions.contains { $0.text.contains("`-1` is read as negative") } == isSaid)
+      #expect(list.omissions.contains { $0.text.hasPrefix("Blank cells") })
     }
   }
 

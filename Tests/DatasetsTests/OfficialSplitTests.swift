@@ -177,13 +177,25 @@ import Testing
     }
   }
 
-  @Test func `absent mask with a path of another machine is not taken from another folder`() throws {
-    let files = (0..<24).flatMap { ["images/c\($0).png", "lungs/c\($0).png"] } + (1..<24).map { "tumors/c\($0).png" }
+  @Test(arguments: [".png", "/1.png"])
+  func `absent mask with a path of another machine is not taken from another folder`(end: String) throws {
+    let files =
+      (0..<24).flatMap { ["images/c\($0)\(end)", "lungs/c\($0)\(end)"] } + (1..<24).map { "tumors/c\($0)\(end)" }
     try ImageFolder.withNoise(files) { folder in
-      let rows = (0..<24).map { "/home/anna/images/c\($0).png,\($0 % 2),/home/anna/tumors/c\($0).png" }
+      let rows = (0..<24).map { "/home/anna/images/c\($0)\(end),\($0 % 2),/home/anna/tumors/c\($0)\(end)" }
       try folder.write("image,label,mask", rows, to: "t.csv")
       let manifest = try settings("table: t.csv", in: folder.url).manifest()
       #expect(manifest.entries.count == 23 && manifest.unusableFiles.count == 1)
+    }
+  }
+
+  @Test func `tables in different folders must not use the same name`() throws {
+    try ImageFolder.withNoise((0..<24).flatMap { ["a/\($0).png", "b/\($0).png"] }) { folder in
+      for site in ["a", "b"] {
+        try folder.write(
+          "image,label", (0..<24).map { "\($0).png,\($0 % 2 == 0 ? site : "Mass")" }, to: "\(site)/t.csv")
+      }
+      #expect(folder.message("table: [a/t.csv, b/t.csv]\nlabels: all")?.contains("`0.png` is also in") == true)
     }
   }
 

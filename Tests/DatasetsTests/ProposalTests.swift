@@ -134,6 +134,15 @@ extension PreparedDataset {
     }
   }
 
+  @Test(arguments: ["site_subject_id", "center_patient_id", "hospital_number"])
+  func `patients are kept together although their column mentions a site`(name: String) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
+      let rows = Self.numbers.map { "images/\($0).png,\($0 / 3 % 2),\(700 + $0 / 3)" }
+      try folder.write("image,label,\(name)", rows, to: "t.csv")
+      #expect(try folder.prepare("table: t.csv").account.size == "120 images of 40 patients")
+    }
+  }
+
   @Test(arguments: ["mouse", "source_video"])
   func `few subjects are kept together if their column says what they are`(name: String) throws {
     try withTable("label,\(name)") {

@@ -5,6 +5,7 @@ import Images
 import Mitigations
 import Models
 import Networks
+import Statistics
 import Studies
 import StudyTestKit
 import TestKit
@@ -90,7 +91,12 @@ import TrialTestKit
       let name = mitigation == nil ? "plain" : "recommended"
       let model = try Self.model(of: scenario, sets, mitigation)
       let evaluator = Evaluator(network: model.network, classificationLoss: CrossEntropy())
-      let actual = try evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy
+      let logits = try evaluator.validate(model.parameters, ModelInput(truth)).logits
+      let classCount = truth.format.classes.count
+      let decisions = Decision.all(
+        logits: logits, classCount: classCount, operatingPoint: OperatingPoint(classCount: classCount))
+      let areCorrect = zip(decisions, truth.classIndices).map { $0.classIndex == $1 }
+      let actual = balancedAccuracy(areCorrect, classes: truth.classIndices)
       let robustness = try #require(
         try RobustnessTest(
           of: model.network, model.parameters, on: sets.test, donors: .init(for: sets.training), seed: 7)?.run())

@@ -143,7 +143,7 @@ import TrialTestKit
 
   @Test func `validation counts each image once`() throws {
     let evaluator = Evaluator(network: Self.network, classificationLoss: CrossEntropy())
-    let (loss, accuracy, _, _) = try evaluator.validate(Self.parameters, ModelInput(Self.images.test))
+    let (loss, accuracy, _) = try evaluator.validate(Self.parameters, ModelInput(Self.images.test))
     expectEqual(loss, Self.mean(Self.singles.map(\.loss)), "loss")
     #expect(accuracy == Double(Self.singles.count { $0.predicted == $0.truth }) / 24)
   }

@@ -31,7 +31,8 @@ package struct ImageNameList {
   }
 
   /// Returns the name in each row, and makes sure that these are from the right column.
-  /// - Parameter stated: the column of the images in the dataset's own table. It is used if this table has it too.
+  /// - Parameter stated: the column of the images in the dataset's own table. It is used if this table has it too,
+  ///   and has no column of file names.
   /// - Throws: `DatasetError` if the names could as well be in another column. That happens if the images are numbered,
   ///   and so are the rows or the patients.
   func names(of images: ImageNameIndex, inColumn stated: String?) throws -> [String] {
@@ -40,8 +41,8 @@ package struct ImageNameList {
       Set(names).count { (try? images.indices(of: $0, location: ""))?.isEmpty == false }
     }
 
-    if let column = stated.flatMap({ TableColumns.index(of: $0, among: table.columns) }) { return cells(in: column) }
     guard !CSVTable.containsImageName(Array(names.prefix(1))) else { return names }
+    if let column = stated.flatMap({ TableColumns.index(of: $0, among: table.columns) }) { return cells(in: column) }
     let minCount = max(imageCount(of: names), 1)
     let rival = table.namedColumns.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }
     guard let rival else { return names }

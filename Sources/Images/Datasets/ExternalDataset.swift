@@ -131,6 +131,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     // Uncertain labels of test images are never mapped to positive or negative, whatever was done in training.
     var policy = training.labelPolicy
     policy?.uncertain = .ignore
+    // The study file confirms what a blank means in its own table only, so a test table gets the usual warning.
+    if policy?.values[""] == .negative { policy?.values[""] = nil }
     if let policy { layout.labelRule = .several(policy) }
     var settings = DatasetSettings(source: .files(layout))
     if training.labelPolicy == nil {

@@ -99,8 +99,9 @@ package struct AnnotationFiles {
     }
     guard let firstByte = data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) else {
       // An empty text file stands for an image without objects.
-      if file.path.lowercased().hasSuffix(".txt") { return }
-      throw DatasetError(file.location, "the file is empty")
+      guard file.path.lowercased().hasSuffix(".txt") else { throw DatasetError(file.location, "the file is empty") }
+      emptyImages.append(AnnotatedImage(paths: [file.path], objects: []))
+      return
     }
     guard let annotations = try Self.parse(data, firstByte: firstByte, location: file.location) else {
       unrecognizedFiles.append(file.path)

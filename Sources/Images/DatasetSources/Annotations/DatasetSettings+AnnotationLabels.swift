@@ -27,16 +27,14 @@ extension DatasetSettings {
 
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
   /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
-  ///
-  /// If the annotations list some images without objects, they say nothing about an image that they do not list, which
-  /// then gets `nil`. Otherwise, such an image has no objects.
+  /// An entry that the annotations do not list gets `nil`.
   func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>?] {
     let files = try AnnotationFiles(path: path)
     let annotatedImages = files.images + files.emptyImages
     let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.matchKeys), location: path)
     let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)
     let excluded = maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
-    var categories = [Set<String>?](repeating: files.emptyImages.isEmpty ? [] : nil, count: entries.count)
+    var categories = [Set<String>?](repeating: nil, count: entries.count)
     for case (let annotated, let image?) in zip(annotatedImages, images) {
       let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }
       for index in image.entryIndices {

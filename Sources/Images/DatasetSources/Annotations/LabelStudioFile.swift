@@ -80,7 +80,8 @@ struct LabelStudioFile: AnnotationFormat {
   }
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
-    try tasks.enumerated().filter { !$1.paths.isEmpty }.map { index, task in
+    // Nobody has looked at a task without annotations yet. An image without objects has one with an empty result.
+    try tasks.enumerated().filter { !$1.paths.isEmpty && !$1.annotations.isEmpty }.map { index, task in
       let regions = task.annotations.flatMap(\.result)
       let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
       let objects = try regions.compactMap { try $0.value?.object(in: size, location: "\(file.location): [\(index)]") }

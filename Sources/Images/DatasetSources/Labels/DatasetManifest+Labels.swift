@@ -19,13 +19,29 @@ extension DatasetManifest {
     return manifest
   }
 
-  /// Leaves out the splits in which no image has a label, such as the test set of a challenge.
-  mutating func removeUnannotatedSplits() {
-    let annotated = Set(entries.filter { !$0.labels.present.isEmpty }.map(\.split))
-    guard !annotated.isEmpty else { return }
-    let names = entries.filter { !annotated.contains($0.split) }.map(\.name)
-    entries.removeAll { !annotated.contains($0.split) }
-    notes.add(.omission, "Left out the images of a split without annotations", files: names)
+  /// Gives each entry the categories of its objects as labels.
+  ///
+  /// An image that the annotations do not list is left out if they list other images without objects, or if they list
+  /// no image of its split. Otherwise, it is negative for every label, and a note says so.
+  /// - Parameter categories: the categories of each entry; `nil` if the annotations do not list it.
+  mutating func assignLabels(_ categories: [Set<String>?], by policy: LabelPolicy) {
+    let listsNegatives = categories.contains([])
+    let annotatedSplits = Set(zip(entries, categories).filter { $1?.isEmpty == false }.map(\.0.split))
+    var kept: [ManifestEntry] = []
+    var unknown: [String] = []
+    var assumed: [String] = []
+    for (var entry, found) in zip(entries, categories) {
+      guard annotatedSplits.isEmpty || annotatedSplits.contains(entry.split), found != nil || !listsNegatives else {
+        unknown.append(entry.name)
+        continue
+      }
+      if found == nil { assumed.append(entry.name) }
+      entry.labels = policy.labels(listing: (found ?? []).sorted())
+      kept.append(entry)
+    }
+    entries = kept
+    notes.add(.omission, "Left out images without annotations", files: unknown)
+    notes.add(.unused, "Images without annotations count as having no objects", files: assumed)
   }
 
   /// Returns the label to which each category of objects or masks belongs. Warns if only some of them have one.

@@ -115,7 +115,8 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
     guard values[""] == nil else { return nil }
     let text: SensitiveText = """
       Blank cells of \(columns) count as negative, although the table marks other negative images explicitly. Set \
-      `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`.
+      `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`. In an external test set, \
+      write `n/a` into the cells whose label is unknown.
       """
     return ManifestNote(text, kind: .warning)
   }

@@ -30,7 +30,10 @@ package enum ColumnMeaning {
     "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "radius",
     "rows", "score", "size", "time", "weight", "width", "x", "y", "year", "years",
   ]
-  private static let deviceWords = Set(PathKeywords.sites).union(["scanner", "device", "machine", "station"])
+
+  /// Sites are not among these, since `hospital_number` and `site_subject_id` name patients. Keeping the images of a
+  /// real site together is safe.
+  private static let deviceWords: Set = ["scanner", "device", "machine", "station"]
 
   package init(name: String) {
     let words = Self.words(in: name)

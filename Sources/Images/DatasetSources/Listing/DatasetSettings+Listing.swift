@@ -73,15 +73,7 @@ extension DatasetSettings {
         try listing.table?.requireColumns(for: [FieldName.label])
         throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
       }
-      let found = try Array(zip(manifest.entries, categories(of: manifest.entries, annotatedIn: annotations)))
-      manifest.notes.add(
-        .omission, "Left out images that the annotations do not list", files: found.filter { $1 == nil }.map(\.0.name))
-      manifest.entries = []
-      for case (var entry, let categories?) in found {
-        entry.labels = labelPolicy.labels(listing: categories.sorted())
-        manifest.entries.append(entry)
-      }
-      manifest.removeUnannotatedSplits()
+      try manifest.assignLabels(categories(of: manifest.entries, annotatedIn: annotations), by: labelPolicy)
     } else if listing.lacksLabels {
       guard let labeled = try labeledByAnnotations(manifest) else { throw LabelCandidates(listing).error() }
       manifest = labeled

@@ -9,33 +9,38 @@ struct ImageFileIndex {
   /// The files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
   private var filesByNumber: [UInt: FilesByFolder] = [:]
 
-  /// The endings of all folders that have files.
-  private var folders: Set<String> = []
+  /// The names of all folders in the paths.
+  private let folderNames: Set<String>
 
   init(_ paths: [String], masks: FoundMasks) {
     self.masks = masks
+    folderNames = Set(paths.flatMap(Self.folders))
     for path in paths {
       let stem = Self.name(of: path).stem
       for folder in Self.endings(of: path.split(separator: "/").dropLast()) {
-        folders.insert(folder)
         filesByStem[stem, default: [:]][folder, default: []].append(path)
         if let number = UInt(stem) { filesByNumber[number, default: [:]][folder, default: []].append(path) }
       }
     }
   }
 
-  /// Returns the files whose paths end with `path`. A path outside the root first loses its leading folders, until the
-  /// rest is a folder of the dataset. The file is never sought elsewhere, since another folder may have other contents.
+  /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it. They
+  /// must be in each folder of `path` that the dataset has: `/old/tumors/1.png` never refers to `lungs/1.png` if there
+  /// is a folder `tumors`.
   /// Among files of the same name, `kind` selects either the masks or the images.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let name = path.components.last.map({ ImageFileName($0) }),
       let candidates = filesByStem[name.stem] ?? UInt(name.stem).flatMap({ filesByNumber[$0] })
     else { return [] }
-    let endings = Self.endings(of: path.components.dropLast())
-    let folder = (path.isOutsideRoot ? endings.first(where: folders.contains) : nil) ?? endings[0]
-    let matches = candidates[folder, default: []].filter {
-      name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension
+    let required = folderNames.intersection(path.components.dropLast())
+    let folders = Self.endings(of: path.components.dropLast()).prefix(path.isOutsideRoot ? .max : 1)
+    let byFolder = folders.lazy.map { folder in
+      candidates[folder, default: []].filter {
+        required.isSubset(of: Self.folders(of: $0))
+          && (name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension)
+      }
     }
+    let matches = byFolder.first { !$0.isEmpty } ?? []
     let knownMasks = matches.filter(masks.paths.contains)
     if kind == .mask { return knownMasks.isEmpty ? matches : knownMasks }
     // An unpaired mask is never an image. A paired one is if it is the sole match, as the table then lists it.
@@ -46,6 +51,10 @@ struct ImageFileIndex {
   /// Returns the paths that remain of some folders if leading ones are dropped, the longest first.
   private static func endings(of folders: ArraySlice<some StringProtocol>) -> [String] {
     (0...folders.count).map { folders.dropFirst($0).joined(separator: "/") }
+  }
+
+  private static func folders(of path: String) -> [String] {
+    path.split(separator: "/").dropLast().map(String.init)
   }
 
   private static func name(of path: String) -> ImageFileName {

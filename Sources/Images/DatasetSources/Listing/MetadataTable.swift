@@ -47,6 +47,24 @@ struct MetadataTable {
       columns = bound.filter { keys.contains($0.key) || !fileFields.contains($0.key) }
       rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
     }
+    if listsFiles, Set(source.paths.map(\.parentFolder)).count > 1 { try rejectNamesInSeveralFolders() }
+  }
+
+  /// Rejects a name that tables in different folders share. Each table probably means a file in its own folder, but all
+  /// names are looked up in one.
+  private func rejectNamesInSeveralFolders() throws {
+    var firstRows: [String: CSVTable.Row] = [:]
+    for row in csv.rows where name(of: row) != CSVTable.absentCell {
+      let first = firstRows[name(of: row)] ?? row
+      firstRows[name(of: row)] = first
+      guard first.file.parentFolder != row.file.parentFolder else { continue }
+      throw DatasetError(
+        row.location,
+        """
+        \(quoted(name(of: row))) is also in \(first.location). Write the paths of all tables relative to one folder, \
+        and name that folder in `root`
+        """)
+    }
   }
 
   private func key(_ values: [String: String]) -> [String] {

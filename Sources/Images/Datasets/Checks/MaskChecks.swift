@@ -42,7 +42,8 @@ extension DatasetChecks {
     }
 
     warn(
-      isSerious: true, masks { $0 > Self.usualCoverage.upperBound }, "covers", "cover", "more than 80 % of the image")
+      isSerious: true, masks { $0 > Self.usualCoverage.upperBound }, "covers", "cover", "more than 80 % of the image",
+      ". Check that the masks are white on black, since 0 is the background")
     warn(masks { $0 < Self.usualCoverage.lowerBound }, "covers", "cover", "less than 0.1 % of the image")
 
     let fractions = samples.filter { $0.maskPosition != nil }.map(\.insideFraction)

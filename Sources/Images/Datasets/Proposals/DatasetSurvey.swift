@@ -42,7 +42,7 @@ package struct DatasetSurvey: Sendable {
   /// `minClassSample` of them are read per class.
   private static let maxQuickBytes = 500_000
 
-  /// The minimum number of sampled images that a class needs to be included in `sides`.
+  /// The median image size of a class counts in `sides` only if at least this many of its images were sampled.
   private static let minClassSample = 5
 
   package init(folder: String) throws {

@@ -148,7 +148,7 @@ private struct SweepAnalysis {
 
   private var meanColumns: [Table.Column] {
     [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
-      + testMetrics.map { .number($0.title(in: experiment.source).lowercasedStart) }
+      + testMetrics.map { .number("test " + $0.title(in: experiment.source).lowercasedStart.trimmingPrefix("test ")) }
   }
 
   /// Returns the cells with a group's mean validation and test metrics.

@@ -19,7 +19,7 @@ struct Plot {
 
   var bottom = 42.0
 
-  /// Ends of the x-axis, from left to right.
+  /// The horizontal positions of the left and the right end of the x-axis, in pixels.
   var xRange: (start: Double, end: Double) { (left, width - right) }
 
   /// Ends of the y-axis, from bottom to top.

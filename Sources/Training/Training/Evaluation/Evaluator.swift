@@ -4,7 +4,6 @@ import Models
 import Networks
 import Parallelism
 import Studies
-import TrialResults
 
 /// Computes the loss and accuracy of a network in training.
 package struct Evaluator {
@@ -23,10 +22,10 @@ package struct Evaluator {
   /// Needs no more memory than a training step.
   private static let batchSize = 20
 
-  /// The mean classification loss, the accuracy, its mean over the classes, and the logits of each image.
+  /// The mean classification loss, the accuracy, and the logits of each image.
   package func validate(
     _ parameters: Parameters, _ input: ModelInput
-  ) throws -> (loss: Double, accuracy: Double, balancedAccuracy: Double, logits: [Float]) {
+  ) throws -> (loss: Double, accuracy: Double, logits: [Float]) {
     let images = input.images
     var lossSum: Double = 0
     var isCorrect: [Bool] = []
@@ -44,7 +43,6 @@ package struct Evaluator {
     try DefaultDevice.current?.throwPendingError()
     let loss = lossSum / Double(images.count)
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
-    let balancedAccuracy = TrialResults.balancedAccuracy(isCorrect, classes: images.classIndices)
-    return (loss, accuracy, balancedAccuracy, logits)
+    return (loss, accuracy, logits)
   }
 }
