@@ -96,6 +96,46 @@ import Testing
     }
   }
 
+  /// The first 20 images have a box, the next 20 only a point, and the next 40 nothing. The rest were not annotated.
+  @Test(arguments: ["cvat.xml", "studio.json", "boxes.csv"])
+  func `object without an area is a label, and a skipped image has none`(file: String) throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      func lines(_ count: Int, _ objects: [String], _ line: (String, String) -> String) -> [String] {
+        (0..<count).map { line(Self.paths[$0], objects[min($0 / 20, objects.count - 1)]) }
+      }
+      let shapes = [
+        #"<box label="Nodule" xtl="2" ytl="2" xbr="9" ybr="9"/>"#, #"<points label="Nodule" points="3,3"/>"#, "",
+      ]
+      let results = [
+        #""result": [{"value": {"x": 9, "y": 9, "width": 30, "height": 30, "rectanglelabels": ["Mass", "Nodule"]}}]"#,
+        #""result": [{"value": {"x": 9, "y": 9, "width": 1, "keypointlabels": ["Nodule"]}}]"#, #""result": []"#,
+        #""result": []"#, #""result": [], "was_cancelled": true"#,
+      ]
+      let images = lines(80, shapes) { #"<image name="\#($0)" width="32" height="32">\#($1)</image>"# }
+      let tasks = lines(120, results) { #"{"data": {"image": "\#($0)"}, "annotations": [{\#($1)}]}"# }
+      let rows = lines(80, ["Nodule,2,2,9,9", "Nodule,,,,", "No finding,,,,"]) { "\($0),\($1)\n" }
+      let texts = [
+        "cvat.xml": "<annotations>\(images.joined())</annotations>", "studio.json": "[\(tasks.joined(separator: ","))]",
+        "boxes.csv": "image,label,xmin,ymin,xmax,ymax\n" + rows.joined(),
+      ]
+      try folder.write(texts[file, default: ""], to: file)
+      let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: \(file)\nlabels: all", in: folder)
+      #expect(nodules.sets.all.count == 80 && nodules.sets.all.classIndices.reduce(0, +) == 40)
+      #expect(maskAreas(in: nodules).values.reduce(0, +) == 20)
+    }
+  }
+
+  @Test func `mask of another hospital is not given to an image of the same name`() throws {
+    let masks = (0..<10).map { "masks/a/\($0).png" } + (10..<20).map { "masks/b/\($0).png" }
+    try ImageFolder.withNoise((0..<30).map { "a/\($0).png" } + masks) { folder in
+      try folder.write("image,label", (0..<30).map { "a/\($0).png,\($0 % 2)" }, to: "t.csv")
+      var settings = try settings("table: t.csv\nmasks: masks", in: folder.url)
+      var manifest = try settings.manifest()
+      try settings.assignMasks(in: &manifest)
+      #expect(manifest.entries.count { $0.mask != nil } == 10)
+    }
+  }
+
   @Test func `empty file of YOLO marks a negative image, and no file an unknown one`() throws {
     try ImageFolder.withNoise(Self.paths) { folder in
       for number in 0..<80 {

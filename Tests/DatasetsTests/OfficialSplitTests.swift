@@ -184,7 +184,7 @@ import Testing
     try ImageFolder.withNoise(files) { folder in
       let rows = (0..<24).map { "/home/anna/images/c\($0)\(end),\($0 % 2),/home/anna/tumors/c\($0)\(end)" }
       try folder.write("image,label,mask", rows, to: "t.csv")
-      let manifest = try settings("table: t.csv", in: folder.url).manifest()
+      let manifest = try DatasetsTests.settings("table: t.csv", in: folder.url).manifest()
       #expect(manifest.entries.count == 23 && manifest.unusableFiles.count == 1)
     }
   }

@@ -134,12 +134,13 @@ extension PreparedDataset {
     }
   }
 
-  @Test(arguments: ["site_subject_id", "center_patient_id", "hospital_number"])
-  func `patients are kept together although their column mentions a site`(name: String) throws {
+  @Test(arguments: ["site_subject_id", "center_patient_id", "hospital_number", "hospital", "center_name"])
+  func `column that mentions a site is the patient, unless the site is its last word`(name: String) throws {
     try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
       let rows = Self.numbers.map { "images/\($0).png,\($0 / 3 % 2),\(700 + $0 / 3)" }
       try folder.write("image,label,\(name)", rows, to: "t.csv")
-      #expect(try folder.prepare("table: t.csv").account.size == "120 images of 40 patients")
+      let size = ["hospital", "center_name"].contains(name) ? "120 images" : "120 images of 40 patients"
+      #expect(try folder.prepare("table: t.csv").account.size == size)
     }
   }
 

@@ -84,6 +84,22 @@ extension EndToEndTests {
       #expect(abs(probabilities[0][0] - probabilities[1][0]) < 1e-4 && probabilities[1][1] == probabilities[1][2])
     }
 
+    @Test func `patients with one image and with several are on the same scale`() throws {
+      let rows = try GeneratedScans(hasViews: true, contrast: 12).write(0..<30, to: url("scans"))
+      let lines = rows.map { $0.prefix(3).joined(separator: ",") }
+      try sandbox.write((["image,label,patient"] + lines).joined(separator: "\n"), to: "scans/cases.csv")
+      try sandbox.runStudy(
+        data: "table: scans/cases.csv", arms: "{name: plain}",
+        settings: "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1")
+      // The patient `twice` has two copies of the only image of the patient `once`.
+      try FileManager.default.copyItem(at: url("scans/\(rows[0][0])"), to: url("scans/a.png"))
+      try FileManager.default.copyItem(at: url("scans/\(rows[0][0])"), to: url("scans/b.png"))
+      try sandbox.write("image,patient\n\(rows[0][0]),once\na.png,twice\nb.png,twice\n", to: "scans/new.csv")
+      try sandbox.succeed("predict", "output", "scans/new.csv", "--output", "p.csv")
+      let probabilities = try sandbox.rows("p.csv").map { try #require($0["patient_probability"].flatMap(Double.init)) }
+      #expect(probabilities.count == 3 && abs(probabilities[0] - probabilities[1]) < 1e-4)
+    }
+
     @Test func `network of another program gets its class names and a stated normalization`() throws {
       var network = Network(name: "brightness", inputShape: [64, 64, 1])
       try network.add("gray", Convolution(filters: 1, window: Window(1)))

@@ -17,7 +17,7 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// Different spellings of a patient ID are merged into one patient.
     case mergedPatients
 
-    /// Masks, annotations or names in a list belong to no image.
+    /// Masks, annotations or names in a list belong to no image, or images have no annotation.
     case unused
 
     /// The dataset is probably not read as it was meant, so that the results may be wrong.

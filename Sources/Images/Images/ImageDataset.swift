@@ -242,7 +242,9 @@ package struct ImageDataset: Sendable {
   package mutating func setPatients(_ keys: [some Hashable], names: [String]?) {
     precondition(keys.count == count && (names?.count ?? count) == count, "expected one patient per image")
     let firstImages = Dictionary(zip(keys, keys.indices)) { first, _ in first }
-    metadata.patientIndices = firstImages.count < count ? keys.compactMap { firstImages[$0] } : []
+    // If the training patients had several files, a new patient is classified as they were, even with a single file.
+    let hasPatients = firstImages.count < count || (names != nil && format.patients.maxFileCount > 1)
+    metadata.patientIndices = hasPatients ? keys.compactMap { firstImages[$0] } : []
     metadata.patientNames = names
   }
 

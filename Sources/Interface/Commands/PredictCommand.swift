@@ -96,9 +96,18 @@ struct PredictCommand: ParsableCommand {
     if let output, !["csv", "json"].contains(outputExtension) {
       throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
     }
-    func location(of path: String) -> URL { URL(filePath: path).resolvingSymlinksInPath() }
-    if let output, images.map(location).contains(location(of: output)) {
-      throw ValidationError("--output: '\(output)' is also an input, and would be overwritten; choose another name")
+    // A table of labels is easily named by mistake, and may be the only copy.
+    if let output, outputExtension == "csv", let header = Self.firstLine(of: output),
+      !header.hasPrefix("file,") || !header.contains("probability")
+    {
+      throw ValidationError("--output: '\(output)' exists, and is no table of predictions; choose another name")
+    }
+  }
+
+  /// Returns the first line of a file; `nil` if the file is absent or empty.
+  private static func firstLine(of path: String) -> Substring? {
+    (try? Data(mappingFileAt: path)).flatMap {
+      String(decoding: $0.prefix(10_000), as: UTF8.self).split(separator: "\n").first
     }
   }
 

@@ -92,7 +92,7 @@ extension [TrainedModel] {
     guard images.hasPatients else { return 0 }
     return images.imagesByPatient.count { members in
       let views = images.viewNames.isEmpty ? [] : members.map { images.viewNames[$0] }
-      return members.count > 1 && !allSatisfy { $0.knowsView(among: views) }
+      return !allSatisfy { $0.knowsView(among: views) }
     }
   }
 

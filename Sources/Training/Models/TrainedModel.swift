@@ -81,9 +81,9 @@ package struct TrainedModel: Codable, Sendable {
   package var firstNetwork: FittedNetwork { branches[0].networks[0] }
 
   /// Returns the decision on a patient, by all of their images.
+  ///
+  /// A patient with one image is calibrated like all others, since their probabilities are ranked together.
   func decision(forPatient observations: [Observation]) -> Decision {
-    // Otherwise, the decision would depend on whether other patients in the same call have several images.
-    guard observations.count > 1 else { return self.rule(observations[0].logits) }
     let rule = knowsView(among: observations.map(\.view)) ? patientRule ?? rule : rule
     return rule(logits(ofPatient: observations))
   }

@@ -8,6 +8,9 @@ struct AnnotatedImage {
 
   var objects: [AnnotatedObject]
 
+  /// Whether an object has an area, so that the image can get a mask.
+  var hasOutlines: Bool { objects.contains { $0.outline != nil } }
+
   /// The lookup keys for `paths`, then their variants without Label Studio's upload prefix, as in `3f2a1b9c-cat.jpg`.
   var matchKeys: [ImageMatchKey] {
     let keys = paths.map(ImageMatchKey.init)
@@ -20,5 +23,6 @@ struct AnnotatedObject {
   /// The name of the object's class in the annotations, such as `ruler`. Not related to the classes of the dataset.
   var category: String
 
-  var outline: Outline
+  /// The area of the object; `nil` for a point, a line or a tag, which is a label of its image, but in no mask.
+  var outline: Outline?
 }

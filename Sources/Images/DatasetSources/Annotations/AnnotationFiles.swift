@@ -8,13 +8,10 @@ package struct AnnotationFiles {
 
   package static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
-  /// The images that have objects.
+  /// The images that the files list, with or without objects.
   private(set) var images: [AnnotatedImage] = []
 
-  /// The images that the files list without any object.
-  private(set) var emptyImages: [AnnotatedImage] = []
-
-  /// The categories that the files list or use, in the order in which they occur.
+  /// The categories that the files list or use for objects with an area, in the order in which they occur.
   private(set) var categories: [String] = []
 
   /// A note for the user per annotation format found, which says how its coordinates are interpreted.
@@ -67,13 +64,13 @@ package struct AnnotationFiles {
       try add(AnnotationFile(path: url.lastPathComponent, location: url.path, yoloClasses: classes))
     case nil: throw DatasetError(path, "file not found")
     }
-    guard !images.isEmpty else {
+    guard images.contains(where: \.hasOutlines) else {
       if let first = damagedFiles.first { throw first.error }
       throw DatasetError(
         path, expected: "annotated objects: \(Self.formatDescriptions.list("and"))",
         found: unrecognizedFiles.first.map { "an unrecognized format in \(quoted($0))" } ?? "none")
     }
-    categories = (categories + images.flatMap(\.objects).map(\.category)).uniqued()
+    categories = (categories + images.flatMap(\.objects).filter { $0.outline != nil }.map(\.category)).uniqued()
   }
 
   /// Whether a file has an annotation file extension, ignoring case.
@@ -100,7 +97,7 @@ package struct AnnotationFiles {
     guard let firstByte = data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) else {
       // An empty text file stands for an image without objects.
       guard file.path.lowercased().hasSuffix(".txt") else { throw DatasetError(file.location, "the file is empty") }
-      emptyImages.append(AnnotatedImage(paths: [file.path], objects: []))
+      images.append(AnnotatedImage(paths: [file.path], objects: []))
       return
     }
     guard let annotations = try Self.parse(data, firstByte: firstByte, location: file.location) else {
@@ -111,11 +108,9 @@ package struct AnnotationFiles {
     formatNotes.insert(
       "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
     let listed = try annotations.images(in: file)
-    let annotated = listed.filter { !$0.objects.isEmpty }
-    images += annotated
-    emptyImages += listed.filter(\.objects.isEmpty)
+    images += listed
     contentsByFormat[format.name, default: ([], [])].files.append(file.location)
-    contentsByFormat[format.name]?.images.formUnion(annotated.compactMap(\.matchKeys.first?.name))
+    contentsByFormat[format.name]?.images.formUnion(listed.filter(\.hasOutlines).compactMap(\.matchKeys.first?.name))
     annotationsWithoutImage += annotations.annotationsWithoutImage.map { (file.path, $0) }
     // Only COCO files list their categories, including those without objects.
     categories += (annotations as? COCOFile)?.categories?.map(\.name) ?? []

@@ -20,13 +20,19 @@ package struct BoxTable {
     let meaning = box.hasSize ? "left, top, width and height" : "left, top, right and bottom"
     formatNote = "Annotations are read as a table: a box is \(meaning)."
     images = try table.rows.compactMap { row in
+      let paths = [trimmed(row.cells[image])]
+      let category = label.map { trimmed(row.cells[$0]) }
       let text = trimmed(box.indices.map { row.cells[$0] }.joined(separator: " "))
-      guard !text.isEmpty else { return nil }
+      guard !text.isEmpty else {
+        let findings = [category ?? ""].filter { !$0.isEmpty && MultiLabel.isFinding(label: $0) }
+        return paths == [""]
+          ? nil : AnnotatedImage(paths: paths, objects: findings.map { AnnotatedObject(category: $0) })
+      }
       guard let shape = box.box(in: row) else {
         throw DatasetError("\(path) line \(row.line)", expected: "\(meaning) of a box", found: quoted(text))
       }
-      let object = AnnotatedObject(category: label.map { trimmed(row.cells[$0]) } ?? "object", outline: shape.outline)
-      return AnnotatedImage(paths: [trimmed(row.cells[image])], size: shape.imageSize, objects: [object])
+      let object = AnnotatedObject(category: category ?? "object", outline: shape.outline)
+      return AnnotatedImage(paths: paths, size: shape.imageSize, objects: [object])
     }
   }
 }

@@ -146,8 +146,9 @@ struct COCOFile: AnnotationFormat, Decodable {
     let names = Dictionary((categories ?? []).map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
     var objects: [Identifier: [AnnotatedObject]] = [:]
     for (index, object) in annotations.enumerated() {
-      // Annotations such as captions have no outline.
-      guard let outline = try object.outline(location: "\(location): annotations[\(index)]") else { continue }
+      let outline = try object.outline(location: "\(location): annotations[\(index)]")
+      // A caption has neither.
+      guard outline != nil || object.categoryID != nil else { continue }
       let category = object.categoryID.map { names[$0] ?? $0.text } ?? "object"
       objects[object.imageID, default: []].append(AnnotatedObject(category: category, outline: outline))
     }
@@ -155,7 +156,9 @@ struct COCOFile: AnnotationFormat, Decodable {
       let example = quoted(annotations[0].imageID.text)
       throw DatasetError(location, "no `image_id` in `annotations`, such as \(example), is an `id` in `images`")
     }
-    if objects.isEmpty, let index = annotations.firstIndex(where: { $0.box?.isEmpty == false }) {
+    if objects.values.joined().allSatisfy({ $0.outline == nil }),
+      let index = annotations.firstIndex(where: { $0.box?.isEmpty == false })
+    {
       throw DatasetError(
         "\(location): annotations[\(index)].bbox", expected: "left, top, width and height of a box with an area",
         found: "\(annotations[index].box ?? [])")

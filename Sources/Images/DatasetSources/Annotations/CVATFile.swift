@@ -18,10 +18,9 @@ struct CVATFile: AnnotationFormat {
       let path = image.text("name") ?? ""
       let location = "\(file.location): image \(quoted(path))"
       let size = try image.size(errorLocation: location)
-      let objects = try image.children.compactMap { shape in
-        try Self.outline(shape, imageSize: size, location: "\(location): \(shape.name)").map { outline in
-          AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
-        }
+      let objects = try image.children.map { shape in
+        let outline = try Self.outline(shape, imageSize: size, location: "\(location): \(shape.name)")
+        return AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
       }
       return AnnotatedImage(paths: [path], size: size, objects: objects)
     }

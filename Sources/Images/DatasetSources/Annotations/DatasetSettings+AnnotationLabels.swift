@@ -4,7 +4,7 @@ extension DatasetSettings {
   /// - Returns: `nil` unless there are annotations that define at least two classes.
   func labeledByAnnotations(_ unlabeled: DatasetManifest) throws -> DatasetManifest? {
     guard let path = annotations else { return nil }
-    let categoriesByEntry = try categories(of: unlabeled.entries, annotatedIn: path).map { $0 ?? [] }
+    let categoriesByEntry = try categories(of: unlabeled.entries, annotatedIn: path).byEntry.map { $0 ?? [] }
     guard Set(categoriesByEntry.filter { $0.count == 1 }.joined()).count > 1 else { return nil }
     var manifest = unlabeled
     let named = zip(manifest.entries.map(\.name), categoriesByEntry)
@@ -27,10 +27,12 @@ extension DatasetSettings {
 
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
   /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
-  /// An entry that the annotations do not list gets `nil`.
-  func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>?] {
-    let files = try AnnotationFiles(path: path)
-    let annotatedImages = files.images + files.emptyImages
+  /// - Returns: the categories, which are `nil` for an entry that the annotations do not list, and whether they list
+  ///   an entry without any object.
+  func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> (
+    byEntry: [Set<String>?], listsNegatives: Bool
+  ) {
+    let annotatedImages = try AnnotationFiles(path: path).images
     let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.matchKeys), location: path)
     let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)
     let excluded = maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
@@ -41,6 +43,6 @@ extension DatasetSettings {
         categories[index] = (categories[index] ?? []).union(found)
       }
     }
-    return categories
+    return (categories, zip(annotatedImages, images).contains { $0.objects.isEmpty && $1 != nil })
   }
 }

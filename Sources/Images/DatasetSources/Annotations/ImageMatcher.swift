@@ -46,10 +46,15 @@ struct ImageMatcher {
       matches[index] = image
     }
     // Annotations often have absolute paths from the machine on which they were made, so a unique file name suffices.
+    // But if they know an image's folder by its name, an annotation in another folder is about another image.
+    let knownFolders = Set(
+      longestPaths.filter { !$0.path.folders.isEmpty && !$1.folders.isEmpty }.keys.map(\.path.folders))
     let pathsByName = Dictionary(grouping: Set(candidatePaths.compactMap(\.first)), by: \.name)
     for (index, paths) in candidatePaths.enumerated() where matches[index] == nil {
-      guard let name = paths.first?.name, pathsByName[name]?.count == 1 else { continue }
-      if let named = imagesByName[name], named.count == 1, longestPaths[named[0]] == nil { matches[index] = named[0] }
+      guard let name = paths.first?.name, pathsByName[name]?.count == 1, let named = imagesByName[name],
+        named.count == 1
+      else { continue }
+      if longestPaths[named[0]] == nil, !knownFolders.contains(named[0].path.folders) { matches[index] = named[0] }
     }
     return matches
   }

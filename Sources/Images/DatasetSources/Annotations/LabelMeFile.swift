@@ -40,10 +40,9 @@ struct LabelMeFile: AnnotationFormat, Decodable {
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     let size = PixelSize(declaredHeight: imageHeight, width: imageWidth)
-    let objects = try shapes.enumerated().compactMap { index, shape in
-      try Self.outline(shape, imageSize: size, location: "\(file.location): shapes[\(index)]").map {
-        AnnotatedObject(category: shape.label, outline: $0)
-      }
+    let objects = try shapes.enumerated().map { index, shape in
+      let outline = try Self.outline(shape, imageSize: size, location: "\(file.location): shapes[\(index)]")
+      return AnnotatedObject(category: shape.label, outline: outline)
     }
     return [AnnotatedImage(paths: [file.path, imagePath].compactMap(\.self), size: size, objects: objects)]
   }

@@ -9,6 +9,14 @@ struct LabelStudioFile: AnnotationFormat {
   fileprivate struct LabelingTask: Decodable {
     struct Annotation: Decodable {
       var result: [Region]
+
+      /// Whether the annotator has skipped the task.
+      var isSkipped: Bool?
+
+      enum CodingKeys: String, CodingKey {
+        case result
+        case isSkipped = "was_cancelled"
+      }
     }
 
     /// The image, and other columns of the imported table.
@@ -16,6 +24,9 @@ struct LabelStudioFile: AnnotationFormat {
 
     /// The work of each annotator. The regions of all are merged.
     var annotations: [Annotation]
+
+    /// The annotations that were completed. Without any, nothing is known about the image.
+    var completed: [Annotation] { annotations.filter { $0.isSkipped != true } }
 
     var paths: [String] {
       let texts = data.sorted { $0.key < $1.key }.compactMap { _, cell in cell.value }
@@ -48,6 +59,7 @@ struct LabelStudioFile: AnnotationFormat {
 
       var brushlabels: [String]?
       var ellipselabels: [String]?
+      var keypointlabels: [String]?
       var polygonlabels: [String]?
       var rectanglelabels: [String]?
       var labels: [String]?
@@ -80,43 +92,45 @@ struct LabelStudioFile: AnnotationFormat {
   }
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
-    // Nobody has looked at a task without annotations yet. An image without objects has one with an empty result.
-    try tasks.enumerated().filter { !$1.paths.isEmpty && !$1.annotations.isEmpty }.map { index, task in
-      let regions = task.annotations.flatMap(\.result)
+    try tasks.enumerated().filter { !$1.paths.isEmpty && !$1.completed.isEmpty }.map { index, task in
+      let regions = task.completed.flatMap(\.result)
       let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
-      let objects = try regions.compactMap { try $0.value?.object(in: size, location: "\(file.location): [\(index)]") }
+      let objects = try regions.compactMap(\.value).flatMap {
+        try $0.objects(in: size, location: "\(file.location): [\(index)]")
+      }
       return AnnotatedImage(paths: task.paths, size: size, objects: objects)
     }
   }
 }
 
 extension LabelStudioFile.Region.Value {
-  /// Returns the object, with the first label as its category; `nil` for points and other regions without an area.
-  fileprivate func object(in size: PixelSize, location: String) throws -> AnnotatedObject? {
-    guard let category = (brushlabels ?? ellipselabels ?? polygonlabels ?? rectanglelabels ?? labels)?.first else {
-      return nil
-    }
+  /// Returns an object for each label of the region.
+  fileprivate func objects(in size: PixelSize, location: String) throws -> [AnnotatedObject] {
+    let all = [brushlabels, ellipselabels, keypointlabels, polygonlabels, rectanglelabels, labels]
+    guard let categories = all.compactMap(\.self).first else { return [] }
+    let outline = try outline(in: size, location: location)
+    return categories.map { AnnotatedObject(category: $0, outline: outline) }
+  }
 
+  /// Returns the area of the region; `nil` for a point.
+  private func outline(in size: PixelSize, location: String) throws -> Outline? {
     func point(_ x: Double, _ y: Double) -> Outline.Point {
       .init(x: x * Double(size.columns) / 100, y: y * Double(size.rows) / 100)
     }
 
-    let outline: Outline
     if let rle {
       guard let pixels = Self.opaquePixels(rle, count: size.rows * size.columns) else {
         throw DatasetError(location, "`rle` is not a mask of \(size) pixels")
       }
-      outline = .runs(RunLengths(size: size, pixels: pixels, width: size.columns))
+      return .runs(RunLengths(size: size, pixels: pixels, width: size.columns))
     } else if let points {
-      outline = .polygons([try Outline.points(pairs: points, location: location).map { point($0.x, $0.y) }])
+      return .polygons([try Outline.points(pairs: points, location: location).map { point($0.x, $0.y) }])
     } else if let x, let y, let radiusX, let radiusY {
-      outline = .ellipse(around: point(x, y), radii: point(radiusX, radiusY), rotatedBy: rotation ?? 0)
+      return .ellipse(around: point(x, y), radii: point(radiusX, radiusY), rotatedBy: rotation ?? 0)
     } else if let x, let y, let width, let height {
-      outline = .rectangle(point(x, y), point(x + width, y + height), rotatedBy: rotation ?? 0, around: point(x, y))
-    } else {
-      return nil
+      return .rectangle(point(x, y), point(x + width, y + height), rotatedBy: rotation ?? 0, around: point(x, y))
     }
-    return AnnotatedObject(category: category, outline: outline)
+    return nil
   }
 
   /// Decodes `count` RGBA pixels that the JavaScript package rle-pack has compressed, and returns which have alpha > 0.

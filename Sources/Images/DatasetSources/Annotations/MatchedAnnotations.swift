@@ -6,7 +6,7 @@ struct MatchedAnnotations {
   private let matcher: ImageMatcher
   private let location: String
 
-  /// Each annotated image, with the image of the dataset if there is one.
+  /// Each image that has objects with an area, with the image of the dataset if there is one.
   private let pairs: [(annotated: AnnotatedImage, image: ImageMatcher.Image?)]
 
   /// - Throws: `DatasetError` if no annotated image is in the dataset.
@@ -14,10 +14,12 @@ struct MatchedAnnotations {
     self.files = files
     self.location = location
     matcher = ImageMatcher(entries)
-    pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.matchKeys), location: location)))
+    // Images without objects take part, so that no other annotation of the same name is taken for theirs.
+    let matches = try matcher.images(for: files.images.map(\.matchKeys), location: location)
+    pairs = zip(files.images, matches).filter(\.0.hasOutlines).map { ($0, $1) }
     guard pairs.contains(where: { $0.image != nil }) else {
       let examples =
-        "the annotations name \(quoted(files.images[0].paths[0])), but the dataset has \(matcher.exampleName)"
+        "the annotations name \(quoted(pairs[0].annotated.paths[0])), but the dataset has \(matcher.exampleName)"
       throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
     }
   }
@@ -38,8 +40,8 @@ struct MatchedAnnotations {
     var shapes: [ImageMatcher.Image: [MaskShape]] = [:]
     for case (let annotated, let image?) in pairs {
       for object in annotated.objects {
-        guard let value = values[object.category] else { continue }
-        var shape = MaskShape(value: value, outline: object.outline, imageSize: annotated.size)
+        guard let value = values[object.category], let outline = object.outline else { continue }
+        var shape = MaskShape(value: value, outline: outline, imageSize: annotated.size)
         shape.labels = labels(object.category)
         shapes[image, default: []].append(shape)
       }
@@ -75,6 +77,8 @@ struct MatchedAnnotations {
       manifest.notes.append(
         "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(names: quoted(file)).")
     }
+    let withoutArea = files.images.filter { $0.objects.contains { $0.outline == nil } }.map(\.paths[0])
+    manifest.notes.add(.remark, "Images with points, lines or tags, which are in no mask", files: withoutArea)
     manifest.notes.add(.unused, "Files in \(location) without annotations", files: files.unrecognizedFiles)
   }
 }

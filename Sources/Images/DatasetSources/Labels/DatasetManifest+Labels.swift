@@ -21,11 +21,12 @@ extension DatasetManifest {
 
   /// Gives each entry the categories of its objects as labels.
   ///
-  /// An image that the annotations do not list is left out if they list other images without objects, or if they list
-  /// no image of its split. Otherwise, it is negative for every label, and a note says so.
-  /// - Parameter categories: the categories of each entry; `nil` if the annotations do not list it.
-  mutating func assignLabels(_ categories: [Set<String>?], by policy: LabelPolicy) {
-    let listsNegatives = categories.contains([])
+  /// An image that the annotations do not list is left out if they list other images without objects, or if no image
+  /// of its split has an object. Otherwise, it is negative for every label, and a note says so.
+  /// - Parameters:
+  ///   - categories: the categories of each entry; `nil` if the annotations do not list it.
+  ///   - listsNegatives: whether the annotations list an entry without any object.
+  mutating func assignLabels(_ categories: [Set<String>?], listsNegatives: Bool, by policy: LabelPolicy) {
     let annotatedSplits = Set(zip(entries, categories).filter { $1?.isEmpty == false }.map(\.0.split))
     var kept: [ManifestEntry] = []
     var unknown: [String] = []

@@ -30,9 +30,6 @@ package enum ColumnMeaning {
     "area", "bmi", "columns", "count", "date", "days", "diameter", "dose", "height", "length", "mm", "months", "radius",
     "rows", "score", "size", "time", "weight", "width", "x", "y", "year", "years",
   ]
-
-  /// Sites are not among these, since `hospital_number` and `site_subject_id` name patients. Keeping the images of a
-  /// real site together is safe.
   private static let deviceWords: Set = ["scanner", "device", "machine", "station"]
 
   package init(name: String) {
@@ -78,12 +75,15 @@ package enum ColumnMeaning {
       || (subjects.contains(word) && mayIdentify(name, areNumbers: true))
   }
 
-  /// Returns `false` if the name of a column says that it is a measurement, a device, a slice, a class or a fold.
+  /// Returns `false` if the name of a column says that it is a measurement, a site, a device, a slice, a class or a
+  /// fold.
   /// - Parameter areNumbers: whether the values of the column begin with a number, as `70 kg` and `2020/01/15` do.
   static func mayIdentify(_ name: String, areNumbers: Bool) -> Bool {
     let others = deviceWords.union(partWords).union(demographicWords).union(areNumbers ? quantityWords : [])
+    // Only the last word makes a site, since `hospital_number` and `site_subject_id` name patients.
+    let isSite = words(in: name).last { !["name", "code"].contains($0) }.map(PathKeywords.sites.contains) == true
     return namesIdentifier(name)
-      || (others.isDisjoint(with: words(in: name)) && !namesSplits(name)
+      || (others.isDisjoint(with: words(in: name)) && !isSite && !namesSplits(name)
         && !TableColumns.isAlias(name, for: FieldName.label))
   }
 

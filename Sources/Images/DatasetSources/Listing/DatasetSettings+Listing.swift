@@ -73,7 +73,8 @@ extension DatasetSettings {
         try listing.table?.requireColumns(for: [FieldName.label])
         throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
       }
-      try manifest.assignLabels(categories(of: manifest.entries, annotatedIn: annotations), by: labelPolicy)
+      let found = try categories(of: manifest.entries, annotatedIn: annotations)
+      manifest.assignLabels(found.byEntry, listsNegatives: found.listsNegatives, by: labelPolicy)
     } else if listing.lacksLabels {
       guard let labeled = try labeledByAnnotations(manifest) else { throw LabelCandidates(listing).error() }
       manifest = labeled

@@ -47,7 +47,10 @@ struct MetadataTable {
       columns = bound.filter { keys.contains($0.key) || !fileFields.contains($0.key) }
       rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
     }
-    if listsFiles, Set(source.paths.map(\.parentFolder)).count > 1 { try rejectNamesInSeveralFolders() }
+    // Paths outside the root are allowed if the study file states the root.
+    if listsFiles, !folder.allowsOutsidePaths, Set(source.paths.map(\.parentFolder)).count > 1 {
+      try rejectNamesInSeveralFolders()
+    }
   }
 
   /// Rejects a name that tables in different folders share. Each table probably means a file in its own folder, but all

@@ -175,7 +175,7 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     unusableFiles += manifest.unusableFiles
     switch purpose {
-    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .warning)
+    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning)
     case .prediction:
       omissions += manifest.notes(ofKinds: .omission, .warning)
       omissions += manifest.notes(ofKinds: .recognizedMasks)

@@ -189,6 +189,6 @@ extension Pipeline {
     let ofPatients = sentence(OperatingPoint(meanOf: models.map { ($0.patientRule ?? $0.rule).operatingPoint }))
     // The table of several labels has no predictions for patients.
     guard ofPatients != ofImages, preprocessing.label == nil else { return [ofImages] }
-    return [ofImages, "for a patient with several images, \(ofPatients)"]
+    return [ofImages, "for a patient, \(ofPatients)"]
   }
 }

@@ -33,7 +33,7 @@ struct UnusedLabelFiles {
     }
   }
 
-  /// Finds the tables in the folder of an external test set, which reads no annotations.
+  /// Finds the tables in the folder of an external test set. Annotations are not among them.
   init(of dataset: ExternalDataset, images: ExternalImages) {
     let tables = [images.layout?.table, images.layout?.maskTable].flatMap { $0?.paths ?? [] }
     self.init(in: URL(filePath: dataset.path)) {

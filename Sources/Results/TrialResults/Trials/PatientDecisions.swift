@@ -4,9 +4,9 @@ import Statistics
 
 /// A model's decision on the patient of each test image.
 ///
-/// Each decision is stored with its own operating point, since a model classifies some patients with its rule for
-/// single images and others with its rule for patients. Reports therefore do not need to know which rule applies to
-/// which patient.
+/// Each decision is stored with its own operating point, since a model falls back to its rule for single images if a
+/// patient has none of the views that it knows. Reports therefore do not need to know which rule applies to which
+/// patient.
 package struct PatientDecisions: Codable, Sendable, Equatable {
   package let logits: ClassLogits
 

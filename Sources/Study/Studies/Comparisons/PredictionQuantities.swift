@@ -38,7 +38,7 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
-  /// `score` and `logLoss` are used only for model selection; see `SelectionMetric`.
+  /// The score by which models are selected; see `SelectionMetric`.
   package static let score = Quantity(
     "score", title: "Score", definition: "(2 × balanced accuracy + worst-case accuracy) / 3")
 
