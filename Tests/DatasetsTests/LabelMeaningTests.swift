@@ -122,6 +122,25 @@ import Testing
       let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: \(file)\nlabels: all", in: folder)
       #expect(nodules.sets.all.count == 80 && nodules.sets.all.classIndices.reduce(0, +) == 40)
       #expect(maskAreas(in: nodules).values.reduce(0, +) == 20)
+      #expect(Set(nodules.labelSummaries.map(\.name)).isSubset(of: ["Mass", "Nodule"]))
+    }
+  }
+
+  @Test(arguments: ["studio.json", "labelme"]) func `tag of an image is a label`(path: String) throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      let values = [#""x": 9, "y": 9, "width": 30, "height": 30, "rectanglelabels""#, #""choices""#]
+      let tasks = Self.numbers.map { number in
+        let result = number < 40 ? #"{"value": {\#(values[number / 20]): ["Nodule"]}}"# : ""
+        return #"{"data": {"image": "\#(Self.paths[number])"}, "annotations": [{"result": [\#(result)]}]}"#
+      }
+      try folder.write("[\(tasks.joined(separator: ","))]", to: "studio.json")
+      for number in Self.numbers {
+        let box = number < 20 ? #"{"label": "Nodule", "points": [[2, 2], [9, 9]], "shape_type": "rectangle"}"# : ""
+        let flags = #"{"Nodule": \#((20..<40).contains(number))}"#
+        try folder.write(#"{"shapes": [\#(box)], "flags": \#(flags)}"#, to: "labelme/\(number).json")
+      }
+      let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: \(path)\nlabels: all", in: folder)
+      #expect(nodules.sets.all.count == 120 && nodules.sets.all.classIndices.reduce(0, +) == 40)
     }
   }
 
@@ -156,12 +175,52 @@ import Testing
     }
   }
 
+  /// Equal digests let a study keep its results.
+  @Test(arguments: ["columns: {label: Mass}", "labels: [Mass]"])
+  func `digest changes with the patients and the views, but not with the names of patients`(labels: String) throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      func digest(patient: (Int) -> String, view: (Int) -> Int) throws -> String {
+        let rows = Self.numbers.map {
+          "\(Self.paths[$0]),\($0 / 4 % 2),\($0 < 72 ? "train" : $0 < 96 ? "val" : "test"),\(patient($0)),v\(view($0))"
+        }
+        try folder.write("image,Mass,split,patient,view", rows, to: "t.csv")
+        var settings = try settings("table: t.csv\n\(labels)", in: folder.url)
+        settings.label = settings.labelPolicy?.names.first
+        return try settings.prepare(seed: 1).sets.digest
+      }
+      let original = try digest {
+        "p\($0 / 2)"
+      } view: {
+        $0 % 2
+      }
+      #expect(
+        try digest {
+          "q\($0 / 2)"
+        } view: {
+          $0 % 2
+        } == original)
+      #expect(
+        try digest {
+          "p\($0 / 2)"
+        } view: {
+          ($0 + $0 / 2) % 2
+        } != original)
+      #expect(
+        try digest {
+          "p\($0 / 4 * 2 + ($0 + 1) / 2 % 2)"
+        } view: {
+          $0 % 2
+        } != original)
+    }
+  }
+
   @Test func `alias is found in any case, like a label`() throws {
     try withTable("label") {
       ["Mass", "lung_mass", "Edema", "Edema"][$0 % 4]
     } check: { folder in
       let yaml = "table: t.csv\nlabels: [Mass]\nlabel_aliases: {Lung Mass: Mass}"
-      #expect(try dataset(of: "Mass", yaml, in: folder).sets.all.classIndices.reduce(0, +) == 60)
+      let masses = try dataset(of: "Mass", yaml, in: folder)
+      #expect(masses.sets.all.classIndices.reduce(0, +) == 60)
     }
   }
 

@@ -247,6 +247,13 @@ import TrialTestKit
     #expect(frozen.experiments[0].arms.map(\.recommendation) == [[], [.regionEnsemble]])
     let fineTuned = try study("model: timm/resnet18.a1_in1k\n").experiments[0].arms[1]
     #expect(fineTuned.mitigations.map(\.type) == [.secondPass, .camVariance] && fineTuned.isAlwaysRecommended)
+    let searching = """
+      name: s
+      model: timm/resnet18.a1_in1k
+      mitigation: [second_pass, {type: cam_variance, weight: {low: 1, high: 16}}]
+      experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
+      """
+    #expect(try !StudyFile(text: searching, name: "s.yaml").unresolved.experiments[0].arms[0].isAlwaysRecommended)
     #expect(fineTuned.mitigations[1].weight == 16 && fineTuned.mitigationWeight == 16)
   }
 }

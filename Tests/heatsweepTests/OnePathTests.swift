@@ -21,14 +21,14 @@ extension EndToEndTests {
       let kept = training.enumerated().filter { $0 < 24 || $1[1] == "malignant" || $1[3] == "side" }.map(\.element)
       try scans.writeTable(kept, to: sandbox.root.appending(path: "scans/images.csv"), hasMasks: true)
       let listed = try scans.write(100..<160, to: sandbox.root.appending(path: "new"), hasMasks: false)
-      // The first patient keeps the views, since a set without any known view is refused.
-      let rows = listed.prefix(2) + listed.dropFirst(2).map { [$0[0], $0[1], $0[2], "tilted \($0[3])"] }
+      // The first patient keeps the views, since a set without any known view is refused. The second one keeps one.
+      let rows = listed.prefix(3) + listed.dropFirst(3).map { [$0[0], $0[1], $0[2], "tilted \($0[3])"] }
       try scans.writeTable(Array(rows), to: sandbox.root.appending(path: "new/images.csv"), hasMasks: false)
       try sandbox.runStudy(
         data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none}",
         settings: "weights: start.safetensors\ntrainable_layers: head\noptimizer: adamw\nepochs: 1\ntrials_per_arm: 3")
       let test = try sandbox.succeed("test", "output", "new/images.csv")
-      #expect((test.output + test.errors).contains("59 of the patients have none of the views"))
+      #expect((test.output + test.errors).contains("59 of the patients have images of a view"))
       let tested = try sandbox.rows("output/images.csv")
       try expectAllAgree(["--arm", "none"], on: "new/images.csv", with: results(of: "none-mean", in: "new", tested))
       let ofTestImages = try sandbox.succeed("predict", "output").errors
@@ -41,7 +41,7 @@ extension EndToEndTests {
       let manyRows = Array(many.prefix(2)) + tilted + Array(many.suffix(2))
       try scans.writeTable(manyRows, to: sandbox.root.appending(path: "many/images.csv"), hasMasks: false)
       let warnings = try sandbox.succeed("predict", "output", "many/images.csv").errors
-      #expect(warnings.contains("108 of the patients have none of the views"), "\(warnings)")
+      #expect(warnings.contains("108 of the patients have images of a view"), "\(warnings)")
     }
 
     private func results(of model: String, in testSet: String, _ rows: [Row]) -> [Row] {

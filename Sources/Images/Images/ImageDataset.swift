@@ -168,7 +168,8 @@ package struct ImageDataset: Sendable {
     return Dictionary(grouping: 0..<count) { patientIndices[$0] }.sorted { $0.key < $1.key }.map(\.value)
   }
 
-  /// Whether patients have names and several images, so that they get predictions of their own.
+  /// Whether patients get predictions of their own: they have names, and they or the training patients have several
+  /// images.
   package var hasPatients: Bool { !patientNames.isEmpty && !patientIndices.isEmpty }
 
   /// Returns whether an image takes part if its fold is used for a split.

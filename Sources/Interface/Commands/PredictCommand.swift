@@ -96,19 +96,18 @@ struct PredictCommand: ParsableCommand {
     if let output, !["csv", "json"].contains(outputExtension) {
       throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
     }
-    // A table of labels is easily named by mistake, and may be the only copy.
-    if let output, outputExtension == "csv", let header = Self.firstLine(of: output),
-      !header.hasPrefix("file,") || !header.contains("probability")
-    {
-      throw ValidationError("--output: '\(output)' exists, and is no table of predictions; choose another name")
+    // A table of labels or a file of annotations is easily named by mistake, and may be the only copy.
+    if let output, !mayReplace(output) {
+      throw ValidationError("--output: '\(output)' is an input, or is no table of predictions; choose another name")
     }
   }
 
-  /// Returns the first line of a file; `nil` if the file is absent or empty.
-  private static func firstLine(of path: String) -> Substring? {
-    (try? Data(mappingFileAt: path)).flatMap {
-      String(decoding: $0.prefix(10_000), as: UTF8.self).split(separator: "\n").first
-    }
+  /// Returns whether a file is absent, is empty, or is an earlier table of predictions that is not also an input.
+  private func mayReplace(_ path: String) -> Bool {
+    guard let data = try? Data(mappingFileAt: path), !data.isEmpty else { return true }
+    let start = String(decoding: data.prefix(100_000), as: UTF8.self)
+    let locations = ([path] + images).map { URL(filePath: $0).resolvingSymlinksInPath() }
+    return ["file", "probabilit"].allSatisfy(start.contains) && !locations.dropFirst().contains(locations[0])
   }
 
   func run() throws {

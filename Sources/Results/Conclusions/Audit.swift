@@ -33,7 +33,7 @@ package struct Audit: Sendable {
 
   package let byImage: ClassifierPredictions
 
-  /// One prediction per patient; `nil` unless patients have several images.
+  /// One prediction per patient; `nil` unless `ImageDataset.hasPatients`.
   package let byPatient: ClassifierPredictions?
 
   package let examples: TrialExamples

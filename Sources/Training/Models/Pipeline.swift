@@ -83,7 +83,7 @@ package struct Pipeline: Codable, Sendable {
     /// The decisions, one per image.
     package let images: [Decision]
 
-    /// The decision on the patient of each image. A patient with a single image is decided like that image.
+    /// The decision on the patient of each image.
     package let patients: [Decision]
 
     /// How far each image is out-of-distribution; empty if the pipeline cannot tell. The first model says so for all,

@@ -87,26 +87,28 @@ package struct BatchedImages {
 }
 
 extension [TrainedModel] {
-  /// Returns the number of patients who lack the views that a classifier of patients has learned.
-  package func countPatientsWithoutKnownView(in images: ImageDataset) -> Int {
+  /// Returns the number of patients with an image of a view that a classifier of patients has not learned.
+  package func countPatientsWithUnknownView(in images: ImageDataset) -> Int {
     guard images.hasPatients else { return 0 }
     return images.imagesByPatient.count { members in
-      let views = images.viewNames.isEmpty ? [] : members.map { images.viewNames[$0] }
-      return !allSatisfy { $0.knowsView(among: views) }
+      members.contains { image in
+        !allSatisfy { $0.knowsView(among: images.viewNames.isEmpty ? [] : [images.viewNames[image]]) }
+      }
     }
   }
 
-  /// Returns a sentence if some patients lack the views that a classifier of patients has learned; otherwise `nil`.
+  /// Returns a sentence if some images have a view that a classifier of patients has not learned; otherwise `nil`.
   package func missingViewsWarning(for images: ImageDataset) -> String? {
-    Self.unknownViewWarning(patientCount: countPatientsWithoutKnownView(in: images))
+    Self.unknownViewWarning(patientCount: countPatientsWithUnknownView(in: images))
   }
 
   /// Returns `nil` for no patients.
   package static func unknownViewWarning(patientCount count: Int) -> String? {
     guard count > 0 else { return nil }
     return """
-      \(count) of the patients have none of the views that the model was trained on, and are classified by the mean \
-      logits of their images. Name the views in a column `view`.
+      \(count) of the patients have images of a view that the model was not trained on. Such an image does not count \
+      for its patient, unless the patient has no image of a known view. In the column `view`, spell the views as in \
+      the study.
       """
   }
 }

@@ -18,9 +18,11 @@ struct CVATFile: AnnotationFormat {
       let path = image.text("name") ?? ""
       let location = "\(file.location): image \(quoted(path))"
       let size = try image.size(errorLocation: location)
-      let objects = try image.children.map { shape in
+      // The attributes of the image are among its children too, but have neither a label nor an outline.
+      let objects = try image.children.compactMap { shape -> AnnotatedObject? in
         let outline = try Self.outline(shape, imageSize: size, location: "\(location): \(shape.name)")
-        return AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
+        guard let category = shape.text("label") ?? outline.map({ _ in "object" }) else { return nil }
+        return AnnotatedObject(category: category, outline: outline)
       }
       return AnnotatedImage(paths: [path], size: size, objects: objects)
     }

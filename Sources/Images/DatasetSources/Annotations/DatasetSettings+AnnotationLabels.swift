@@ -37,8 +37,10 @@ extension DatasetSettings {
     let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)
     let excluded = maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
     var categories = [Set<String>?](repeating: nil, count: entries.count)
-    for case (let annotated, let image?) in zip(annotatedImages, images) {
-      let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }
+    for case (let annotated, let image?) in zip(annotatedImages, images) where !annotated.isSkipped {
+      // With one class per image, a tag or the line of a ruler would make most images ambiguous.
+      let objects = annotated.objects.filter { $0.outline != nil || labelPolicy != nil }
+      let found = objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }
       for index in image.entryIndices {
         categories[index] = (categories[index] ?? []).union(found)
       }

@@ -27,6 +27,9 @@ struct LabelMeFile: AnnotationFormat, Decodable {
 
   var shapes: [Shape]
 
+  /// The tags that the image can have, and whether it has them.
+  var flags: [String: Lenient<Bool>]?
+
   /// The path of the image, relative to the file.
   var imagePath: String?
 
@@ -44,7 +47,8 @@ struct LabelMeFile: AnnotationFormat, Decodable {
       let outline = try Self.outline(shape, imageSize: size, location: "\(file.location): shapes[\(index)]")
       return AnnotatedObject(category: shape.label, outline: outline)
     }
-    return [AnnotatedImage(paths: [file.path, imagePath].compactMap(\.self), size: size, objects: objects)]
+    let tags = (flags ?? [:]).filter { $1.value == true }.keys.sorted().map { AnnotatedObject(category: $0) }
+    return [AnnotatedImage(paths: [file.path, imagePath].compactMap(\.self), size: size, objects: objects + tags)]
   }
 
   /// - Returns: `nil` for lines and points.

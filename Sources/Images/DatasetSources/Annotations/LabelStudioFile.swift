@@ -63,6 +63,9 @@ struct LabelStudioFile: AnnotationFormat {
       var polygonlabels: [String]?
       var rectanglelabels: [String]?
       var labels: [String]?
+
+      /// The tags of the image or, together with a shape, the attributes of an object.
+      var choices: [String]?
     }
 
     /// The shape and the labels of the region; `nil` for relations between regions.
@@ -92,13 +95,13 @@ struct LabelStudioFile: AnnotationFormat {
   }
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
-    try tasks.enumerated().filter { !$1.paths.isEmpty && !$1.completed.isEmpty }.map { index, task in
+    try tasks.enumerated().filter { !$1.paths.isEmpty }.map { index, task in
       let regions = task.completed.flatMap(\.result)
       let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
       let objects = try regions.compactMap(\.value).flatMap {
         try $0.objects(in: size, location: "\(file.location): [\(index)]")
       }
-      return AnnotatedImage(paths: task.paths, size: size, objects: objects)
+      return AnnotatedImage(paths: task.paths, size: size, objects: objects, isSkipped: task.completed.isEmpty)
     }
   }
 }
@@ -107,8 +110,8 @@ extension LabelStudioFile.Region.Value {
   /// Returns an object for each label of the region.
   fileprivate func objects(in size: PixelSize, location: String) throws -> [AnnotatedObject] {
     let all = [brushlabels, ellipselabels, keypointlabels, polygonlabels, rectanglelabels, labels]
-    guard let categories = all.compactMap(\.self).first else { return [] }
     let outline = try outline(in: size, location: location)
+    let categories = all.compactMap(\.self).first ?? (outline == nil ? choices : nil) ?? []
     return categories.map { AnnotatedObject(category: $0, outline: outline) }
   }
 

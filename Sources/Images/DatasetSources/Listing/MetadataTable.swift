@@ -47,7 +47,7 @@ struct MetadataTable {
       columns = bound.filter { keys.contains($0.key) || !fileFields.contains($0.key) }
       rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
     }
-    // Paths outside the root are allowed if the study file states the root.
+    // If the study file states `root` or `images`, which allow outside paths, it has said where the names are.
     if listsFiles, !folder.allowsOutsidePaths, Set(source.paths.map(\.parentFolder)).count > 1 {
       try rejectNamesInSeveralFolders()
     }

@@ -23,7 +23,7 @@ extension PatientFormat {
   /// Returns an error message if the new images lack the patients or views that the model needs, with advice on how to
   /// supply them. Returns `nil` if nothing is missing.
   func problem(with entries: [ManifestEntry]) -> String? {
-    // A single file is a whole patient, and is classified like any image.
+    // A single file needs no name of its patient, since there is nothing to combine it with.
     guard isRequired, Set(entries.map(\.pixels)).count > 1 else { return nil }
     let example = quoted(entries[0].path)
     let fields = views.isEmpty ? ["patient"] : ["patient", "view"]

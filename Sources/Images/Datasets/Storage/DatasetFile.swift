@@ -249,7 +249,8 @@ final class DatasetDraft: Sendable {
     return metadata.splits.map { split in
       let contents = (split.intensityPositions + split.maskPositions).compactMap { known[$0] }.joined()
       let uses = split.uses.map { " \($0.map(\.rawValue))" } ?? ""
-      return sha256([format, Array("\(contents) \(split.classIndices) \(split.foldIndices)\(uses)".utf8)])
+      let text = "\(contents) \(split.classIndices) \(split.foldIndices)\(uses)\(split.patientStructure)"
+      return sha256([format, Array(text.utf8)])
     }
   }
 

@@ -59,7 +59,7 @@ package struct PredictionInput {
     var headerRemarks: [FileRemark] = []
     var sizeAndMaskWarnings: [String] = []
     // The patients without any imaging view, such as frontal, that the models were trained on.
-    var patientsWithoutKnownView = 0
+    var patientsWithUnknownView = 0
     var doneCount = 0
     let progress = ProgressLine()
     defer { progress.update(nil) }
@@ -71,7 +71,7 @@ package struct PredictionInput {
       if !unusable.areFatal(skipping: skipsDamagedFiles) {
         headerRemarks += read.remarks
         sizeAndMaskWarnings += read.warnings
-        patientsWithoutKnownView += pipeline.models.countPatientsWithoutKnownView(in: read.images)
+        patientsWithUnknownView += pipeline.models.countPatientsWithUnknownView(in: read.images)
         try classify(read.images) { fraction in
           let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
           progress.update("Classifying images: \(count) of \(list.count)")
@@ -85,7 +85,7 @@ package struct PredictionInput {
     // These say which files of a folder or table were not listed, and why.
     Logger.console.log(level: .warning, lines: list.omissions.map(\.text))
     Logger.console.log(level: .warning, lines: headerRemarks.lines + Self.truncated(sizeAndMaskWarnings))
-    if let warning = [TrainedModel].unknownViewWarning(patientCount: patientsWithoutKnownView) {
+    if let warning = [TrainedModel].unknownViewWarning(patientCount: patientsWithUnknownView) {
       Logger.console.warning("\(warning)")
     }
   }

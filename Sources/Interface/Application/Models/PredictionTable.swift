@@ -160,7 +160,9 @@ package struct PredictionTable {
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let patients = rows.compactMap(\.patient).uniqued().compactMap { byPatient[$0] }
     var tables = [Column.cells(Self.imageColumns + furtherHeatmapColumns, of: rows)]
-    if !patients.isEmpty, patients.count < rows.count { tables.append(Column.cells(Self.patientColumns, of: patients)) }
+    // Patients have their own threshold, so that even a patient with one image can get another class than that image.
+    let addsInformation = patients.contains { $0.count > 1 || $0[0].patientPredicted != $0[0].predicted }
+    if addsInformation { tables.append(Column.cells(Self.patientColumns, of: patients)) }
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
   }
 

@@ -144,7 +144,7 @@ package struct ExperimentAnalysis: Sendable {
 
   /// The arm whose model is used unless another arm is significantly better; `nil` if no arm has a model.
   ///
-  /// It is the first arm with `mitigation: recommended` that has a model, or else the reference. If that arm was
+  /// It is the first arm that `isAlwaysRecommended` and has a model, or else the reference. If that arm was
   /// expanded from a list of values, the list's best arm in validation is used. If none of these arms has a model, the
   /// best of all arms in validation is used.
   package var defaultArm: ArmAnalysis? {

@@ -11,7 +11,7 @@ package struct TestSet: Sendable {
   package let arms: [ArmAnalysis]
 
   /// The balanced accuracy or, if all images are of one class, the plain accuracy. It is computed per patient instead
-  /// of per image if patients have several images and all images of a patient have the same class.
+  /// of per image if patients have predictions and all images of a patient have the same class.
   package let accuracy: Metric
 
   /// The metric by which arms are compared with chance. It is the AUROC if the user's own dataset has two classes, and

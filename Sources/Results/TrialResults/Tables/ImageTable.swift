@@ -87,7 +87,7 @@ package struct ImageTable: Sendable {
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
 
-  /// Returns one row per external test image, with the predictions of the ensemble of `records`.
+  /// Returns one row per external test image that counts, with the predictions of the ensemble of `records`.
   /// - Parameter names: the values of the columns `trial` and `trial_id`.
   private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
     let trial = records[0].trial
@@ -98,7 +98,8 @@ package struct ImageTable: Sendable {
       let oodLevels = test.predictions[trial.experiment.name]?.oodLevels[trial.id] ?? []
       let predictions = set.predictions
       let columns = columns(of: set.images)
-      return predictions.trueClasses.indices.map { index -> [String] in
+      // The metrics leave out some images, such as those with an uncertain label, whose class is only a placeholder.
+      return (test.predictions[trial.experiment.name]?.includedImages ?? []).map { index -> [String] in
         let prediction = predictionFields(
           of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
           predictions.logits(of: index))

@@ -42,7 +42,9 @@ extension Arm {
   /// its only mitigation. An arm with group logit adjustment never counts as recommended, since the group may be a
   /// genuine feature of the class.
   package var isAlwaysRecommended: Bool {
-    alternatives.allSatisfy { arm in
+    // A setting that is searched, such as `mitigation2.weight`, has only the top of its range in `alternatives`.
+    guard !searchSpace.dimensions.contains(where: { $0.name.contains(/^mitigation\d*\./) }) else { return false }
+    return alternatives.allSatisfy { arm in
       let hasRecommended = !arm.recommendation.isEmpty || arm.mitigations.map(\.type) == [.recommendedForFrozenNetworks]
       return hasRecommended && !arm.offsetsLogits
     }
