@@ -41,7 +41,7 @@ import Testing
     }
   }
 
-  @Test func `views leave the digest of the images unchanged, and are found by that of the file`() throws {
+  @Test func `views change the digest, and are found by the digest of the file`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url.appending(path: "images"), Self.names)
       let cache = DatasetCache(url: url.appending(path: "cache")) { "1" }
@@ -52,7 +52,7 @@ import Testing
 
       try writeTable(folder, column: "view")
       let viewed = try data().prepare(seed: 1, in: DatasetStore(cache: cache))
-      #expect(viewed.digest == plain.digest && viewed.fileDigest != plain.fileDigest)
+      #expect(viewed.digest != plain.digest && viewed.fileDigest != plain.fileDigest)
       expectAlternatingViews(try #require(DatasetStore(cache: cache).dataset(digest: viewed.fileDigest)).training)
     }
   }

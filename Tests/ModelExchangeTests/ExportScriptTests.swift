@@ -73,6 +73,12 @@ final class ExportScriptTests {
       """
       import os, pathlib, runpy, sys
       os.environ.update(HF_HUB_CACHE="hub", HF_HUB_OFFLINE="1")
+      # timm imports torchvision, which needs these names also beside a PyTorch for CPUs; see architectures.py.
+      import torch
+      library = torch.library.Library("torchvision", "FRAGMENT")
+      for operator in ("nms", "qnms"):
+          if not hasattr(torch.ops.torchvision, operator):
+              library.define(f"{operator}(Tensor dets, Tensor scores, float iou_threshold) -> Tensor")
       import timm
       repository, revision = pathlib.Path("hub/models--lab--net"), 40 * "a"
       model = timm.create_model("resnet10t", num_classes=0)

@@ -49,6 +49,31 @@ import TrialResults
     #expect(report.choice?.arm == "arm1" && report.nextStep == .testExternally)
   }
 
+  @Test func `page and summary have the effect of a column, and the accuracy of each group`() throws {
+    let report = PatientStudy(Self.shape()).report()
+    let column = try #require(report.experiment.columns.first)
+    func percent(_ value: Double?) -> String { String(format: "%.1f", 100 * (value ?? .nan)) }
+    let page = try report.pageText().filter { !$0.isWhitespace }
+    let effect = column.effects[0]
+    #expect(page.contains("Marksarm0\(effect.value)+\(percent(effect.difference))"))
+    // The two small groups are those in which the mark misleads.
+    for cell in column.cells where cell.imageCount == 80 {
+      let accuracies = ["arm0", "arm1"].map { "\(percent(cell.accuracies[$0]))%" }.joined()
+      #expect(page.contains("Marks=\(cell.value)\(cell.className)80(40patients)\(accuracies)"))
+    }
+
+    let summary = try #require(JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
+    let stored = try #require((summary["columns"] as? [[String: Any]])?.first)
+    #expect((stored["cells"] as? [[String: Any]])?.compactMap { $0["image_count"] as? Int } == [240, 80, 80, 240])
+    let difference = try #require((stored["effects"] as? [[String: Any]])?.first?["difference"] as? Double)
+    #expect(stored["name"] as? String == "Marks" && abs(difference - effect.difference) < 1e-6)
+  }
+
+  @Test func `threshold of an adjusted model is not said to be chosen`() throws {
+    let page = try PatientStudy(.init(skills: [2], markEffects: [0], hasAdjustedArm: true)).report().pageText()
+    #expect(page.contains("set to the frequency of the class") && !page.contains("best balanced accuracy"))
+  }
+
   @Test func `group that no model follows counts in the score, but not in the verdict`() {
     var shape = Self.shape()
     shape.skills = [2, 4]

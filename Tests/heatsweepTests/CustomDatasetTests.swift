@@ -109,8 +109,8 @@ extension EndToEndTests {
       #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
 
       try sandbox.write("image,label\n1.png,ill\n", to: "labels.csv")
-      try expectSingleLineError(
-        try sandbox.start(["predict", "output", "new", "--output", "labels.csv"]), ["is no table of predictions"])
+      let refused = try sandbox.run("predict", "output", "new", "--output", "labels.csv")
+      #expect(refused.errors.contains("is no table of predictions") && sandbox.text("labels.csv").hasPrefix("image,"))
       let byPatient = try sandbox.run("predict", "output", "new", "--output", "new.csv")
       let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
       let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))

@@ -7,6 +7,9 @@ package struct ImageNameList {
   /// The name in each row of the table.
   package let names: [String]
 
+  /// Whether the column of `names` says what it holds, by file extensions or by a title such as `image_id`.
+  private let isCertain: Bool
+
   /// Of a table, takes the column with file names, or else one with a name such as `image_id`, or else the first.
   package init(path: String) throws {
     if ColumnDetector.isTable(path) {
@@ -28,11 +31,12 @@ package struct ImageNameList {
     let titles = withFiles.allSatisfy(\.isEmpty) ? table.columns : withFiles
     let column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
     names = table.rows.map { trimmed($0.cells[column]) }
+    isCertain = !withFiles.allSatisfy(\.isEmpty) || table.columns[column].lowercased().contains(/image|img|file/)
   }
 
   /// Returns the name in each row, and makes sure that these are from the right column.
   /// - Parameter stated: the column of the images in the dataset's own table. It is used if this table has it too,
-  ///   and has no column of file names.
+  ///   and no column of this table clearly holds the images.
   /// - Throws: `DatasetError` if the names could as well be in another column. That happens if the images are numbered,
   ///   and so are the rows or the patients.
   func names(of images: ImageNameIndex, inColumn stated: String?) throws -> [String] {
@@ -41,7 +45,7 @@ package struct ImageNameList {
       Set(names).count { (try? images.indices(of: $0, location: ""))?.isEmpty == false }
     }
 
-    guard !CSVTable.containsImageName(Array(names.prefix(1))) else { return names }
+    guard !isCertain else { return names }
     if let column = stated.flatMap({ TableColumns.index(of: $0, among: table.columns) }) { return cells(in: column) }
     let minCount = max(imageCount(of: names), 1)
     let rival = table.namedColumns.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }

@@ -86,9 +86,9 @@ package enum SplitFiles: Codable, Sendable, Equatable {
   }
 
   /// Returns the name of the split or fold by the index of each listed entry, and notes the names without an image.
-  private func values(in manifest: inout DatasetManifest, column name: String, imageColumn: String?) throws -> [Int:
-    String]
-  {
+  private func values(
+    in manifest: inout DatasetManifest, column name: String, imageColumn: String?
+  ) throws -> [Int: String] {
     let images = ImageNameIndex(manifest.entries)
     var values: [Int: String] = [:]
     for (field, path) in entries {

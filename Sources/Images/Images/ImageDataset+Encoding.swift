@@ -72,9 +72,8 @@ extension ImageDataset {
       groupIndices: groupIndices, variants: background.map { ImageVariants(background: $0, rectangles: [:]) })
   }
 
-  /// The SHA-256 of the format as JSON with sorted keys, a zero byte, `encoded` and the `patientStructure`, all without
-  /// the groups. Workers with equal digests train on the same images. Takes a second per 300 MB, unless the dataset's
-  /// file contains it.
+  /// The SHA-256 of the format as JSON with sorted keys, a zero byte and `encoded`, both without the groups. Workers
+  /// with equal digests train on the same images. Takes a second per 300 MB, unless the dataset's file contains it.
   package var digest: String {
     if let digest = metadata.digest { return digest }
     var images = self
@@ -86,7 +85,6 @@ extension ImageDataset {
     hash.update((try? encoder.encode(images.format)) ?? Data())
     hash.update("\0")
     images.forEachEncodedPart { hash.update($0) }
-    hash.update(metadata.patientStructure)
     return hash.hexDigest
   }
 }

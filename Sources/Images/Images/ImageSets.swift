@@ -220,13 +220,14 @@ package struct ImageSets: Sendable {
     return bytes
   }
 
-  /// The SHA-256 of the digests of the three sets, and of the omitted images if there are any.
+  /// The SHA-256 of the digest and the `patientStructure` of each of the three sets, and of the omitted images if there
+  /// are any.
   package var digest: String {
     // The digests of the first fold are in the dataset's file.
     if let origin { return sha256("\(origin.sets.digest) fold \(origin.fold)".utf8) }
     // Omitted images share batches with the others, and so affect the rounding of their features.
     let datasets = [training, validation, test] + (omitted.count > 0 ? [omitted] : [])
-    return sha256(datasets.map { Array($0.digest.utf8) })
+    return sha256(datasets.map { Array(($0.digest + $0.metadata.patientStructure).utf8) })
   }
 }
 

@@ -39,7 +39,7 @@ package struct SplitMetadata: Codable, Sendable {
   /// A text that says which images belong to the same named patient, and which view each image has. A model's decisions
   /// on patients are fitted to both. The text is empty unless patients have several images, and it stays the same if
   /// they are renamed.
-  package var patientStructure: String {
+  var patientStructure: String {
     guard patientNames != nil, !patientIndices.isEmpty else { return "" }
     let firstImages = Dictionary(zip(patientIndices, 0...)) { first, _ in first }
     return "\(patientIndices.compactMap { firstImages[$0] }) \(viewNames ?? [])"

@@ -103,7 +103,7 @@ extension EndToEndTests {
       let trials = try sandbox.rows("results/results.csv")
       let finalArms = trials.filter { $0["trial_id", default: ""].contains(".final") }.compactMap { $0["arm"] }
       #expect(trials.count == 8 && trials.allSatisfy { $0["state"] == "done" })
-      #expect(finalArms.sorted() == ["baseline", "baseline", "heatmap_loss", "heatmap_loss"])
+      #expect(finalArms.sorted() == ["baseline", "second_pass-cam_variance"].flatMap { [$0, $0] })
       #expect(Set(trials.compactMap { $0["mitigation_weight"] }.filter { !$0.isEmpty }).count == 2)
       #expect(try sandbox.rows("predictions.csv").count == 2 && exists("maps"))
       #expect(messages.contains("patient30.png"), "the exported file classifies the new images")

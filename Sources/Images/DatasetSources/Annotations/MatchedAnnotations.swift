@@ -26,7 +26,7 @@ struct MatchedAnnotations {
 
   /// The numbers of objects in the most frequent categories, for messages.
   var objectCountSummary: String {
-    let objects = pairs.filter { $0.image != nil }.flatMap(\.annotated.objects)
+    let objects = pairs.filter { $0.image != nil }.flatMap(\.annotated.objects).filter { $0.outline != nil }
     let counts = Dictionary(grouping: objects, by: \.category).mapValues(\.count)
     let mostFrequent = counts.sorted { (-$0.value, $0.key) < (-$1.value, $1.key) }.prefix(10)
     return mostFrequent.map { "\($0.value) of \(quoted($0.key))" }.joined(separator: ", ")

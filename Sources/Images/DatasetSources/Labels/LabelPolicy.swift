@@ -124,8 +124,10 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
   /// Returns the label for which a name stands. Case does not matter, and `_` is a space.
   /// - Parameter others: the labels that the name may stand for besides `names`.
   func label(named name: String, among others: [String] = []) -> String {
-    let alias = MultiLabel.label(spelled: name, among: aliases.keys.sorted())
-    return alias.flatMap { aliases[$0] } ?? MultiLabel.label(spelled: name, among: names + others) ?? name
+    if let alias = MultiLabel.label(spelled: name, among: aliases.keys.sorted()), let label = aliases[alias] {
+      return label
+    }
+    return MultiLabel.label(spelled: name, among: names) ?? MultiLabel.label(spelled: name, among: others) ?? name
   }
 
   /// Returns the labels of an image from a list, such as that of its objects. An empty list means the same as a blank.

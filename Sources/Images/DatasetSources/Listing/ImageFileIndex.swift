@@ -24,9 +24,10 @@ struct ImageFileIndex {
     }
   }
 
-  /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it. They
-  /// must be in each folder of `path` that the dataset has: `/old/tumors/1.png` never refers to `lungs/1.png` if there
-  /// is a folder `tumors`.
+  /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it.
+  ///
+  /// A file with other folders must be in each folder of `path` that the dataset has: `/old/tumors/1.png` never refers
+  /// to `lungs/1.png` if there is a folder `tumors`.
   /// Among files of the same name, `kind` selects either the masks or the images.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let name = path.components.last.map({ ImageFileName($0) }),
@@ -36,7 +37,7 @@ struct ImageFileIndex {
     let folders = Self.endings(of: path.components.dropLast()).prefix(path.isOutsideRoot ? .max : 1)
     let byFolder = folders.lazy.map { folder in
       candidates[folder, default: []].filter {
-        required.isSubset(of: Self.folders(of: $0))
+        (required.isSubset(of: Self.folders(of: $0)) || Self.folders(of: $0).joined(separator: "/") == folder)
           && (name.fileExtension == nil || Self.name(of: $0).fileExtension == name.fileExtension)
       }
     }

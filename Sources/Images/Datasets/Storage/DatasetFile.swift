@@ -249,8 +249,7 @@ final class DatasetDraft: Sendable {
     return metadata.splits.map { split in
       let contents = (split.intensityPositions + split.maskPositions).compactMap { known[$0] }.joined()
       let uses = split.uses.map { " \($0.map(\.rawValue))" } ?? ""
-      let text = "\(contents) \(split.classIndices) \(split.foldIndices)\(uses)\(split.patientStructure)"
-      return sha256([format, Array(text.utf8)])
+      return sha256([format, Array("\(contents) \(split.classIndices) \(split.foldIndices)\(uses)".utf8)])
     }
   }
 

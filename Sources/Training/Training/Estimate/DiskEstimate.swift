@@ -38,8 +38,9 @@ extension Study {
 }
 
 extension Trial {
-  /// The factor by which the examples of photographs and scans typically stay below their limit.
-  private static let exampleCompression = 6
+  /// The factor by which the examples of photographs and scans typically stay below their limit. The limit
+  /// has room for maps by occlusion, which only the few models in the report's figures get.
+  private static let exampleCompression = 8
 
   /// The size of the weights and the examples. Pretrained weights that stay as they are take no space.
   fileprivate var modelBytes: Int {
