@@ -72,6 +72,17 @@ import TrialResults
     #expect(report(skills: [-0.1, 4], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
   }
 
+  @Test func `order of two equal arms changes neither the choice nor the finding`() {
+    var study = PatientStudy(.init(skills: [0.8, 3, 3]))
+    for index in 10..<15 {
+      study.records[index].result = study.records[index - 5].result
+    }
+    let before = study.report()
+    study.study.experiments[0].arms.swapAt(1, 2)
+    let after = study.report()
+    #expect(before.choice?.reason == .better && before.choice == after.choice && before.finding == after.finding)
+  }
+
   @Test func `one model per arm decides the choice, but not the verdict`() {
     let report = PatientStudy(.init(skills: [0.8, 3], trials: 1)).report()
     #expect(report.choice?.reason == .better && report.verdicts == [.undecided(.fewModels)])

@@ -97,7 +97,8 @@ extension TaskAnalysis {
       guard comparison.verdict == .better, value > toBeat else { return (0, value) }
       return (isChosen(comparison.arm.name) ? 2 : 1, value)
     }
-    return verdicts.filter { $0.test != nil }.max { rank($0) < rank($1) }
+    // The name decides between equal means, so that the order of the arms in the study file does not matter.
+    return verdicts.filter { $0.test != nil }.sorted { $0.arm.name < $1.arm.name }.max { rank($0) < rank($1) }
   }
 
   /// Returns whether the named arm provides the model that `heatsweep predict` uses for every label.

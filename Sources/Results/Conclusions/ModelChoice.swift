@@ -42,7 +42,8 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   /// Returns `nil` if no arm has a model.
   init?(in experiment: ExperimentAnalysis) {
     let leaderboard = experiment.leaderboard
-    let winner = experiment.challenges.filter { $0.verdict == .better }.max { $0.gain < $1.gain }?.arm
+    let better = experiment.challenges.filter { $0.verdict == .better }
+    let winner = better.sorted { $0.arm.name < $1.arm.name }.max { $0.gain < $1.gain }?.arm
     guard let name = (winner ?? experiment.defaultArm)?.name,
       let configuration = leaderboard.ranking.best(where: { $0.name == name })
     else { return nil }

@@ -49,7 +49,8 @@ struct MethodsText {
     passage.expect("; \(trials.count { $0.arm.name == first.arm.name && !$0.isFinal }) trial")
     passage.expect("only these models were compared", if: trials.contains(where: \.isFinal))
     passage.expect(100 * experiment.minValidationAccuracy, after: "validation accuracy of at least ")
-    passage.expect(100 * (experiment.minSelectionAccuracy ?? 0), after: "irrelevant regions of at least ")
+    passage.expect(
+      100 * (experiment.minSelectionAccuracy ?? 0), after: "robust accuracy on the validation images of at least ")
     let seeds = Dictionary(grouping: trials, by: \.replicate).values.map { Set($0.map(\.seed)) }
     let hasSeveralArms = trials.contains { $0.arm.name != first.arm.name }
     passage.expect("all arms used the same seeds", if: hasSeveralArms && seeds.allSatisfy { $0.count == 1 })
