@@ -108,10 +108,16 @@ extension EndToEndTests {
       #expect(try Data(contentsOf: copy.file("report.html")) == report)
       #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
 
-      try sandbox.write("image,label\n1.png,ill\n", to: "labels.csv")
-      let refused = try sandbox.run("predict", "output", "new", "--output", "labels.csv")
-      #expect(refused.errors.contains("is no table of predictions") && sandbox.text("labels.csv").hasPrefix("image,"))
-      let byPatient = try sandbox.run("predict", "output", "new", "--output", "new.csv")
+      let labels = ["a.csv": "file,label,probability\n1.png,ill,1\n", "a.json": #"[{"file": "1", "probability": 1}]"#]
+      for (name, text) in labels {
+        try sandbox.write(text, to: name)
+        let refused = try sandbox.run("predict", "output", "new", "--output", name)
+        #expect(refused.errors.contains("is no table of predictions") && sandbox.text(name) == text)
+      }
+      for name in ["new.json", "new.json", "new.csv"] {
+        try sandbox.succeed("predict", "output", "new", "--output", name)
+      }
+      let byPatient = try sandbox.succeed("predict", "output", "new", "--output", "new.csv")
       let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
       let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))
       #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")

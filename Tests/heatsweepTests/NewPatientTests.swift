@@ -180,7 +180,8 @@ extension EndToEndTests {
       try FileManager.default.copyItem(at: url("new"), to: url("again"))
       let again = try sandbox.succeed("test", "output", "again").output
       #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
-      let own = try sandbox.succeed("test", "output", "scans/images.csv")
+      let own = try sandbox.run("test", "output", "scans/images.csv")
+      #expect(try own.waitForExit() == 1 && own.errors.contains("test on images that are new"), "\(own.errors)")
       #expect(own.errors.contains(/30 of 30 images do not count: .* They are patient/), "\(own.errors)")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
       try expectUnusableFilesAreLeftOutOnlyOnRequest()

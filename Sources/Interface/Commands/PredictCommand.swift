@@ -105,9 +105,8 @@ struct PredictCommand: ParsableCommand {
   /// Returns whether a file is absent, is empty, or is an earlier table of predictions that is not also an input.
   private func mayReplace(_ path: String) -> Bool {
     guard let data = try? Data(mappingFileAt: path), !data.isEmpty else { return true }
-    let start = String(decoding: data.prefix(100_000), as: UTF8.self)
     let locations = ([path] + images).map { URL(filePath: $0).resolvingSymlinksInPath() }
-    return ["file", "probabilit"].allSatisfy(start.contains) && !locations.dropFirst().contains(locations[0])
+    return PredictionTable.isEncoded(in: data) && !locations.dropFirst().contains(locations[0])
   }
 
   func run() throws {

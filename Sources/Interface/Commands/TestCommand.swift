@@ -89,12 +89,17 @@ struct TestCommand: ParsableCommand {
     }
     // Closing the terminal does not stop a test on hosts, just as it does not stop a study.
     if distributed != nil { signal(SIGHUP, SIG_IGN) }
+    let datasets = cache.makeDatasetStore()
+    let isEvidence: Bool
     do {
-      try results.test(on: dataset, datasets: cache.makeDatasetStore(), device: device.request, using: distributed)
+      isEvidence = try results.test(on: dataset, datasets: datasets, device: device.request, using: distributed)
     } catch is DistributedEvaluator.Stopped {
       throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
     }
     try results.printReport()
+    guard isEvidence else {
+      throw HeatsweepError("\(dataset.path): all images are excluded from the metrics; test on images that are new")
+    }
   }
 }
 

@@ -43,7 +43,8 @@ package struct ModelAudit {
     let omissions: [SensitiveText] = external.omissions.map { "\(dataset.path): \($0.message)" }
     let unusableFiles: [SensitiveText] = external.unusableFiles.lines.map { "left out \(names: $0)" }
     let unusedFiles = [UnusedLabelFiles(of: dataset, images: external).noteForTest].compactMap(\.self)
-    warnings = pipeline.warnings.map { SensitiveText($0) } + omissions + unusableFiles + unusedFiles
+    let ofModel = pipeline.warnings + [pipeline.models.missingViewsWarning(for: external.images)].compactMap(\.self)
+    warnings = ofModel.map { SensitiveText($0) } + omissions + unusableFiles + unusedFiles
     Logger.console.log(level: .warning, lines: warnings.map(\.text))
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")

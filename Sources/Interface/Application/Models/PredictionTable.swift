@@ -110,6 +110,18 @@ package struct PredictionTable {
     try JSONEncoder.pretty.encode(rows)
   }
 
+  /// Returns whether the contents of a file are a table of predictions, as `csv` or `json()` writes one.
+  package static func isEncoded(in data: Data) -> Bool {
+    struct StoredRow: Decodable {
+      let file: String
+      let predicted: String
+      let probabilities: [String: Double]
+    }
+
+    return String(decoding: data.prefix(100), as: UTF8.self).starts(with: /file,(?:class,)?predicted,probability/)
+      || (try? JSONDecoder().decode([StoredRow].self, from: data)) != nil
+  }
+
   package var csv: String {
     var columns: [Column<Row>] = [
       Column("file", \.file), Column("class", \.trueClass), Column("predicted", \.predicted),

@@ -52,14 +52,15 @@ extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
   /// - Parameter evaluator: `nil` to test in this process.
   /// - Throws: `DistributedEvaluator.Stopped` if the user stops the test.
-  package func test(
+  /// - Returns: whether any image counts in the metrics.
+  @discardableResult package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, device: DeviceRequest, using evaluator: DistributedEvaluator?
-  ) throws {
+  ) throws -> Bool {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     // This clears the progress line.
     defer { datasets.report(nil) }
     var startedWorkload: ExternalTestWorkload?
-    try test(on: dataset, datasets: datasets, warn: warn) { jobs in
+    let isEvidence = try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       datasets.report(nil)
       Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
       let unusedFiles = jobs.compactMap { UnusedLabelFiles(of: dataset, images: $0.testSet).noteForTest?.text }
@@ -73,5 +74,6 @@ extension StudyDirectory {
     }
     // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
     startedWorkload?.removeDirectory()
+    return isEvidence
   }
 }

@@ -131,8 +131,8 @@ extension StudyReport {
     guard main.swapObstacle == .body else { return nil }
     return
       """
-      Backgrounds were not swapped: \(SwapResult.Obstacle.body.text). To swap them, set `swap_test: always` in \
-      `evaluation`.
+      Backgrounds were not swapped, which is the default if \(SwapResult.Obstacle.body.text). To swap them, set \
+      `swap_test: always` in `evaluation`.
       """
   }
 

@@ -10,9 +10,10 @@ extension StudyDirectory {
   /// - Parameters:
   ///   - datasets: provides the training images, which are excluded if the test set contains them.
   ///   - executor: runs the models, in this process or on workers.
-  package func test(
+  /// - Returns: whether any image counts in the metrics.
+  @discardableResult package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void, executor: ExternalTestJob.Executor
-  ) throws {
+  ) throws -> Bool {
     let jobs = try study.experimentsByBaseName.compactMap { experiments -> ExternalTestJob? in
       let included = records.candidates.filter { $0.trial.experiment.baseName == experiments[0].baseName }
       guard !included.isEmpty else { return nil }
@@ -39,6 +40,7 @@ extension StudyDirectory {
       warn("left out \(line)")
     }
     try store(test, warn: warn)
+    return test.predictions.keys.contains(where: test.isEvidence)
   }
 }
 
