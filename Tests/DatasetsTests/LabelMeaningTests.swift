@@ -33,7 +33,7 @@ import Testing
 
   @Test func `spaces separate labels only if the study file says so, and otherwise get a warning`() throws {
     try withTable("label") {
-      ["healthy", "scab", "spot", "scab spot"][$0 % 4]
+      [$0 < 60 ? "healthy" : "No Finding", "scab", "spot", "scab spot"][$0 % 4]
     } check: { folder in
       let unstated = try dataset(of: "scab", "table: t.csv\nlabels: [scab, spot]", in: folder)
       #expect(unstated.sets.all.classIndices.reduce(0, +) == 30)
@@ -41,7 +41,7 @@ import Testing
       let stated = try dataset(of: "scab", "table: t.csv\nlabels: [scab, spot]\nlabel_separator: ' '", in: folder)
       #expect(stated.sets.all.classIndices.reduce(0, +) == 60 && stated.seriousWarnings == "")
       let proposed = try DatasetSurvey(folder: folder.url.path).proposals.compactMap(\.settings.labelPolicy)
-      #expect(proposed.map(\.separators) == [" "])
+      #expect(proposed.map(\.separators) == [" "] && !stated.labelSummaries.map(\.name).contains("Finding"))
     }
   }
 
@@ -144,6 +144,31 @@ import Testing
     }
   }
 
+  @Test func `images that are not annotated are left out if others are tagged as normal`() throws {
+    try ImageFolder.withNoise(Self.paths) { folder in
+      let values = [
+        #""x": 9, "y": 9, "width": 30, "height": 30, "rectanglelabels": ["Nodule"]"#, #""choices": ["Normal"]"#,
+      ]
+      let tasks = (0..<60).map {
+        #"{"data": {"image": "\#(Self.paths[$0])"}, "annotations": [{"result": [{"value": {\#(values[$0 / 30])}}]}]}"#
+      }
+      try folder.write("[\(tasks.joined(separator: ","))]", to: "a.json")
+      let nodules = try dataset(of: "Nodule", "images: images/*.png\nannotations: a.json\nlabels: all", in: folder)
+      #expect(nodules.sets.all.count == 60 && nodules.sets.all.classIndices.reduce(0, +) == 30)
+    }
+  }
+
+  @Test(arguments: [("/home/a/photos", false), ("/home/b/batch2", true)])
+  func `annotations that are ignored only for their folder cause a warning`(parent: String, isWarned: Bool) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "photos/\($0).png" }) { folder in
+      let rows = (0..<60).map { "\($0 < 40 ? "/home/a/photos" : parent)/\($0).png,Nodule,2,2,9,9" }
+      try folder.write("image,label,xmin,ymin,xmax,ymax", rows, to: "boxes.csv")
+      let yaml = "root: .\nimages: photos/*.png\nannotations: boxes.csv\nlabels: all"
+      let nodules = try dataset(of: "Nodule", yaml, in: folder)
+      #expect(nodules.seriousWarnings.contains("has the same name in another folder: 20") == isWarned)
+    }
+  }
+
   @Test func `mask of another hospital is not given to an image of the same name`() throws {
     let masks = (0..<10).map { "masks/a/\($0).png" } + (10..<20).map { "masks/b/\($0).png" }
     try ImageFolder.withNoise((0..<30).map { "a/\($0).png" } + masks) { folder in
@@ -179,38 +204,22 @@ import Testing
   @Test(arguments: ["columns: {label: Mass}", "labels: [Mass]"])
   func `digest changes with the patients and the views, but not with the names of patients`(labels: String) throws {
     try ImageFolder.withNoise(Self.paths) { folder in
-      func digest(patient: (Int) -> String, view: (Int) -> Int) throws -> String {
+      func digest(prefix: String = "p", patient: (Int) -> Int = { $0 / 2 }, view: (Int) -> Int = { $0 % 2 }) throws
+        -> String
+      {
         let rows = Self.numbers.map {
-          "\(Self.paths[$0]),\($0 / 4 % 2),\($0 < 72 ? "train" : $0 < 96 ? "val" : "test"),\(patient($0)),v\(view($0))"
+          let split = $0 < 72 ? "train" : $0 < 96 ? "val" : "test"
+          return "\(Self.paths[$0]),\($0 / 4 % 2),\(split),\(prefix)\(patient($0)),v\(view($0))"
         }
         try folder.write("image,Mass,split,patient,view", rows, to: "t.csv")
         var settings = try settings("table: t.csv\n\(labels)", in: folder.url)
         settings.label = settings.labelPolicy?.names.first
         return try settings.prepare(seed: 1).sets.digest
       }
-      let original = try digest {
-        "p\($0 / 2)"
-      } view: {
-        $0 % 2
-      }
-      #expect(
-        try digest {
-          "q\($0 / 2)"
-        } view: {
-          $0 % 2
-        } == original)
-      #expect(
-        try digest {
-          "p\($0 / 2)"
-        } view: {
-          ($0 + $0 / 2) % 2
-        } != original)
-      #expect(
-        try digest {
-          "p\($0 / 4 * 2 + ($0 + 1) / 2 % 2)"
-        } view: {
-          $0 % 2
-        } != original)
+      let original = try digest()
+      #expect(try digest(prefix: "q") == original)
+      #expect(try digest(view: { ($0 + $0 / 2) % 2 }) != original)
+      #expect(try digest(patient: { $0 / 4 * 2 + ($0 + 1) / 2 % 2 }) != original)
     }
   }
 

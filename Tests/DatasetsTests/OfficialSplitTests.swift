@@ -170,10 +170,14 @@ import Testing
       try folder.write("scan,label", (0..<24).map { "\($0),\($0 % 2)" }, to: "t.csv")
       let rows = (0..<24).map { "\($0),\(23 - $0),\($0 < 4 ? "test" : "train")" }
       let yaml = "table: t.csv\ncolumns: {image: scan}\nsplit: {table: s.csv}"
-      try folder.write("id,scan,split", rows, to: "s.csv")
-      #expect(try folder.prepare(yaml).names[.test] == ["20.png", "21.png", "22.png", "23.png"])
-      try folder.write("id,photo,split", rows, to: "s.csv")
-      #expect(folder.message(yaml)?.contains("not clear which column names the images") == true)
+      for header in ["id,scan,split", "profile_id,scan,split", "id,image_id,split"] {
+        try folder.write(header, rows, to: "s.csv")
+        #expect(try folder.prepare(yaml).names[.test] == ["20.png", "21.png", "22.png", "23.png"], "\(header)")
+      }
+      for header in ["id,photo,split", "image_id,scan,split", "scan,image_id,split"] {
+        try folder.write(header, rows, to: "s.csv")
+        #expect(folder.message(yaml)?.contains("not clear which column names the images") == true, "\(header)")
+      }
     }
   }
 

@@ -53,6 +53,35 @@ extension PreparedDataset {
     }
   }
 
+  @Test func `columns that match the paths equally well are both offered`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
+      let rows = Self.numbers.map { "\($0),\(7 * $0 % 120),\($0 < 60 ? "benign" : "malignant")" }
+      try folder.write("no,image_id,label", rows, to: "t.csv")
+      let names = try DatasetSurvey(folder: folder.url.path).proposals.map { $0.name.split(separator: " ").last }
+      #expect(names == ["`no`", "`image_id`"])
+    }
+  }
+
+  @Test(arguments: [0, 1]) func `tables with equal labels are both offered if their splits differ`(shift: Int) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "\($0).png" }) { folder in
+      for (name, offset) in [("a.csv", 0), ("b.csv", shift)] {
+        let rows = Self.numbers.map { "\($0).png,\($0 % 2),\(["train", "val", "test"][($0 + offset) % 3])" }
+        try folder.write("image,label,split", rows, to: name)
+      }
+      let names = try DatasetSurvey(folder: folder.url.path).proposals.map(\.name)
+      #expect(Set(names).count == 1 + shift && names.count == 1 + shift, "\(names)")
+    }
+  }
+
+  @Test func `donor of several subjects keeps their images together`() throws {
+    let paths = Self.numbers.map { "\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let rows = Self.numbers.map { "\($0).png,\($0 / 4 % 2),\(500 + $0),D\($0 / 4)" }
+      try folder.write("image,label,subject_id,donor", rows, to: "t.csv")
+      #expect(try folder.survey().dividedCount(of: Self.patients(paths)) == 0)
+    }
+  }
+
   @Test(arguments: ["ID", "Tier", "c3"]) func `column of any name keeps its images together`(name: String) throws {
     let paths = Self.numbers.map { "\($0).png" }
     try ImageFolder.withNoise(paths) { folder in

@@ -31,6 +31,9 @@ struct RandomTable {
   /// The classes or the findings.
   private(set) var names: [String] = []
 
+  /// Whether the images are numbered from 1, and a column has other such numbers, as those of the rows are.
+  private var areNumbered = false
+
   private var random: RandomGenerator
 
   init(seed: UInt64) {
@@ -61,11 +64,13 @@ struct RandomTable {
     let folder = one(of: ["images", "", "upload_UPLOAD", "scans/sSTUDY", "files/pUPLOAD/pPATIENT"])
     let hasSplits = chance(0.3)
     let unlabeled = form == .classes ? one(of: [0, 0, 0.1]) : 0
-    var ids = shuffled(Array(1000..<9999)).makeIterator()
-    for patient in 0..<44 {
+    let sizes = (0..<44).map { _ in one(of: counts) }
+    areNumbered = chance(0.2)
+    var ids = shuffled(Array(areNumbered ? 1...sizes.reduce(0, +) : 1000...9998)).makeIterator()
+    for (patient, size) in sizes.enumerated() {
       let findings = Set(names.filter { _ in chance(0.45) })
-      for number in 0..<one(of: counts) {
-        let id = "x\(ids.next() ?? 0)"
+      for number in 0..<size {
+        let id = "\(areNumbered ? "" : "x")\(ids.next() ?? 0)"
         let study = 70_000 + 10 * patient + number / 2
         let parent = folder.replacing("UPLOAD", with: "\(10 + patient % 5)").replacing("STUDY", with: "\(study)")
           .replacing("PATIENT", with: "\(300 + patient)")
@@ -104,6 +109,7 @@ struct RandomTable {
         images.map { "\(prefix)\(300 + $0.patient)" }
       ),
     ]
+    if areNumbered { columns.append(("no", shuffled(images.indices.map { "\($0 + 1)" }))) }
     if chance(0.4) { columns.append((one(of: ["study_id", "accession", "exam"]), images.map { "\($0.study)" })) }
     guard images[0].split != nil else { return columns }
     let splits = one(of: [["train", "val", "test"], ["Training", "Validation", "Test"]])

@@ -72,7 +72,7 @@ import Testing
       "left out": used.count == labeled.count,
       "label": splits.count == used.count && used.allSatisfy { labels[$0.path, default: []] == $0.labels },
       "patients are in several splits": patients.allSatisfy { Set($0.map { splits[$0.path] }).count == 1 },
-      "split": used.allSatisfy { $0.split == nil || splits[$0.path] == $0.split },
+      "split at random": used.allSatisfy { $0.split == nil || splits[$0.path] == $0.split },
     ]
     return checks.filter { !$0.value }.map(\.key)
   }

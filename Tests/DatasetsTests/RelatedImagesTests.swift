@@ -96,6 +96,25 @@ import Testing
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
+  @Test(arguments: [true, false])
+  func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<72 {
+        let (patient, angle) = number.quotientAndRemainder(dividingBy: 6)
+        let pixels = zip(texture(number, patient: patient), texture(100 + number, patient: 100 + angle))
+        let fields = ["\(15 * angle + 15)", Self.letters(patient)]
+        let name = (isAngleFirst ? fields : fields.reversed()).joined(separator: "_")
+        try write(pixels.map { ($0 + $1) / 2 }, to: "\(["a", "b"][patient % 2])/\(name).png", in: folder)
+      }
+      let prepared = try folder.survey()
+      let isDivided = dividedCount(prepared) { $0.filter(\.isUppercase) } > 0
+      #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? 6 : 12) && isDivided == isAngleFirst)
+      #expect(prepared.seriousWarnings.contains("seems to be the patient") == isDivided)
+      #expect(prepared.seriousWarnings.contains(#"patients: "*_{patient}.*""#) == isDivided)
+    }
+  }
+
   @Test func `words of any length are not proposed as patients, but cause a warning`() throws {
     let prepared = try preparePatients { "\($0)/\(String(repeating: "x", count: $1 + 1))_\($2 + 4).png" }
     #expect(prepared.sets.all.patientNames == [] && prepared.hasWarning("seems to be the patient"))

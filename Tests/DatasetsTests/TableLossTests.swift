@@ -62,6 +62,51 @@ import Testing
     }
   }
 
+  /// Each patient has four studies of two images each.
+  @Test(arguments: [
+    ("image,patient_id", "`patient_id` of `other.csv` is not used"),
+    ("study,patient_id", "`patient_id` of `other.csv` is not used"), ("study,split", "`split` of `other.csv`"),
+  ])
+  func `table with a row per study is checked too, and so is one beside given splits`(header: String, warning: String)
+    throws
+  {
+    let isByImage = header.hasPrefix("image")
+    let splits = ["train", "val", "test"]
+    try withColumn(isByImage ? "study,split" : "study") {
+      "\($0 / 2)" + (isByImage ? ",\(splits[$0 / 2 % 3])" : "")
+    } check: { folder in
+      let rows = stride(from: 0, to: 48, by: isByImage ? 1 : 2).map {
+        (isByImage ? "\($0).png," : "\($0 / 2),") + (header.hasSuffix("split") ? splits[$0 / 16] : "p\($0 / 8)")
+      }
+      try folder.write(header, rows, to: "other.csv")
+      let warnings = try folder.prepare("table: t.csv\ncolumns: {patient: study}").seriousWarnings
+      #expect(warnings.contains(warning), "\(warnings)")
+    }
+  }
+
+  @Test(arguments: ["table: t.csv", "root: .\nimages: \"images/{id}.png\"\ntable: ids.csv"])
+  func `images in folders that are not searched are counted`(yaml: String) throws {
+    let paths = (0..<24).map { "images/\($0).png" } + (0..<5).map { "test/unknown/\($0 + 100).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      try folder.write("image,label", (0..<24).map { "images/\($0).png,\($0 % 2)" }, to: "t.csv")
+      try folder.write("id,label", (0..<24).map { "\($0),\($0 % 2)" }, to: "ids.csv")
+      let expected = "Images in other folders are not part of the dataset: 5, such as `test/unknown/100.png`."
+      #expect(try folder.prepare(yaml).account.omissions == [expected])
+    }
+  }
+
+  @Test(arguments: [(0, true), (12, false)])
+  func `mask of images of two classes is found`(offset: Int, isShared: Bool) throws {
+    try ImageFolder.withNoise((0..<12).flatMap { ["images/a/\($0).png", "images/b/\($0 + offset).png"] }) { folder in
+      for number in 0..<(12 + offset) {
+        try folder.write((0..<1024).map { $0 < 300 + number ? 255 : 0 }, to: "masks/\(number).png")
+      }
+      let prepared = try folder.prepare("images: \"images/{label}/{id}.png\"\nmasks: \"masks/{id}.png\"")
+      #expect(prepared.hasWarning("12 images have the name and the mask of an image in another class") == isShared)
+      #expect(prepared.account.omissions == [])
+    }
+  }
+
   @Test(arguments: [
     ("2.023N1E+11", true), ("N-Mar", true), ("1234567890123N000", true), ("1234567890123N", false), ("2eN", false),
   ])

@@ -57,6 +57,15 @@ import Testing
     }
   }
 
+  @Test(arguments: [(["CC", "MLO", ""], true), (["CC", "MLO", "other"], false), (["CC", "CC", ""], false)])
+  func `images without a view are counted if views are told apart`(views: [String], isCounted: Bool) throws {
+    try ImageFolder.withNoise((0..<60).map { "\($0).png" }) { folder in
+      let rows = (0..<60).map { "\($0).png,\($0 / 3 % 2),p\($0 / 3),\(views[$0 % 3])" }
+      try folder.write("image,label,patient,view", rows, to: "t.csv")
+      #expect(try folder.prepare("table: t.csv").seriousWarnings.contains("20 images have no view") == isCounted)
+    }
+  }
+
   @Test func `external test set has views`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, Self.names)

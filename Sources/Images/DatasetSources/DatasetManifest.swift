@@ -33,6 +33,9 @@ package struct DatasetManifest {
   /// Messages for the user, such as files that were ignored.
   package var notes: [ManifestNote] = []
 
+  /// The absolute paths of the folders in which each image is either listed or counted in a note.
+  var searchedFolders: [String] = []
+
   /// The images that the table lists, but that do not exist.
   package var missingFiles: [UnusableFile] = []
 

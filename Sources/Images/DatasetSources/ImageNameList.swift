@@ -4,11 +4,11 @@ import Documents
 package struct ImageNameList {
   package let table: CSVTable
 
-  /// The name in each row of the table.
-  package let names: [String]
+  /// The index of the column that most likely names the images.
+  package let column: Int
 
-  /// Whether the column of `names` says what it holds, by file extensions or by a title such as `image_id`.
-  private let isCertain: Bool
+  /// The name in each row of the table.
+  package var names: [String] { cells(in: column) }
 
   /// Of a table, takes the column with file names, or else one with a name such as `image_id`, or else the first.
   package init(path: String) throws {
@@ -29,26 +29,29 @@ package struct ImageNameList {
     }
     let withFiles = zip(table.columns, table.rows.first?.cells ?? []).map { CSVTable.containsImageName([$1]) ? $0 : "" }
     let titles = withFiles.allSatisfy(\.isEmpty) ? table.columns : withFiles
-    let column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
-    names = table.rows.map { trimmed($0.cells[column]) }
-    isCertain = !withFiles.allSatisfy(\.isEmpty) || table.columns[column].lowercased().contains(/image|img|file/)
+    column = TableColumns.suggestion(for: FieldName.image, among: titles) ?? titles.firstIndex { !$0.isEmpty } ?? 0
   }
 
+  private func cells(in column: Int) -> [String] { table.rows.map { trimmed($0.cells[column]) } }
+
   /// Returns the name in each row, and makes sure that these are from the right column.
-  /// - Parameter stated: the column of the images in the dataset's own table. It is used if this table has it too,
-  ///   and no column of this table clearly holds the images.
-  /// - Throws: `DatasetError` if the names could as well be in another column. That happens if the images are numbered,
-  ///   and so are the rows or the patients.
+  /// - Parameter stated: the column of the images in the dataset's own table. Unless this table has file names, the
+  ///   candidates are that column and one with a title such as `image_id`. If there is neither, all columns are.
+  /// - Throws: `DatasetError` if the names could as well be in another candidate. That happens if the images are
+  ///   numbered, and so are the rows or the patients.
   func names(of images: ImageNameIndex, inColumn stated: String?) throws -> [String] {
-    func cells(in column: Int) -> [String] { table.rows.map { trimmed($0.cells[column]) } }
     func imageCount(of names: [String]) -> Int {
       Set(names).count { (try? images.indices(of: $0, location: ""))?.isEmpty == false }
     }
 
-    guard !isCertain else { return names }
-    if let column = stated.flatMap({ TableColumns.index(of: $0, among: table.columns) }) { return cells(in: column) }
+    if CSVTable.containsImageName(Array(self.names.prefix(1))) { return self.names }
+    let isTitled = table.columns[column].lowercased().contains(/(?:^|[^a-z])(?:image|img|file)/)
+    let declared = [stated.flatMap { TableColumns.index(of: $0, among: table.columns) }, isTitled ? column : nil]
+      .compactMap(\.self)
+    let candidates = declared.isEmpty ? [column] + table.namedColumns : declared
+    let names = cells(in: candidates[0])
     let minCount = max(imageCount(of: names), 1)
-    let rival = table.namedColumns.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }
+    let rival = candidates.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }
     guard let rival else { return names }
     throw DatasetError(
       table.file,

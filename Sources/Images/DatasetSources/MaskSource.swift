@@ -1,3 +1,5 @@
+import Foundation
+
 /// The source of an image's mask.
 package enum MaskSource: Hashable {
   /// A file or an array with a value per pixel.
@@ -28,6 +30,16 @@ package enum MaskSource: Hashable {
     let problem = "expected \(image.isVolume ? "a volume" : "an image file") as its mask, found \(quoted(name))"
     self = .unusable(
       DatasetError(location, ImageFileName.unsupportedFormatMessage(name) ?? problem).caused(by: .unsupportedMask))
+  }
+
+  /// The files that hold the mask; empty for shapes.
+  var urls: [URL] {
+    switch self {
+    case .pixels(let pixels): pixels.files
+    case .files(let all): all.flatMap(\.files)
+    case .byLabel(let masks): masks.values.joined().flatMap(\.files)
+    case .shapes, .unusable: []
+    }
   }
 }
 

@@ -56,7 +56,9 @@ struct DatasetWriter {
     try assignMasksToLabels(in: &images, notes: &described.notes)
     described.accountForLosses(
       in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
-    described.notes += UnusedTables.warnings(settings, manifest, images)
+    let files = settings.filesBelowRoot()
+    described.countImagesInOtherFolders(among: files, of: settings)
+    described.notes += UnusedTables.warnings(among: files, settings, manifest, images)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
       pixels: pixels, related: related)

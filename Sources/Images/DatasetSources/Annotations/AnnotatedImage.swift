@@ -8,7 +8,7 @@ struct AnnotatedImage {
 
   var objects: [AnnotatedObject]
 
-  /// Whether nobody has annotated the image yet, so that it is not known to be without objects.
+  /// Whether the image has not been annotated yet, so that it is not known to be without objects.
   var isSkipped = false
 
   /// Whether an object has an area, so that the image can get a mask.

@@ -28,7 +28,7 @@ extension DatasetSettings {
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
   /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
   /// - Returns: the categories, which are `nil` for an entry that the annotations do not list, and whether they list
-  ///   an entry without any object.
+  ///   a negative entry: one without objects, or with only a tag such as `Normal`.
   func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> (
     byEntry: [Set<String>?], listsNegatives: Bool
   ) {
@@ -45,6 +45,9 @@ extension DatasetSettings {
         categories[index] = (categories[index] ?? []).union(found)
       }
     }
-    return (categories, zip(annotatedImages, images).contains { $0.objects.isEmpty && $1 != nil })
+    let listsNegatives = zip(annotatedImages, images).contains { annotated, image in
+      image != nil && !annotated.objects.map(\.category).contains(where: MultiLabel.isFinding(label:))
+    }
+    return (categories, listsNegatives)
   }
 }

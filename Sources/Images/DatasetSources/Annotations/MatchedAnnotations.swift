@@ -9,6 +9,9 @@ struct MatchedAnnotations {
   /// Each image that has objects with an area, with the image of the dataset if there is one.
   private let pairs: [(annotated: AnnotatedImage, image: ImageMatcher.Image?)]
 
+  /// The file names, without folders, of the dataset's images that the annotations do not list.
+  private let unlistedNames: Set<String>
+
   /// - Throws: `DatasetError` if no annotated image is in the dataset.
   init(_ files: AnnotationFiles, entries: [ManifestEntry], location: String) throws {
     self.files = files
@@ -17,6 +20,7 @@ struct MatchedAnnotations {
     // Images without objects take part, so that no other annotation of the same name is taken for theirs.
     let matches = try matcher.images(for: files.images.map(\.matchKeys), location: location)
     pairs = zip(files.images, matches).filter(\.0.hasOutlines).map { ($0, $1) }
+    unlistedNames = Set(Set(matcher.images).subtracting(matches.compactMap(\.self)).map(\.path.name))
     guard pairs.contains(where: { $0.image != nil }) else {
       let examples =
         "the annotations name \(quoted(pairs[0].annotated.paths[0])), but the dataset has \(matcher.exampleName)"
@@ -72,6 +76,9 @@ struct MatchedAnnotations {
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
     manifest.notes.add(.unused, "Annotated images that are not in the dataset", files: unmatched)
+    manifest.notes.add(
+      .warning, "Annotations that are not used, although an image without any has the same name in another folder",
+      files: unmatched.filter { unlistedNames.contains(ImageMatchKey($0).name) })
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
       manifest.notes.append(

@@ -21,11 +21,11 @@ extension DatasetManifest {
 
   /// Gives each entry the categories of its objects as labels.
   ///
-  /// An image that the annotations do not list is left out if they list other images without objects, or if no image
+  /// An image that the annotations do not list is left out if they list other images without findings, or if no image
   /// of its split has an object. Otherwise, it is negative for every label, and a note says so.
   /// - Parameters:
   ///   - categories: the categories of each entry; `nil` if the annotations do not list it.
-  ///   - listsNegatives: whether the annotations list an entry without any object.
+  ///   - listsNegatives: whether the annotations list an entry without any finding.
   mutating func assignLabels(_ categories: [Set<String>?], listsNegatives: Bool, by policy: LabelPolicy) {
     let annotatedSplits = Set(zip(entries, categories).filter { $1?.isEmpty == false }.map(\.0.split))
     var kept: [ManifestEntry] = []

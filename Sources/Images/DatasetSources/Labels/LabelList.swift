@@ -36,7 +36,9 @@ struct LabelList {
 
   static func items(of cell: String, separators: String) -> [String] {
     guard !ClassName.missingValues.contains(cell.lowercased()) else { return [cell] }
-    return items(ofPythonList: cell) ?? cell.split(whereSeparator: separators.contains).map(trimmed)
+    let items = items(ofPythonList: cell) ?? cell.split(whereSeparator: separators.contains).map(trimmed)
+    // `No Finding` is one item, even if spaces separate the labels.
+    return items.count > 1 && !MultiLabel.isFinding(label: cell) ? [cell] : items
   }
 
   /// Returns the items of a list as Python or JSON writes it; `nil` for other cells.

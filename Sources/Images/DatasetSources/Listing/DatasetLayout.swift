@@ -63,6 +63,10 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The folders with which the patterns of the images begin.
   package var imageFolders: [String] { images.map { "\(root)/\($0.leadingFolders)" }.uniqued() }
 
+  /// The folders below `root` in which the patterns are searched. Auto-detected masks may be anywhere below the root,
+  /// whose relative path is empty.
+  var searchedFolders: [String] { recognizesMasks ? [""] : patterns.map(\.leadingFolders).uniqued() }
+
   package var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
   package var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }

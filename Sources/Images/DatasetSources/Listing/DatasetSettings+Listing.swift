@@ -34,6 +34,7 @@ extension DatasetSettings {
     case .files(let layout):
       let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
       var all = try listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule)
+      all.searchedFolders = layout.searchedFolders.map { layout.rootFolder.url(of: $0).standardizedFileURL.path }
       if countsUnlisted, layout.isTableOnly {
         all.countUnlistedImages(in: layout.rootFolder.url.path)
       }
@@ -142,11 +143,26 @@ extension DatasetSettings {
 }
 
 extension DatasetManifest {
+  /// Adds a note about the images below the dataset's root that are in no searched folder, such as the unlabeled images
+  /// in the folder `test` of a Kaggle competition.
+  /// - Parameter all: the relative paths of the files below the root.
+  package mutating func countImagesInOtherFolders(among all: [String], of settings: DatasetSettings) {
+    guard let root = settings.source.layout?.rootFolder.url.standardizedFileURL else { return }
+    let files = entries.flatMap { $0.pixels.files + ($0.mask?.urls ?? []) }
+    let known = Set((searchedFolders + [settings.maskFolder].compactMap(\.self)).map(\.withTrailingSlash))
+    let used = Set(files.map(\.path.parentFolder))
+    let others = all.filter(ImageFileName.isVisibleImage).filter {
+      let path = root.path.withTrailingSlash + $0
+      return !used.contains(path.parentFolder) && !known.contains(where: path.hasPrefix)
+    }
+    notes.add(.unused, "Images in other folders are not part of the dataset", files: others)
+  }
+
   /// Adds a note about the images that are neither listed nor masks, below the innermost folder that has all listed
   /// ones. If that folder is above the dataset, it may be as large as `/`, so that only their own are searched.
   /// - Parameter root: the folder of the dataset.
   fileprivate mutating func countUnlistedImages(in root: String) {
-    let masks = entries.flatMap { if case .pixels(let mask) = $0.mask { mask.files } else { [URL]() } }
+    let masks = entries.flatMap { $0.mask?.urls ?? [] }
     let images = entries.flatMap(\.pixels.files).map(\.path)
     let folders = Set(images.map(\.parentFolder.withTrailingSlash)).sorted()
     var common = (folders.first ?? "").withoutTrailingSlash
@@ -155,9 +171,10 @@ extension DatasetManifest {
     }
     let prefix = common.withTrailingSlash
     let isAboveRoot = root.withoutTrailingSlash.parentFolder.withTrailingSlash.hasPrefix(prefix)
+    searchedFolders = isAboveRoot ? folders : [prefix]
     var all: [String] = []
     do {
-      for folder in isAboveRoot ? folders : [prefix] {
+      for folder in searchedFolders {
         let files = try FileTree(below: URL(filePath: folder), skipsUnreadable: true).inputFiles
         all += files.filter(ImageFileName.isVisibleImage).map { folder.dropFirst(prefix.count) + $0 }
       }

@@ -32,8 +32,7 @@ struct PatternSearch {
     self.layout = layout
     folder = layout.rootFolder
     var paths: [String] = []
-    // Auto-detected masks may be anywhere below the root, whose relative path is empty.
-    let prefixes = layout.recognizesMasks ? [""] : layout.patterns.map(\.leadingFolders).uniqued()
+    let prefixes = layout.searchedFolders
     for prefix in prefixes {
       let tree = try FileTree(below: folder.url.appending(path: prefix))
       // The first prefix is that of the images. An empty folder there may have been meant as a class.

@@ -21,7 +21,7 @@ package struct Identifier {
   /// outer one is returned.
   ///
   /// Any column qualifies by its values, unless its name says that it is something else, such as a weight or a scanner.
-  /// If the patients are known, a further column only qualifies if it is named like an identifier, as `family_id` is.
+  /// If the patients are known, a further column only qualifies by a name such as `family_id` or `donor`.
   /// - Parameters:
   ///   - patients: the patients that the study file states; `nil` for none.
   ///   - classes: the class of each image. A column with one or two values per class is a label.
@@ -35,7 +35,8 @@ package struct Identifier {
     let candidates = columns.filter { column in
       guard column.name != named?.name else { return false }
       if let known = patients ?? named {
-        return ColumnMeaning.namesIdentifier(column.name) && column.repeatsLikePatients && column.contains(known)
+        let isNamed = ColumnMeaning.namesIdentifier(column.name) || ColumnMeaning.namesSubject(column.name)
+        return isNamed && column.repeatsLikePatients && column.contains(known)
       }
       let isLabel = column.count <= 2 * labels.count && labels.contains(column)
       // A few values may be anything, unless the name says what they are.

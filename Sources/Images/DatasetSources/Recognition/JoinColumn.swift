@@ -20,13 +20,18 @@ struct JoinColumn {
 
   var matchedValues: [String] { matches.compactMap(\.self) }
 
-  /// Finds the column of a table that has the most matches in the paths.
+  /// Returns the columns of a table that have the most matches in the paths. There are several if, for example, both
+  /// the images and the rows are numbered from 1. Columns with the same IDs count once.
   /// - Parameter parts: `PathPart.all(in: paths)`.
-  static func find(for paths: [String], parts: [PathPart], inTable file: String) -> JoinColumn? {
+  static func all(for paths: [String], parts: [PathPart], inTable file: String) -> [JoinColumn] {
     // If the first row matches an image as well, the table has no header.
     let tables = [true, false].compactMap { isHeader in try? CSVTable.read(file) { _ in isHeader } }
-    return tables.filter { $0.columns.count > 1 }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
-      .max { $0.distinctMatchCount < $1.distinctMatchCount }
+    let found = tables.filter { $0.columns.count > 1 }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
+    guard let best = found.max(by: { $0.distinctMatchCount < $1.distinctMatchCount }) else { return [] }
+    return found.filter {
+      $0.distinctMatchCount == best.distinctMatchCount && $0.table.hasHeader == best.table.hasHeader
+    }
+    .uniqued { join in join.table.rows.map { id(inCell: $0.cells[join.column]) } }
   }
 
   /// Returns a candidate for each column and each of the `parts` of the paths that matches its cells.

@@ -31,14 +31,14 @@ package struct PatternProposer {
   private let template: PathTemplate
   private let joinColumn: JoinColumn?
 
-  /// Returns a proposer for the images alone, and then one for each table that can be joined to them; none if the
+  /// Returns a proposer for the images alone, and then one for each way to join a table to them; none if the
   /// folder has too few images.
   /// - Parameter files: the paths below the folder.
   package static func all(in folder: String, files: [String], tables: [String]) -> [PatternProposer] {
     guard let sample = FolderSample(files, in: URL(fileURLWithPath: folder)) else { return [] }
     let paths = sample.images.map(\.file.globPath)
     let parts = tables.isEmpty ? [] : PathPart.all(in: paths)
-    let joined = tables.compactMap { JoinColumn.find(for: paths, parts: parts, inTable: $0) }
+    let joined = tables.flatMap { JoinColumn.all(for: paths, parts: parts, inTable: $0) }
       .map { PatternProposer(sample, in: folder, tables: tables, column: $0) }
     return [PatternProposer(sample, in: folder, tables: tables, column: nil)] + joined.filter { $0.joinColumn != nil }
   }
@@ -59,6 +59,9 @@ package struct PatternProposer {
   package func layout(naming: Naming) -> DatasetLayout {
     layoutWithMaskTable(naming) ?? layoutWithMaskPattern(naming)
   }
+
+  /// The path of the table that is joined to the images; `nil` for the images alone.
+  package var joinedTable: String? { joinColumn?.table.file }
 
   /// Whether the paths have a level of folders that could be mistaken for the classes, such as patients or masks.
   package var hasAmbiguousFolders: Bool {

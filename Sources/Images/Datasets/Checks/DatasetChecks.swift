@@ -35,7 +35,7 @@ final class DatasetChecks {
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkFoldCount, checkSites,
       checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
-      checkUnusedSplits, checkSpreadsheetDamage,
+      checkUnusedSplits, checkSpreadsheetDamage, checkSharedMasks, checkViews,
     ]
     for check in checks {
       check()

@@ -81,18 +81,35 @@ extension DatasetChecks {
       testSetBias: "the test images show only \(patients)")
   }
 
+  /// Warns of images without a view, which a classifier of patients ignores if it tells views apart.
+  func checkViews() {
+    let entries = images.entries
+    let count = entries.count { $0.view ?? "" == "" }
+    guard count < entries.count, !PatientFormat(entries, settings).views.isEmpty else { return }
+    warn(
+      isSerious: ManifestNote.kind(ofUnused: count, among: entries.count) == .warning, count, "image has",
+      "images have", "no view. Such an image does not count for its patient, unless none of their images has a view.",
+      details: "To use these images, give them a view, such as `other`.")
+  }
+
   /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
   /// these presumed patients have images in several splits.
+  ///
+  /// A pattern in `patients` is often a guess. It is doubted if such a component has more values than the pattern
+  /// finds, as the name in `30_ALWI.png` has if the angle of a rotation was taken for the patient.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    guard settings.patients == .unstated, settings.source.layout != nil, !entries.contains(where: \.patient.isNamed)
-    else { return }
-    let parts = parts(of: entries)
-    guard let finder = PatientFinder.all(in: entries).first(where: { $0.identifier.dividedCount(parts) > 0 }) else {
+    let knownCount = Set(entries.compactMap(\.patient.name)).count
+    let hasPattern = !settings.patients.patterns.isEmpty
+    guard settings.source.layout != nil, hasPattern || (settings.patients == .unstated && knownCount == 0) else {
       return
     }
+    let parts = parts(of: entries)
+    let finders = PatientFinder.all(in: entries).filter { $0.identifier.count > knownCount }
+    guard let finder = finders.first(where: { $0.identifier.dividedCount(parts) > 0 }) else { return }
     let count = finder.identifier.dividedCount(parts)
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
+    let dismissal = hasPattern ? "replace `patients` by `{patient}` in the pattern of `images`" : "set `patients: none`"
     let gap: SensitiveText =
       """
       This pattern does not match \(finder.unmatchedCount.counted("file")); without a further pattern, each such file \
@@ -104,7 +121,7 @@ extension DatasetChecks {
       """
       A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several \
       splits, so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
-      \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, set `patients: none`.
+      \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, \(dismissal).
       """, details: finder.unmatchedCount > 0 ? gap : nil,
       testSetBias: "test images seem to show patients that models were trained on")
   }

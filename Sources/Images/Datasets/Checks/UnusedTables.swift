@@ -5,19 +5,23 @@ import Images
 
 /// Looks for splits and patients in the lists and tables that a dataset has, but that the study file does not name.
 struct UnusedTables {
+  /// An image, and the cells that an unused table has about it.
+  private typealias Row = (entry: ManifestEntry, cells: [String])
+
   private let settings: DatasetSettings
   private let manifest: DatasetManifest
   private let images: StoredImages
   private let index: ImageNameIndex
 
   /// Returns warnings about unused lists and tables.
-  /// - Parameter images: the images, with their splits.
-  static func warnings(_ settings: DatasetSettings, _ manifest: DatasetManifest, _ images: StoredImages)
-    -> [ManifestNote]
-  {
-    guard let layout = settings.source.layout, manifest.randomSplits.contains(.training) else { return [] }
+  /// - Parameters:
+  ///   - files: see `DatasetSettings.filesBelowRoot`.
+  ///   - images: the images, with their splits.
+  static func warnings(
+    among files: [String], _ settings: DatasetSettings, _ manifest: DatasetManifest, _ images: StoredImages
+  ) -> [ManifestNote] {
+    guard let layout = settings.source.layout else { return [] }
     let used = settings.metadataPaths
-    let files = (try? FileTree(below: URL(filePath: layout.root), skipsUnreadable: true).inputFiles) ?? []
     let paths = files.filter {
       ColumnDetector.isTable($0) || ($0.hasSuffix(".txt") && DatasetSplit(inNameOf: $0) != nil)
     }
@@ -29,7 +33,9 @@ struct UnusedTables {
       do {
         return search.problems(with: try ImageNameList(path: path))
       } catch {
-        guard layout.table == nil, ColumnDetector.isTable(path) else { return [] }
+        guard layout.table == nil, manifest.randomSplits.contains(.training), ColumnDetector.isTable(path) else {
+          return []
+        }
         let name = quoted(URL(filePath: path).lastPathComponent)
         return [
           """
@@ -41,17 +47,37 @@ struct UnusedTables {
     return texts.map { ManifestNote("\($0)", kind: .warning) }
   }
 
+  /// Returns the images that the rows of a table name, each with its first row.
+  private func rowsOfImages(in list: ImageNameList) -> [Row] {
+    zip(list.names, list.table.rows).compactMap { image, row in
+      (try? index.indices(of: image, location: ""))?.first.map { (entry: images.entries[$0], cells: row.cells) }
+    }.uniqued(by: \.entry.name)
+  }
+
+  /// Returns each image with the first row of its patient; `nil` if the table has no column of known patients, or if
+  /// another column names the images.
+  private func rowsOfPatients(in list: ImageNameList) -> [Row]? {
+    let titles = list.table.columns
+    let stated = manifest.columnNames.patient.flatMap(titles.firstIndex)
+    guard manifest.patients != nil, let column = stated ?? titles.firstIndex(where: ColumnMeaning.namesPatient),
+      column == list.column || rowsOfImages(in: list).isEmpty
+    else { return nil }
+    let rows = Dictionary(grouping: list.table.rows) { TextNormalization.normalizedPatient($0.cells[column]) }
+    return images.entries.uniqued(by: \.name).compactMap { entry in
+      entry.patient.name.flatMap(TextNormalization.normalizedPatient).flatMap { rows[$0]?.first }
+        .map { (entry, $0.cells) }
+    }
+  }
+
   private func problems(with list: ImageNameList) -> [String] {
     let table = list.table
     let name = quoted(URL(filePath: table.file).lastPathComponent)
-    let rows = zip(list.names, table.rows).compactMap { image, row in
-      (try? index.indices(of: image, location: ""))?.first.map { (entry: images.entries[$0], cells: row.cells) }
-    }.uniqued(by: \.entry.name)
     let isRandom =
       manifest.randomSplits.count == DatasetSplit.allCases.count && settings.folds?.areGiven != true
       && settings.splitFiles == nil
     let loss = "is not used, and images are split at random. To compare with published results,"
     if let split = DatasetSplit(inNameOf: table.file), split != .training {
+      let rows = rowsOfImages(in: list)
       let own = settings.source.layout?.table?.path.flatMap(ColumnDetector.init)
       let isAlike = own.flatMap { ColumnDetector(path: table.file)?.isSplit(of: $0) } ?? false
       // A list that contains all images, or only one class, is not a split. It serves another task, such as
@@ -60,6 +86,7 @@ struct UnusedTables {
       guard isRandom, rows.isEmpty ? isAlike : isSubset else { return [] }
       return ["\(name) \(loss) \(rows.isEmpty ? "add it to `table`, and " : "")set `split: {test: FILE}`."]
     }
+    let rows = rowsOfPatients(in: list) ?? rowsOfImages(in: list)
     guard 2 * rows.count > images.entries.count else { return [] }
     let columns = table.columns.enumerated().map { index, title in
       Identifier(name: title, cells: rows.map { $0.cells[index] })
@@ -82,6 +109,12 @@ struct UnusedTables {
 }
 
 extension DatasetSettings {
+  /// Returns the relative paths of all files below the root of the dataset; none for arrays. The root may be a large
+  /// project, so this is called once, when the images are prepared.
+  func filesBelowRoot() -> [String] {
+    source.layout.flatMap { try? FileTree(below: URL(filePath: $0.root), skipsUnreadable: true).inputFiles } ?? []
+  }
+
   /// The tables, lists, annotations and folders of masks that the settings name.
   package var metadataPaths: [String] {
     let tables = [source.layout?.table, source.layout?.maskTable].flatMap { $0?.paths ?? [] }

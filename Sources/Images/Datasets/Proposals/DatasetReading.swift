@@ -23,6 +23,11 @@ struct DatasetReading {
     self.name = name
     self.kind = kind
     self.settings = settings
+    if let layout = settings.source.layout, let table = layout.table {
+      let files = table.paths.map { quoted(String($0.trimmingPrefix(layout.root + "/"))) }
+      let keys = (["image"] + layout.imageFields).uniqued().compactMap { table.columns[$0] }
+      choices = files.map { "the table \($0)" } + keys.map { "the rows matched by column \(quoted($0))" }
+    }
     do {
       manifest = try settings.manifest().withMasks(of: settings)
     } catch let error as DatasetError where settings.source.layout?.table != nil {

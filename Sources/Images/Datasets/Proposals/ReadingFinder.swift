@@ -11,7 +11,7 @@ final class ReadingFinder {
   private let folder: String
   private let tables: [String]
 
-  /// The proposer for the images alone, and then one for each table that can be joined to them.
+  /// The proposer for the images alone, and then one for each way to join a table to them.
   private let proposers: [PatternProposer]
 
   /// The reasons why tables and annotations cannot be used.
@@ -220,7 +220,8 @@ extension ReadingFinder {
 
   private func pathReadings() -> [DatasetReading] {
     // A table that cannot be read may have the real labels.
-    let isInDoubt = !problems.isEmpty || proposers.count <= tables.count || !UnreadableTables.hints(in: folder).isEmpty
+    let areJoined = Set(proposers.compactMap(\.joinedTable)).count == tables.count
+    let isInDoubt = !problems.isEmpty || !areJoined || !UnreadableTables.hints(in: folder).isEmpty
     let all = proposers.map { proposer in
       ((try? LabelCandidates(proposer.layout(naming: .candidates)).inPaths) ?? []).compactMap {
         try? reading($0.layout, name: "the paths, \($0.name)", kind: isInDoubt ? .doubtful : $0.kind)
@@ -249,9 +250,12 @@ extension ReadingFinder {
 
 extension DatasetReading {
   /// Returns whether two readings are duplicates. Readings with different annotation files never are, since one file
-  /// may have boxes and the other outlines of the same objects.
+  /// may have boxes and the other outlines of the same objects. Nor are readings that put an image in different splits.
   fileprivate func isSame(as other: DatasetReading) -> Bool {
     Set([self, other].compactMap(\.settings.annotations)).count < 2 && agrees(with: other) && other.covers(self)
+      && Dictionary(grouping: manifest.entries + other.manifest.entries, by: \.pixels).values.allSatisfy {
+        Set($0.compactMap(\.split)).count < 2
+      }
   }
 
   /// Returns whether this reading mistakes stray images, such as the figures in a repository, for classes. That is
