@@ -304,6 +304,15 @@ import Testing
     }
   }
 
+  @Test func `keypoints of YOLO are not read as a polygon`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      try folder.write("names: [lesion]\nkpt_shape: [3, 2]\n", to: "data.yaml")
+      try folder.write("0 0.5 0.5 0.6 0.6 0.4 0.3 0.6 0.3 0.5 0.6", to: "image0.txt")
+      #expect(folder.message("annotations: image0.txt")?.contains("keypoints (`kpt_shape`) are not supported") == true)
+    }
+  }
+
   @Test func `boxes are parsed from text`() {
     let box = MaskShape(value: 1, outline: .box(left: 10, top: 20.5, right: 110, bottom: 80))
     for text in ["10 20.5 110 80", "[10, 20.5, 110, 80]", "10;20.5;110;80", " (10,20.5 , 110,80) "] {

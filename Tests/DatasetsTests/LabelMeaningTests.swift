@@ -165,7 +165,18 @@ import Testing
       try folder.write("image,label,xmin,ymin,xmax,ymax", rows, to: "boxes.csv")
       let yaml = "root: .\nimages: photos/*.png\nannotations: boxes.csv\nlabels: all"
       let nodules = try dataset(of: "Nodule", yaml, in: folder)
-      #expect(nodules.seriousWarnings.contains("has the same name in another folder: 20") == isWarned)
+      #expect(nodules.seriousWarnings.contains("their format does not fit: 20") == isWarned)
+    }
+  }
+
+  @Test(arguments: [".", ","]) func `annotations in an unknown format cause a warning`(point: String) throws {
+    try ImageFolder.withNoise(Self.numbers.map { "images/\($0).png" }) { folder in
+      for number in 0..<60 {
+        let line = "0 0.5 0.5 0.6 0.6".replacing(".", with: number < 20 ? point : ".")
+        try folder.write(line, to: "labels/\(number).txt")
+      }
+      let objects = try dataset(of: "0", "images: images/*.png\nannotations: labels\nlabels: all", in: folder)
+      #expect(objects.seriousWarnings.contains("their format does not fit: 20") == (point == ","))
     }
   }
 

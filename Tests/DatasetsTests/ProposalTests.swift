@@ -53,10 +53,15 @@ extension PreparedDataset {
     }
   }
 
-  @Test func `columns that match the paths equally well are both offered`() throws {
-    try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
-      let rows = Self.numbers.map { "\($0),\(7 * $0 % 120),\($0 < 60 ? "benign" : "malignant")" }
-      try folder.write("no,image_id,label", rows, to: "t.csv")
+  @Test(arguments: [0, 1, 20], [false, true])
+  func `columns that match the paths about equally well are both offered`(absentCount: Int, hasFolders: Bool) throws {
+    let labels = Self.numbers.map { $0 < 60 ? "benign" : "malignant" }
+    try ImageFolder.withNoise(Self.numbers.map { "\(hasFolders ? labels[$0] : "all")/img_\($0).png" }) { folder in
+      let rows = Self.numbers.map { row in
+        let image = 7 * row % 120
+        return "\(row),\(row < absentCount ? 1000 + row : image),\(hasFolders ? "P\(image / 4)" : labels[image])"
+      }
+      try folder.write("no,image_id,\(hasFolders ? "patient_id" : "label")", rows, to: "t.csv")
       let names = try DatasetSurvey(folder: folder.url.path).proposals.map { $0.name.split(separator: " ").last }
       #expect(names == ["`no`", "`image_id`"])
     }
@@ -73,10 +78,17 @@ extension PreparedDataset {
     }
   }
 
-  @Test func `donor of several subjects keeps their images together`() throws {
+  @Test func `column of ages is no rival of the column that numbers the images`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
+      try folder.write("id,age,label", Self.numbers.map { "\($0),\(20 + 11 * $0 % 70),\($0 % 2)" }, to: "t.csv")
+      #expect(try DatasetSurvey(folder: folder.url.path).proposals.count == 1)
+    }
+  }
+
+  @Test(arguments: [4, 20]) func `donor of several subjects keeps their images together`(size: Int) throws {
     let paths = Self.numbers.map { "\($0).png" }
     try ImageFolder.withNoise(paths) { folder in
-      let rows = Self.numbers.map { "\($0).png,\($0 / 4 % 2),\(500 + $0),D\($0 / 4)" }
+      let rows = Self.numbers.map { "\($0).png,\($0 / size % 2),\(500 + $0),D\($0 / size)" }
       try folder.write("image,label,subject_id,donor", rows, to: "t.csv")
       #expect(try folder.survey().dividedCount(of: Self.patients(paths)) == 0)
     }

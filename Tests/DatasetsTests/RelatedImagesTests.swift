@@ -96,12 +96,13 @@ import Testing
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
-  @Test(arguments: [true, false])
-  func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool) throws {
+  /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
+  @Test(arguments: [true, false], [6, 18])
+  func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool, angleCount: Int) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
-      for number in 0..<72 {
-        let (patient, angle) = number.quotientAndRemainder(dividingBy: 6)
+      for number in 0..<(12 * angleCount) {
+        let (patient, angle) = number.quotientAndRemainder(dividingBy: angleCount)
         let pixels = zip(texture(number, patient: patient), texture(100 + number, patient: 100 + angle))
         let fields = ["\(15 * angle + 15)", Self.letters(patient)]
         let name = (isAngleFirst ? fields : fields.reversed()).joined(separator: "_")
@@ -109,9 +110,9 @@ import Testing
       }
       let prepared = try folder.survey()
       let isDivided = dividedCount(prepared) { $0.filter(\.isUppercase) } > 0
-      #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? 6 : 12) && isDivided == isAngleFirst)
-      #expect(prepared.seriousWarnings.contains("seems to be the patient") == isDivided)
-      #expect(prepared.seriousWarnings.contains(#"patients: "*_{patient}.*""#) == isDivided)
+      #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? angleCount : 12))
+      #expect(isDivided == isAngleFirst)
+      #expect(prepared.seriousWarnings.contains(#"If it is the patient, set `patients: "*_{patient}.*"`"#))
     }
   }
 

@@ -84,6 +84,17 @@ import Testing
     }
   }
 
+  @Test func `table with a numbered row per patient is checked beside numbered images`() throws {
+    try withColumn("patient_id") {
+      "P\($0 / 4)"
+    } check: { folder in
+      let rows = (0..<12).map { "\($0),P\($0),\(["train", "val", "test"][$0 % 3])" }
+      try folder.write("id,patient_id,split", rows, to: "other.csv")
+      let warnings = try folder.prepare("table: t.csv\ncolumns: {patient: patient_id}").seriousWarnings
+      #expect(warnings.contains("`split` of `other.csv`"))
+    }
+  }
+
   @Test(arguments: ["table: t.csv", "root: .\nimages: \"images/{id}.png\"\ntable: ids.csv"])
   func `images in folders that are not searched are counted`(yaml: String) throws {
     let paths = (0..<24).map { "images/\($0).png" } + (0..<5).map { "test/unknown/\($0 + 100).png" }
@@ -95,14 +106,15 @@ import Testing
     }
   }
 
-  @Test(arguments: [(0, true), (12, false)])
-  func `mask of images of two classes is found`(offset: Int, isShared: Bool) throws {
-    try ImageFolder.withNoise((0..<12).flatMap { ["images/a/\($0).png", "images/b/\($0 + offset).png"] }) { folder in
+  @Test(arguments: [0, 12], ["{label}/*", "*/{label}"])
+  func `mask of images of two patients is found`(offset: Int, pattern: String) throws {
+    let paths = (0..<12).flatMap { ["images/a/c\($0 % 2)/\($0).png", "images/b/c\($0 % 2)/\($0 + offset).png"] }
+    try ImageFolder.withNoise(paths) { folder in
       for number in 0..<(12 + offset) {
         try folder.write((0..<1024).map { $0 < 300 + number ? 255 : 0 }, to: "masks/\(number).png")
       }
-      let prepared = try folder.prepare("images: \"images/{label}/{id}.png\"\nmasks: \"masks/{id}.png\"")
-      #expect(prepared.hasWarning("12 images have the name and the mask of an image in another class") == isShared)
+      let prepared = try folder.prepare("images: \"images/\(pattern)/{id}.png\"\nmasks: \"masks/{id}.png\"")
+      #expect(prepared.hasWarning("12 images have the name and the mask of another image") == (offset == 0))
       #expect(prepared.account.omissions == [])
     }
   }

@@ -74,6 +74,11 @@ import TrialResults
     #expect(report.nextStep == .predict(arm: "arm0"))
   }
 
+  @Test func `arm that beats the chosen one, but not chance, is not the next step`() {
+    let report = photographs([[1, 0.5], [1, 1]], external: [[-0.5, -4]]).report()
+    #expect(report.verdicts == [.worse] && report.nextStep == .addCounterexamples)
+  }
+
   @Test func `winners of different rounds are compared`() throws {
     let swaps = [[1, 0.5], [1, 0.9375]]
     var study = PatientStudy(.init(foldCount: 5, trials: 10, hasMasks: false, swaps: swaps))

@@ -119,6 +119,16 @@ import TrialResults
     #expect(study.report().warningKinds == [.setup])
   }
 
+  @Test(arguments: [0, 3]) func `stalled survivor of a pruner gives no advice on rates`(prunedCount: Int) throws {
+    var study = PatientStudy(.init(skills: [0], trials: 1 + prunedCount, hasMasks: false))
+    var epoch = try #require(study.records[0].result?.epochs[0])
+    epoch.setValidationAccuracy(0.5)
+    epoch.trainingLoss = 0.69
+    study.records[0].result?.epochs = [epoch]
+    for index in study.records.indices.dropFirst() { study.records[index].state = .pruned }
+    #expect((study.report().nextStep == .checkImages) == (prunedCount > 0))
+  }
+
   @Test(arguments: [(300, true), (8, false)])
   func `fall from validation to test is found, unless the test images are too few`(count: Int, isFound: Bool) {
     var study = PatientStudy(.init(skills: [0], trials: 1, patientCount: count, hasMasks: false))

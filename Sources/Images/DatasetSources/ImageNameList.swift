@@ -50,8 +50,10 @@ package struct ImageNameList {
       .compactMap(\.self)
     let candidates = declared.isEmpty ? [column] + table.namedColumns : declared
     let names = cells(in: candidates[0])
-    let minCount = max(imageCount(of: names), 1)
-    let rival = candidates.first { cells(in: $0) != names && imageCount(of: cells(in: $0)) >= minCount }
+    let count = imageCount(of: names)
+    let rival = candidates.first {
+      cells(in: $0) != names && JoinColumn.isComparable(imageCount(of: cells(in: $0)), to: count)
+    }
     guard let rival else { return names }
     throw DatasetError(
       table.file,

@@ -64,12 +64,15 @@ extension TaskAnalysis {
       case .incomplete, .noModels, .chance, .confounded: true
       }
     }
-    let hasLearned = experiments.contains { label in testSet(of: label).map { label.isAboveChance(arm, on: $0) } == true
-    }
     // A better heatmap metric alone is no reason to recommend a model. Models that were trained on stamped images are
     // never recommended.
     let isUsable = comparison.metric.method == nil && experiments[0].source.stampedClass == nil
-    return isChosen(arm) && hasLearned && isUsable && !isInDoubt ? arm : nil
+    return isChosen(arm) && hasLearned(arm) && isUsable && !isInDoubt ? arm : nil
+  }
+
+  /// Returns whether the named arm is significantly better than chance on the latest test set, for at least one label.
+  func hasLearned(_ arm: String) -> Bool {
+    experiments.contains { label in testSet(of: label).map { label.isAboveChance(arm, on: $0) } == true }
   }
 
   private var chance: Finding? {

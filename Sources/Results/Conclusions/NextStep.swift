@@ -37,8 +37,9 @@ package enum NextStep: Encodable, Sendable, Equatable {
     case .incomplete: self = .resume
     case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
     case .noModels, .chance:
-      let trained = task.experiments.flatMap(\.chosenArm.records).filter { $0.state == .done }
-      let stalled = trained.filter(\.hasStalled)
+      // Pruned trials count as well: a few survivors that stall say nothing about the rates that were pruned.
+      let trained = task.experiments.flatMap(\.chosenArm.records).filter { [.done, .pruned].contains($0.state) }
+      let stalled = trained.filter { $0.state == .done && $0.hasStalled }
       self =
         2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : .checkImages
     case .shortcut(let shortcut):
@@ -86,13 +87,14 @@ package enum NextStep: Encodable, Sendable, Equatable {
 }
 
 extension TaskAnalysis {
-  /// The name of the arm that is significantly better than the chosen arm on the latest test set; `nil` if there is
-  /// none. Of several such arms, the one with the largest lead is returned.
+  /// The name of the arm that is significantly better than the chosen arm and than chance on the latest test set;
+  /// `nil` if there is none. Of several such arms, the one with the largest lead is returned.
   fileprivate var betterArm: String? {
     verdicts.filter {
       ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
     }
-    .max { abs($0.gain) < abs($1.gain) }.map { $0.gain > 0 ? $0.arm.name : $0.reference.name }
+    .sorted { abs($0.gain) > abs($1.gain) }.map { $0.gain > 0 ? $0.arm.name : $0.reference.name }.first(
+      where: hasLearned)
   }
 }
 

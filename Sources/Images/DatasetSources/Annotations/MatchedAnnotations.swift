@@ -77,8 +77,9 @@ struct MatchedAnnotations {
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
     manifest.notes.add(.unused, "Annotated images that are not in the dataset", files: unmatched)
     manifest.notes.add(
-      .warning, "Annotations that are not used, although an image without any has the same name in another folder",
-      files: unmatched.filter { unlistedNames.contains(ImageMatchKey($0).name) })
+      .warning,
+      "Annotations that are not used for the image of their name, since their folder or their format does not fit",
+      files: (unmatched + files.unrecognizedFiles).filter { unlistedNames.contains(ImageMatchKey($0).name) })
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
       manifest.notes.append(

@@ -44,6 +44,10 @@ struct YOLOClasses {
         return content.isEmpty ? [:] : try numbered(lines, path: path)
       }
       let document = try DocumentField(document: text, file: path, expected: "class names")
+      // The numbers of a box with keypoints cannot be told from those of a polygon.
+      guard document.node.fields?.contains(where: { $0.name.text == "kpt_shape" }) != true else {
+        throw DatasetError(path, "keypoints (`kpt_shape`) are not supported. Export boxes or polygons instead")
+      }
       let names = document.node.fields?.first { $0.name.text == "names" }?.value
       // The names are a list, or a mapping from numbers to names.
       if let list = names?.list { return try numbered(list.map { $0.text ?? "" }, path: path) }

@@ -69,8 +69,8 @@ package enum ColumnMeaning {
   /// Returns whether a column is named after something that has several images, such as `mouse` or `lesion_id`.
   static func namesSubject(_ name: String) -> Bool {
     let word = words(in: name).last { !counterWords.contains($0) } ?? ""
-    // These are also the same few for all patients, such as T1 and T2.
-    let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session"])
+    // These are also the same few for all patients, such as T1 and T2, or the trials of a pooled dataset.
+    let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session", "study"])
     return TableColumns.isAlias(name, for: FieldName.patient)
       || (subjects.contains(word) && mayIdentify(name, areNumbers: true))
   }

@@ -34,13 +34,14 @@ package struct Identifier {
     let named = columns.first { ColumnMeaning.namesPatient($0.name) && $0.count > 1 }
     let candidates = columns.filter { column in
       guard column.name != named?.name else { return false }
-      if let known = patients ?? named {
-        let isNamed = ColumnMeaning.namesIdentifier(column.name) || ColumnMeaning.namesSubject(column.name)
-        return isNamed && column.repeatsLikePatients && column.contains(known)
-      }
-      let isLabel = column.count <= 2 * labels.count && labels.contains(column)
       // A few values may be anything, unless the name says what they are.
-      if ColumnMeaning.namesSubject(column.name), column.count >= minCount, column.repeats { return true }
+      let isSubject = ColumnMeaning.namesSubject(column.name) && column.count >= minCount && column.repeats
+      if let known = patients ?? named {
+        let isIdentifier = ColumnMeaning.namesIdentifier(column.name) && column.repeatsLikePatients
+        return (isSubject || isIdentifier) && column.contains(known)
+      }
+      if isSubject { return true }
+      let isLabel = column.count <= 2 * labels.count && labels.contains(column)
       let areNumbers = column.values.allSatisfy { $0?.trimmingPrefix("-").first?.isNumber ?? true }
       return ColumnMeaning.mayIdentify(column.name, areNumbers: areNumbers) && column.repeatsLikePatients && !isLabel
     }

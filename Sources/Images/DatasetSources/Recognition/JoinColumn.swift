@@ -13,25 +13,39 @@ struct JoinColumn {
   /// For each path, the substring that occurs in the column; `nil` if the table has no row for the path.
   let matches: [String?]
 
-  /// The number of distinct IDs that occur both in the column and in the paths, by which columns are ranked.
+  /// The number of distinct IDs that occur both in the column and in the paths.
   private let distinctMatchCount: Int
 
   var name: String { table.columns[column] }
 
   var matchedValues: [String] { matches.compactMap(\.self) }
 
-  /// Returns the columns of a table that have the most matches in the paths. There are several if, for example, both
-  /// the images and the rows are numbered from 1. Columns with the same IDs count once.
+  /// Returns the column of a table that has the most matches in the paths, and each column that has nearly as many but
+  /// gives the images other rows. That happens if both the images and the rows are numbered from 1.
   /// - Parameter parts: `PathPart.all(in: paths)`.
   static func all(for paths: [String], parts: [PathPart], inTable file: String) -> [JoinColumn] {
     // If the first row matches an image as well, the table has no header.
     let tables = [true, false].compactMap { isHeader in try? CSVTable.read(file) { _ in isHeader } }
     let found = tables.filter { $0.columns.count > 1 }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
     guard let best = found.max(by: { $0.distinctMatchCount < $1.distinctMatchCount }) else { return [] }
-    return found.filter {
-      $0.distinctMatchCount == best.distinctMatchCount && $0.table.hasHeader == best.table.hasHeader
+    let rivals = found.filter {
+      $0.table.hasHeader == best.table.hasHeader && isComparable($0.distinctMatchCount, to: best.distinctMatchCount)
+        && $0.contradicts(best)
     }
-    .uniqued { join in join.table.rows.map { id(inCell: $0.cells[join.column]) } }
+    return ([best] + rivals).uniqued(by: \.column)
+  }
+
+  /// Returns whether a column that matches `count` images may name them, although another one matches `otherCount`.
+  /// The right column may lack a few images, whereas a column of random numbers matches about 1 - 1/e = 63 % at most.
+  static func isComparable(_ count: Int, to otherCount: Int) -> Bool {
+    3 * count > 2 * otherCount
+  }
+
+  /// Returns whether this column and another one of the same table have no row in common for most images.
+  private func contradicts(_ other: JoinColumn) -> Bool {
+    let rows = Set(table.rows.map { row in [column, other.column].map { Self.id(inCell: row.cells[$0]) } })
+    let pairs = zip(matches, other.matches).map { [$0, $1].compactMap { $0.map(TextNormalization.normalizedID) } }
+    return 2 * pairs.count(where: rows.contains) < matchedValues.count
   }
 
   /// Returns a candidate for each column and each of the `parts` of the paths that matches its cells.

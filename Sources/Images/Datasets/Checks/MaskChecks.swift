@@ -146,18 +146,18 @@ extension DatasetChecks {
       "Images differ in size. Check in the figures of the report that `irrelevant_boxes` are at the right place.")
   }
 
-  /// Warns if images of different classes have the same file name, and therefore the same mask file, as `benign/1.png`
-  /// and `malignant/1.png` have if masks are matched by name alone.
+  /// Warns if images of different patients or classes have the same file name, and therefore the same mask file, as
+  /// `train/1.png` and `test/1.png` have if masks are matched by name alone.
   func checkSharedMasks() {
     let masked = images.entries.filter { if case .pixels = $0.mask { true } else { false } }.uniqued(by: \.pixels)
     let keys: [[AnyHashable]] = masked.map { [$0.mask, NSString(string: $0.path).lastPathComponent] }
     let firsts = keys.firstIndices.map { masked[$0] }
-    let pairs = zip(masked, firsts).filter { $0.label != $1.label }
+    let pairs = zip(masked, firsts).filter { $0.patient != $1.patient || $0.label != $1.label }
     guard let (image, other) = pairs.first else { return }
     warn(
       isSerious: true, pairs.count, "image has", "images have",
-      "the name and the mask of an image in another class, such as \(names: image.name) and \(names: other.name).",
-      details: "If each class has masks of its own, add `{label}` to the pattern in `masks`.")
+      "the name and the mask of another image, such as \(names: image.name) and \(names: other.name).",
+      details: "If each folder has masks of its own, add its field, such as `{label}`, to the pattern in `masks`.")
   }
 
   func checkMaskValues() {

@@ -55,12 +55,12 @@ struct UnusedTables {
   }
 
   /// Returns each image with the first row of its patient; `nil` if the table has no column of known patients, or if
-  /// another column names the images.
+  /// another column names most images.
   private func rowsOfPatients(in list: ImageNameList) -> [Row]? {
     let titles = list.table.columns
     let stated = manifest.columnNames.patient.flatMap(titles.firstIndex)
     guard manifest.patients != nil, let column = stated ?? titles.firstIndex(where: ColumnMeaning.namesPatient),
-      column == list.column || rowsOfImages(in: list).isEmpty
+      column == list.column || 2 * rowsOfImages(in: list).count <= images.entries.count
     else { return nil }
     let rows = Dictionary(grouping: list.table.rows) { TextNormalization.normalizedPatient($0.cells[column]) }
     return images.entries.uniqued(by: \.name).compactMap { entry in

@@ -26,7 +26,7 @@ package struct DatasetProposal: Sendable {
   /// - Parameter all: the readings of the folder, including this one.
   init(_ reading: DatasetReading, among all: [DatasetReading]) {
     let manifest = reading.manifest
-    let rivals = all.filter { $0.name == reading.name }
+    let rivals = all.filter { $0.name == reading.name || $0.joinsOtherRows(than: reading) }
     let choices = reading.choices.filter { choice in !rivals.allSatisfy { $0.choices.contains(choice) } }
     name = "Labels from \(reading.name)" + (choices.isEmpty ? "" : ", with \(choices.list("and"))")
     settings = reading.settings

@@ -103,6 +103,12 @@ struct DatasetReading {
     return covers(other) && [0, 1].allSatisfy { side in Set(pairs.map { $0[side] }).count == pairs.count }
   }
 
+  /// Returns whether two readings join the same table to the paths, but by different columns.
+  func joinsOtherRows(than other: DatasetReading) -> Bool {
+    let keys = [layout, other.layout].map { layout in Set(layout.imageFields.compactMap { layout.table?.columns[$0] }) }
+    return layout.table?.path == other.layout.table?.path && !keys.contains([]) && keys[0] != keys[1]
+  }
+
   /// Returns whether this reading finds more images than `other` or, if both find equally many, more masks, splits or
   /// other metadata.
   func findsMore(than other: DatasetReading) -> Bool {

@@ -65,7 +65,7 @@ final class ReadingFinder {
     }
     guard let paths = proposers.first else { return inTables }
     let inPaths = (try? LabelCandidates(paths.layout(naming: .candidates)).inPaths) ?? []
-    return inTables + [try? classFolders()?.layout].compactMap(\.self) + inPaths.map(\.layout) + [
+    return inTables + ((try? classFolders()) ?? []).map(\.layout) + inPaths.map(\.layout) + [
       paths.layout(naming: .nothing)
     ]
   }
@@ -96,7 +96,7 @@ final class ReadingFinder {
     let others = all.filter { !ofBoxes.contains($0.layout.table?.path ?? "") }
     let ofTables = others.contains { $0.kind == .named } ? others : all
     let folders = Result { try classFolders() }
-    if let reading = try? folders.get() { return ofTables + [reading] }
+    if let readings = try? folders.get(), !readings.isEmpty { return ofTables + readings }
     let tableProblem = problems.first
     let ofAnnotations = ofTables.contains { $0.kind == .named } ? [] : annotationReadings()
     // Errors from reading the class folders or a table are thrown only if no other source has labels.
@@ -180,8 +180,10 @@ extension ReadingFinder {
   }
 
   /// Returns the reading that finds the most images and metadata, among `reading` and the `others` that agree with it.
-  private func fullest(_ reading: DatasetReading, among others: [DatasetReading]) -> DatasetReading {
-    others.reduce(reading) { $1.agrees(with: $0) && $1.findsMore(than: $0) ? $1 : $0 }
+  /// If its table can be joined in other ways, these readings follow.
+  private func fullest(_ reading: DatasetReading, among others: [DatasetReading]) -> [DatasetReading] {
+    let fullest = others.reduce(reading) { $1.agrees(with: $0) && $1.findsMore(than: $0) ? $1 : $0 }
+    return [fullest] + others.filter { $0.agrees(with: fullest) && $0.joinsOtherRows(than: fullest) }
   }
 
   private func plainClassFolders() throws -> DatasetReading {
@@ -190,12 +192,12 @@ extension ReadingFinder {
     return reading
   }
 
-  /// Returns the reading with a folder per class; `nil` unless one level of folders looks like classes.
-  private func classFolders() throws -> DatasetReading? {
+  /// Returns the readings with a folder per class; none unless one level of folders looks like classes.
+  private func classFolders() throws -> [DatasetReading] {
     let layouts = proposers.map { $0.layout(naming: .classFolder) }
     let patterns = layouts.map { $0.hasLabelField ? try? reading($0, name: "") : nil }
     let pattern = patterns.first ?? nil
-    if pattern == nil, proposers.first?.hasAmbiguousFolders == true { return nil }
+    if pattern == nil, proposers.first?.hasAmbiguousFolders == true { return [] }
     var found = pattern
     do {
       let plain = try plainClassFolders()
@@ -211,11 +213,14 @@ extension ReadingFinder {
     {
       // The error is ignored, since it concerns folders that the patterns do not treat as classes.
     }
-    guard var reading = found.map({ fullest($0, among: patterns.compactMap(\.self)) }) else { return nil }
-    let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
-    reading.name = "the folders \(classes.shortList(maxCount: 3))"
-    reading.kind = classes.contains(where: ClassName.isDiagnosis) ? .named : .classFolders
-    return reading
+    guard let found else { return [] }
+    return fullest(found, among: patterns.compactMap(\.self)).map { reading in
+      var reading = reading
+      let classes = ClassName.sorted(Set(reading.manifest.entries.map(\.label)))
+      reading.name = "the folders \(classes.shortList(maxCount: 3))"
+      reading.kind = classes.contains(where: ClassName.isDiagnosis) ? .named : .classFolders
+      return reading
+    }
   }
 
   private func pathReadings() -> [DatasetReading] {
@@ -227,7 +232,7 @@ extension ReadingFinder {
         try? reading($0.layout, name: "the paths, \($0.name)", kind: isInDoubt ? .doubtful : $0.kind)
       }
     }
-    return (all.first ?? []).map { fullest($0, among: Array(all.dropFirst().joined())) }
+    return (all.first ?? []).flatMap { fullest($0, among: Array(all.dropFirst().joined())) }
   }
 
   /// Returns readings whose labels are the categories of annotated objects. The categories become classes if nearly
@@ -250,9 +255,11 @@ extension ReadingFinder {
 
 extension DatasetReading {
   /// Returns whether two readings are duplicates. Readings with different annotation files never are, since one file
-  /// may have boxes and the other outlines of the same objects. Nor are readings that put an image in different splits.
+  /// may have boxes and the other outlines of the same objects. Nor are readings that give an image different rows of a
+  /// table, or put it in different splits.
   fileprivate func isSame(as other: DatasetReading) -> Bool {
     Set([self, other].compactMap(\.settings.annotations)).count < 2 && agrees(with: other) && other.covers(self)
+      && !joinsOtherRows(than: other)
       && Dictionary(grouping: manifest.entries + other.manifest.entries, by: \.pixels).values.allSatisfy {
         Set($0.compactMap(\.split)).count < 2
       }

@@ -53,7 +53,8 @@ extension ExperimentAnalysis {
         guard let bias = warning.testSetBias else {
           return Warning(.dataset, warning.problem, details: warning.details)
         }
-        return Warning(.dataset, "Accuracy on an external test set may be far lower: \(bias).", details: warning.text)
+        let text = "Accuracy on other images may be far lower than on the study's own test images: \(bias)."
+        return Warning(.dataset, text, details: warning.text)
       }
   }
 
