@@ -78,9 +78,10 @@ extension PreparedDataset {
     }
   }
 
-  @Test func `column of ages is no rival of the column that numbers the images`() throws {
+  @Test(arguments: ["id,age", "image_id,patient_id"])
+  func `names of columns settle which one numbers the images if it has more matches`(header: String) throws {
     try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
-      try folder.write("id,age,label", Self.numbers.map { "\($0),\(20 + 11 * $0 % 70),\($0 % 2)" }, to: "t.csv")
+      try folder.write("\(header),label", Self.numbers.map { "\($0),\(10 + 11 * $0 % 100),\($0 % 2)" }, to: "t.csv")
       #expect(try DatasetSurvey(folder: folder.url.path).proposals.count == 1)
     }
   }
@@ -91,6 +92,14 @@ extension PreparedDataset {
       let rows = Self.numbers.map { "\($0).png,\($0 / size % 2),\(500 + $0),D\($0 / size)" }
       try folder.write("image,label,subject_id,donor", rows, to: "t.csv")
       #expect(try folder.survey().dividedCount(of: Self.patients(paths)) == 0)
+    }
+  }
+
+  @Test func `few kinds of biopsies do not replace the patients`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "\($0).png" }) { folder in
+      let rows = Self.numbers.map { "\($0).png,\($0 / 2 % 2),P\($0 / 2),kind\($0 / 24)" }
+      try folder.write("image,label,patient_id,biopsy", rows, to: "t.csv")
+      #expect(try Set(folder.survey().sets.all.patientNames).count == 60)
     }
   }
 

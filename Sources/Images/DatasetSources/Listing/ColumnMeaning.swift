@@ -66,11 +66,21 @@ package enum ColumnMeaning {
     words(in: name).joined().wholeMatch(of: /(patient|subject|participant|person)(id|no|nr|number)?|pa?tid|mrn/) != nil
   }
 
+  /// Returns whether a column has a name such as `image_id` or `filename`.
+  static func namesImages(_ name: String) -> Bool {
+    name.lowercased().contains(/(?:^|[^a-z])(?:image|img|file)/)
+  }
+
+  /// Returns whether a column is named after a person or an animal, such as `donor` or `mouse_id`.
+  static func namesIndividual(_ name: String) -> Bool {
+    namesSubject(name) && !PathKeywords.individuals.isDisjoint(with: words(in: name))
+  }
+
   /// Returns whether a column is named after something that has several images, such as `mouse` or `lesion_id`.
   static func namesSubject(_ name: String) -> Bool {
     let word = words(in: name).last { !counterWords.contains($0) } ?? ""
-    // These are also the same few for all patients, such as T1 and T2, or the trials of a pooled dataset.
-    let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session", "study"])
+    // These are also the same few for all patients, such as T1 and T2.
+    let subjects = PathKeywords.patientsAndGroups.subtracting(["seq", "sequence", "series", "session"])
     return TableColumns.isAlias(name, for: FieldName.patient)
       || (subjects.contains(word) && mayIdentify(name, areNumbers: true))
   }

@@ -37,8 +37,9 @@ package struct Identifier {
       // A few values may be anything, unless the name says what they are.
       let isSubject = ColumnMeaning.namesSubject(column.name) && column.count >= minCount && column.repeats
       if let known = patients ?? named {
-        let isIdentifier = ColumnMeaning.namesIdentifier(column.name) && column.repeatsLikePatients
-        return (isSubject || isIdentifier) && column.contains(known)
+        // A few values of `biopsy` or `study` that several patients share are kinds of biopsies, or clinical trials.
+        let isIdentifier = (isSubject || ColumnMeaning.namesIdentifier(column.name)) && column.repeatsLikePatients
+        return (isIdentifier || (isSubject && ColumnMeaning.namesIndividual(column.name))) && column.contains(known)
       }
       if isSubject { return true }
       let isLabel = column.count <= 2 * labels.count && labels.contains(column)

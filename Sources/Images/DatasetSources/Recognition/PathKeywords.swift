@@ -4,10 +4,12 @@ package enum PathKeywords {
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
+  static let individuals = patients.union(["animal", "mouse", "rat"])
+
   /// The words for patients and for other units whose images must stay in one split.
-  package static let patientsAndGroups = patients.union([
-    "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
-    "sequence", "seq", "slide", "track",
+  package static let patientsAndGroups = individuals.union([
+    "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series", "sequence", "seq", "slide",
+    "track",
   ])
 
   package static let slices = ["slice", "slc", "frame", "z"]

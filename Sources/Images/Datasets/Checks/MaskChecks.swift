@@ -157,7 +157,10 @@ extension DatasetChecks {
     warn(
       isSerious: true, pairs.count, "image has", "images have",
       "the name and the mask of another image, such as \(names: image.name) and \(names: other.name).",
-      details: "If each folder has masks of its own, add its field, such as `{label}`, to the pattern in `masks`.")
+      details: """
+        If they show the same patient, name the `patient` in a pattern. If each folder has masks of its own, add its \
+        field, such as `{label}`, to the pattern in `masks`.
+        """)
   }
 
   func checkMaskValues() {
