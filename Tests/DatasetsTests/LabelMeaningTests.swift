@@ -174,11 +174,9 @@ import Testing
       for number in 0..<60 {
         let line = "0 0.5 0.5 0.6 0.6".replacing(".", with: number < 20 ? point : ".")
         try folder.write(line, to: "labels/\(number).txt")
-        try folder.write(#"{"age": 50}"#, to: "labels/\(number + 60).json")
       }
       let objects = try dataset(of: "0", "images: images/*.png\nannotations: labels\nlabels: all", in: folder)
-      let counts = objects.seriousWarnings.matches(of: /their format does not fit: (\d+)/).map(\.1)
-      #expect(counts == (point == "," ? ["20"] : []))
+      #expect(objects.seriousWarnings.contains("their format does not fit: 20") == (point == ","))
     }
   }
 

@@ -78,10 +78,18 @@ extension PreparedDataset {
     }
   }
 
-  @Test(arguments: ["id,age", "image_id,patient_id"])
-  func `names of columns settle which one numbers the images if it has more matches`(header: String) throws {
+  @Test(arguments: ["index,tile_id", "No,X-ray", "image_index,image_id", "image_no,patient_id"])
+  func `names of columns do not settle which one numbers the images`(header: String) throws {
     try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
-      try folder.write("\(header),label", Self.numbers.map { "\($0),\(10 + 11 * $0 % 100),\($0 % 2)" }, to: "t.csv")
+      let rows = Self.numbers.map { "\($0),\($0 == 0 ? 1000 : 7 * $0 % 120),\($0 / 60)" }
+      try folder.write("\(header),label", rows, to: "t.csv")
+      #expect(try DatasetSurvey(folder: folder.url.path).proposals.count == 2)
+    }
+  }
+
+  @Test func `column of ages is no rival of the column that numbers the images`() throws {
+    try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
+      try folder.write("id,age,label", Self.numbers.map { "\($0),\(20 + 11 * $0 % 70),\($0 % 2)" }, to: "t.csv")
       #expect(try DatasetSurvey(folder: folder.url.path).proposals.count == 1)
     }
   }

@@ -96,7 +96,7 @@ import Testing
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
-  /// If both parts of the names have many values, either may be the patient, and the warning names the one not taken.
+  /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
   @Test(arguments: [true, false], [6, 18])
   func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool, angleCount: Int) throws {
     try inTemporaryDirectory { url in
@@ -112,8 +112,7 @@ import Testing
       let isDivided = dividedCount(prepared) { $0.filter(\.isUppercase) } > 0
       #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? angleCount : 12))
       #expect(isDivided == isAngleFirst)
-      let isWarned = prepared.seriousWarnings.contains(#"If it is the patient, set `patients: "*_{patient}.*"`"#)
-      #expect(isWarned == (isAngleFirst || angleCount == 18))
+      #expect(prepared.seriousWarnings.contains(#"If it is the patient, set `patients: "*_{patient}.*"`"#))
     }
   }
 

@@ -45,14 +45,14 @@ package struct ImageNameList {
     }
 
     if CSVTable.containsImageName(Array(self.names.prefix(1))) { return self.names }
-    let isTitled = ColumnMeaning.namesImages(table.columns[column])
+    let isTitled = table.columns[column].lowercased().contains(/(?:^|[^a-z])(?:image|img|file)/)
     let declared = [stated.flatMap { TableColumns.index(of: $0, among: table.columns) }, isTitled ? column : nil]
       .compactMap(\.self)
     let candidates = declared.isEmpty ? [column] + table.namedColumns : declared
     let names = cells(in: candidates[0])
-    let match = (table.columns[candidates[0]], imageCount(of: names))
+    let count = imageCount(of: names)
     let rival = candidates.first {
-      cells(in: $0) != names && JoinColumn.isRival((table.columns[$0], imageCount(of: cells(in: $0))), of: match)
+      cells(in: $0) != names && JoinColumn.isComparable(imageCount(of: cells(in: $0)), to: count)
     }
     guard let rival else { return names }
     throw DatasetError(

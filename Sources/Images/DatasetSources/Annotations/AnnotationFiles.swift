@@ -41,12 +41,6 @@ package struct AnnotationFiles {
     }
   }
 
-  /// The unrecognized files that were probably meant as annotations, since recognized ones have their extension.
-  var malformedFiles: [String] {
-    let extensions = Set(contentsByFormat.values.flatMap(\.files).map { NSString(string: $0).pathExtension })
-    return unrecognizedFiles.filter { extensions.contains(NSString(string: $0).pathExtension) }
-  }
-
   /// The maximum size of a file. The annotations of COCO's 118,000 training images take 470 MB.
   private static let maxBytes = 2_000_000_000
 

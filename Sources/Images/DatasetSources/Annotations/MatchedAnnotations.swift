@@ -79,7 +79,7 @@ struct MatchedAnnotations {
     manifest.notes.add(
       .warning,
       "Annotations that are not used for the image of their name, since their folder or their format does not fit",
-      files: (unmatched + files.malformedFiles).filter { unlistedNames.contains(ImageMatchKey($0).name) })
+      files: (unmatched + files.unrecognizedFiles).filter { unlistedNames.contains(ImageMatchKey($0).name) })
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
       manifest.notes.append(

@@ -66,11 +66,6 @@ package enum ColumnMeaning {
     words(in: name).joined().wholeMatch(of: /(patient|subject|participant|person)(id|no|nr|number)?|pa?tid|mrn/) != nil
   }
 
-  /// Returns whether a column has a name such as `image_id` or `filename`.
-  static func namesImages(_ name: String) -> Bool {
-    name.lowercased().contains(/(?:^|[^a-z])(?:image|img|file)/)
-  }
-
   /// Returns whether a column is named after a person or an animal, such as `donor` or `mouse_id`.
   static func namesIndividual(_ name: String) -> Bool {
     namesSubject(name) && !PathKeywords.individuals.isDisjoint(with: words(in: name))

@@ -29,20 +29,16 @@ struct JoinColumn {
     let found = tables.filter { $0.columns.count > 1 }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
     guard let best = found.max(by: { $0.distinctMatchCount < $1.distinctMatchCount }) else { return [] }
     let rivals = found.filter {
-      $0.table.hasHeader == best.table.hasHeader
-        && isRival(($0.name, $0.distinctMatchCount), of: (best.name, best.distinctMatchCount)) && $0.contradicts(best)
+      $0.table.hasHeader == best.table.hasHeader && isComparable($0.distinctMatchCount, to: best.distinctMatchCount)
+        && $0.contradicts(best)
     }
     return ([best] + rivals).uniqued(by: \.column)
   }
 
-  /// The name of a column, and the number of images that its cells match.
-  typealias Match = (name: String, count: Int)
-
-  /// Returns whether a column may name the images instead of another one. The right column may lack some images, so two
-  /// thirds of the other's matches suffice, unless the name of either column says what it is.
-  static func isRival(_ column: Match, of other: Match) -> Bool {
-    let isOpen = ColumnMeaning.mayIdentify(column.name, areNumbers: true) && !ColumnMeaning.namesImages(other.name)
-    return column.count >= max(other.count, 1) || (isOpen && 3 * column.count > 2 * other.count)
+  /// Returns whether a column that matches `count` images may name them, although another one matches `otherCount`.
+  /// The right column may lack some images. Names do not count, since even `image_no` may be a row number.
+  static func isComparable(_ count: Int, to otherCount: Int) -> Bool {
+    3 * count > 2 * otherCount
   }
 
   /// Returns whether this column and another one of the same table have no row in common for most images.

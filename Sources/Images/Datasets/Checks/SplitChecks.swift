@@ -95,9 +95,8 @@ extension DatasetChecks {
   /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
   /// these presumed patients have images in several splits.
   ///
-  /// A pattern in `patients` is often a guess. It is doubted if such a component has more values than the pattern
-  /// finds, or has many values that cut across its patients. The name in `30_ALWI.png` does if the angle of a rotation
-  /// was taken for the patient, whereas the few sequences in `ALWI_flair.png` do not.
+  /// A pattern in `patients` is often a guess. It is doubted if such a component cuts across the patients that the
+  /// pattern finds, as the name in `30_ALWI.png` does if the angle of a rotation was taken for the patient.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
     let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
@@ -106,9 +105,7 @@ extension DatasetChecks {
       return
     }
     let parts = parts(of: entries)
-    let finders = PatientFinder.all(in: entries).filter {
-      $0.identifier.count > known.count || ($0.identifier.repeatsLikePatients && !$0.identifier.contains(known))
-    }
+    let finders = PatientFinder.all(in: entries).filter { known.count == 0 || !$0.identifier.contains(known) }
     guard let finder = finders.first(where: { $0.identifier.dividedCount(parts) > 0 }) else { return }
     let count = finder.identifier.dividedCount(parts)
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
