@@ -96,6 +96,17 @@ import Testing
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
+  /// The images of a folder look alike, as they do if each folder is a batch from one camera.
+  @Test(arguments: [true, false])
+  func `folders cast doubt on the stated patients only if they divide most of them`(divideMost: Bool) throws {
+    let prepared = try preparePatients(#"patients: "{patient}_*""#) { label, folder, image in
+      let number = 6 * folder + image
+      let patient = divideMost ? number % 24 : (number == 12 ? 0 : number / 2)
+      return "\(label)/\(Self.letters(folder))/\(100 + patient)_\(number).png"
+    }
+    #expect(prepared.hasWarning("seems to be the patient") == divideMost)
+  }
+
   /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
   @Test(arguments: [true, false], [6, 18])
   func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool, angleCount: Int) throws {

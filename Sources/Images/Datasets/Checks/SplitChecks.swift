@@ -95,8 +95,9 @@ extension DatasetChecks {
   /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
   /// these presumed patients have images in several splits.
   ///
-  /// A pattern in `patients` is often a guess. It is doubted if such a component cuts across the patients that the
-  /// pattern finds, as the name in `30_ALWI.png` does if the angle of a rotation was taken for the patient.
+  /// A pattern in `patients` is often a guess. It is doubted if such a component has more values than the pattern
+  /// finds, or divides most of its patients that have several images. The name in `30_ALWI.png` does if the angle of a
+  /// rotation was taken for the patient, whereas the folders of an upload divide only a few patients.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
     let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
@@ -105,7 +106,10 @@ extension DatasetChecks {
       return
     }
     let parts = parts(of: entries)
-    let finders = PatientFinder.all(in: entries).filter { known.count == 0 || !$0.identifier.contains(known) }
+    let divisibleCount = known.dividedCount(Array(entries.indices))
+    let finders = PatientFinder.all(in: entries).filter {
+      $0.identifier.count > known.count || 2 * known.dividedCount($0.identifier.values) > divisibleCount
+    }
     guard let finder = finders.first(where: { $0.identifier.dividedCount(parts) > 0 }) else { return }
     let count = finder.identifier.dividedCount(parts)
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
