@@ -55,17 +55,19 @@ extension EndToEndTests {
       try page.waitUntil("document.querySelectorAll('main path').length === 24")
       let outline = "document.querySelector('main path').getAttribute('d')"
       let before = try page.evaluate(outline, as: String.self)
-      #expect(
-        try page.evaluate(
-          """
-          (() => {
-            const shape = document.querySelector("main svg"), area = shape.getBoundingClientRect();
-            shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + \
-          area.height / 4 }));
-            return true;
-          })()
-          """))
-      try page.waitUntil("document.getElementById('next').textContent === '1 click.'")
+      let click = """
+        (() => {
+          const shape = document.querySelector("main svg"), area = shape.getBoundingClientRect();
+          shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + \
+        area.height / 4 }));
+          return true;
+        })()
+        """
+      // The first click has so little weight that rounding decides whether it moves a pixel of so small a mask.
+      for count in ["1 click.", "2 clicks.", "3 clicks.", "4 clicks.", "5 clicks."] {
+        #expect(try page.evaluate(click))
+        try page.waitUntil("document.getElementById('next').textContent === '\(count)'")
+      }
       #expect(try page.evaluate(outline, as: String.self) != before)
       #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
       #expect(try run.waitForExit() == 0, "\(run.errors)")
