@@ -21,11 +21,11 @@ struct WorkerProcess {
       for process in all(of: run) where isTraining(process, sandbox) != nil {
         kill(process, SIGSTOP)
         try eventually("worker \(process) is paused") { isPaused(process) }
-        if let trial = isTraining(process, sandbox) {
+        if let trial = isTraining(process, sandbox), !areFeaturesBeingWritten(in: sandbox) {
           found = WorkerProcess(identifier: process, trial: trial)
           return true
         }
-        // The trial has just finished.
+        // The trial has just finished, or is being evaluated.
         kill(process, SIGCONT)
       }
       return false
@@ -49,6 +49,12 @@ struct WorkerProcess {
       !sandbox.checkpoints(trial).isEmpty, !sandbox.exists("models/\(trial)/weights.safetensors")
     else { return nil }
     return trial
+  }
+
+  /// Whether a file of features is incomplete. If its writer were paused, the other workers would wait for it.
+  private static func areFeaturesBeingWritten(in sandbox: StudySandbox) -> Bool {
+    let files = try? FileManager.default.contentsOfDirectory(atPath: sandbox.root.path + "/cache/features")
+    return files?.contains { $0.hasSuffix(".partial") } ?? false
   }
 
   static func isPaused(_ process: pid_t) -> Bool {
