@@ -87,7 +87,7 @@ extension PreparedDataset {
     }
   }
 
-  @Test func `column of ages is no rival of the column that numbers the images`() throws {
+  @Test func `column of ages that matches 70 of 120 images is not offered as the join key`() throws {
     try ImageFolder.withNoise(Self.numbers.map { "img_\($0).png" }) { folder in
       try folder.write("id,age,label", Self.numbers.map { "\($0),\(20 + 11 * $0 % 70),\($0 % 2)" }, to: "t.csv")
       #expect(try DatasetSurvey(folder: folder.url.path).proposals.count == 1)

@@ -93,8 +93,9 @@ extension TaskAnalysis {
     verdicts.filter {
       ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
     }
-    .sorted { abs($0.gain) > abs($1.gain) }.map { $0.gain > 0 ? $0.arm.name : $0.reference.name }.first(
-      where: hasLearned)
+    .sorted { abs($0.gain) > abs($1.gain) }
+    .map { $0.gain > 0 ? $0.arm.name : $0.reference.name }
+    .first(where: hasLearned)
   }
 }
 

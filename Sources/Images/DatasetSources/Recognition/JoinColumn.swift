@@ -35,13 +35,15 @@ struct JoinColumn {
     return ([best] + rivals).uniqued(by: \.column)
   }
 
-  /// Returns whether a column that matches `count` images may name them, although another one matches `otherCount`.
-  /// The right column may lack some images. Names do not count, since even `image_no` may be a row number.
+  /// Returns whether a column that matches `count` images may be the join key, although another one matches
+  /// `otherCount`. Two thirds as many matches suffice, since the true key may lack some images. The headers are
+  /// ignored, since even a column called `image_no` may only number the rows.
   static func isComparable(_ count: Int, to otherCount: Int) -> Bool {
     3 * count > 2 * otherCount
   }
 
-  /// Returns whether this column and another one of the same table have no row in common for most images.
+  /// Returns whether joining by this column gives most images another row than joining by `other` does. Both columns
+  /// belong to the same table.
   private func contradicts(_ other: JoinColumn) -> Bool {
     let rows = Set(table.rows.map { row in [column, other.column].map { Self.id(inCell: row.cells[$0]) } })
     let pairs = zip(matches, other.matches).map { [$0, $1].compactMap { $0.map(TextNormalization.normalizedID) } }

@@ -4,6 +4,7 @@ package enum PathKeywords {
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
+  /// The words for persons and animals.
   static let individuals = patients.union(["animal", "mouse", "rat"])
 
   /// The words for patients and for other units whose images must stay in one split.

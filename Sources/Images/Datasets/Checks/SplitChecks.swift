@@ -106,6 +106,7 @@ extension DatasetChecks {
       return
     }
     let parts = parts(of: entries)
+    // If each image is a part of its own, the divided patients are those with several images.
     let divisibleCount = known.dividedCount(Array(entries.indices))
     let finders = PatientFinder.all(in: entries).filter {
       $0.identifier.count > known.count || 2 * known.dividedCount($0.identifier.values) > divisibleCount

@@ -180,7 +180,7 @@ extension ReadingFinder {
   }
 
   /// Returns the reading that finds the most images and metadata, among `reading` and the `others` that agree with it.
-  /// If its table can be joined in other ways, these readings follow.
+  /// It comes first in the result, before any readings that join the same table by another column.
   private func fullest(_ reading: DatasetReading, among others: [DatasetReading]) -> [DatasetReading] {
     let fullest = others.reduce(reading) { $1.agrees(with: $0) && $1.findsMore(than: $0) ? $1 : $0 }
     return [fullest] + others.filter { $0.agrees(with: fullest) && $0.joinsOtherRows(than: fullest) }
