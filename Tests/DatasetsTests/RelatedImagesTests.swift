@@ -96,6 +96,15 @@ import Testing
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
+  @Test(arguments: [true, false]) func `visits are not taken for the patients in silence`(isDateShared: Bool) throws {
+    let prepared = try preparePatients(#"patients: "{patient}_*""#) { label, patient, image in
+      let number = 6 * patient + image
+      let date = isDateShared && number == 12 ? 0 : number / 2
+      return "\(label)/\(100 + date)_\(Self.letters(patient))_\(number).png"
+    }
+    #expect(prepared.hasWarning("12 values such as `AAXY`"))
+  }
+
   /// The images of a folder look alike, as they do if each folder is a batch from one camera.
   @Test(arguments: [true, false])
   func `folders cast doubt on the stated patients only if they divide most of them`(divideMost: Bool) throws {

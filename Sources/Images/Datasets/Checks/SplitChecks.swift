@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Foundation
 import Images
 import PixelProcessing
 
@@ -95,9 +96,10 @@ extension DatasetChecks {
   /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
   /// these presumed patients have images in several splits.
   ///
-  /// A pattern in `patients` is often a guess. It is doubted if such a component has more values than the pattern
-  /// finds, or divides most of its patients that have several images. The name in `30_ALWI.png` does if the angle of a
-  /// rotation was taken for the patient, whereas the folders of an upload divide only a few patients.
+  /// A pattern in `patients` is often a guess, which may have taken the angle in `30_ALWI.png` or the date in
+  /// `20211212_ALWI.png` for the patient. Any other such component of the file names therefore causes the warning.
+  /// Folders may be mere batches of an upload. They cause it only if they outnumber the pattern's patients, or divide
+  /// most of those that have several images.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
     let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
@@ -108,8 +110,11 @@ extension DatasetChecks {
     let parts = parts(of: entries)
     // If each image is a part of its own, the divided patients are those with several images.
     let divisibleCount = known.dividedCount(Array(entries.indices))
-    let finders = PatientFinder.all(in: entries).filter {
-      $0.identifier.count > known.count || 2 * known.dividedCount($0.identifier.values) > divisibleCount
+    let folders = Identifier(name: "", cells: entries.map { NSString(string: $0.path).deletingLastPathComponent })
+    let finders = PatientFinder.all(in: entries).filter { finder in
+      let field = finder.identifier
+      let isFolder = folders.count > 0 && field.contains(folders)
+      return !isFolder || field.count > known.count || 2 * known.dividedCount(field.values) > divisibleCount
     }
     guard let finder = finders.first(where: { $0.identifier.dividedCount(parts) > 0 }) else { return }
     let count = finder.identifier.dividedCount(parts)
