@@ -91,29 +91,35 @@ import Testing
     let serious = try preparePatients("", path).summary.warnings.filter(\.canOverturnConclusion).map(\.text)
     #expect(serious.contains { $0.contains("12 values such as `AAXY`") && $0.contains(line) }, "\(serious)")
     let named = try preparePatients(line, path)
-    #expect(dividedCount(named) { String($0.prefix(6)) } == 0 && !named.hasWarning("seems to be the patient"))
+    #expect(dividedCount(named) { String($0.prefix(6)) } == 0 && !named.hasWarning("may be the patient"))
     let error = message { _ = try preparePatients("patients: '{patient}-*'", path) }
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
-  @Test(arguments: [true, false]) func `visits are not taken for the patients in silence`(isDateShared: Bool) throws {
-    let prepared = try preparePatients(#"patients: "{patient}_*""#) { label, patient, image in
-      let number = 6 * patient + image
-      let date = isDateShared && number == 12 ? 0 : number / 2
-      return "\(label)/\(100 + date)_\(Self.letters(patient))_\(number).png"
-    }
-    #expect(prepared.hasWarning("12 values such as `AAXY`"))
-  }
+  /// The scanner, the patient and the visit are in any order, and each is a folder or a part of the file name. The
+  /// study file takes the visit for the patient. Two patients may share the name of a visit, as they may share a date.
+  @Test(arguments: 0..<24) func `visits are not taken for the patients in silence`(seed: Int) throws {
+    var random = RandomGenerator(seed: UInt64(seed))
+    let order = random.permutation(of: 3)
+    let folderCount = seed % 4
+    let isVisitShared = Bool.random(using: &random)
+    let word = Bool.random(using: &random) ? "video" : ""
 
-  /// The images of a folder look alike, as they do if each folder is a batch from one camera.
-  @Test(arguments: [true, false])
-  func `folders cast doubt on the stated patients only if they divide most of them`(divideMost: Bool) throws {
-    let prepared = try preparePatients(#"patients: "{patient}_*""#) { label, folder, image in
-      let number = 6 * folder + image
-      let patient = divideMost ? number % 24 : (number == 12 ? 0 : number / 2)
-      return "\(label)/\(Self.letters(folder))/\(100 + patient)_\(number).png"
+    func name(scanner: String, patient: String, visit: String) -> String {
+      let fields = [scanner, patient, visit]
+      return order.enumerated().map { fields[$1] + ($0 < folderCount ? "/" : "_") }.joined()
     }
-    #expect(prepared.hasWarning("seems to be the patient") == divideMost)
+
+    let pattern = name(scanner: "*", patient: "*", visit: "{patient}") + "*"
+    let prepared = try preparePatients("patients: '\(pattern)'") { label, patient, image in
+      let number = 6 * patient + image
+      let visit = isVisitShared && number == 12 ? 0 : number / 2
+      let scanner = patient % 2 + patient / 4 * 2
+      let start = name(scanner: "S\(scanner)", patient: Self.letters(patient), visit: "\(word)\(100 + visit)")
+      return "\(label)/\(start)\(number).png"
+    }
+    #expect(dividedCount(prepared) { $0.filter(\.isUppercase) } > 0)
+    #expect(prepared.seriousWarnings.contains("12 values such as `AAXY`"), "\(pattern)")
   }
 
   /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
@@ -132,18 +138,18 @@ import Testing
       let isDivided = dividedCount(prepared) { $0.filter(\.isUppercase) } > 0
       #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? angleCount : 12))
       #expect(isDivided == isAngleFirst)
-      #expect(prepared.seriousWarnings.contains(#"If it is the patient, set `patients: "*_{patient}.*"`"#))
+      #expect(prepared.seriousWarnings.contains(#"`patients: "*_{patient}.*"` would find"#))
     }
   }
 
   @Test func `words of any length are not proposed as patients, but cause a warning`() throws {
     let prepared = try preparePatients { "\($0)/\(String(repeating: "x", count: $1 + 1))_\($2 + 4).png" }
-    #expect(prepared.sets.all.patientNames == [] && prepared.hasWarning("seems to be the patient"))
+    #expect(prepared.sets.all.patientNames == [] && prepared.hasWarning("may be the patient"))
   }
 
   @Test func `field patients turns the check off`() throws {
     let separate = try preparePatients("patients: none") { "\($0)/patient\($1)/\($2).png" }
-    #expect(!separate.hasWarning("seems to be the patient"))
+    #expect(!separate.hasWarning("may be the patient"))
     #expect(dividedCount(separate) { String($0.dropLast(6)) } > 0)
   }
 

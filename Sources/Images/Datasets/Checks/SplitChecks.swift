@@ -1,6 +1,5 @@
 import DatasetSources
 import Documents
-import Foundation
 import Images
 import PixelProcessing
 
@@ -93,47 +92,42 @@ extension DatasetChecks {
       details: "To use these images, give them a view, such as `other`.")
   }
 
-  /// Warns if a component of the paths seems to identify the patient, the study file does not declare it, and some of
-  /// these presumed patients have images in several splits.
+  /// Warns of every part of the paths that seems to identify patients and whose images are in several splits.
   ///
-  /// A pattern in `patients` is often a guess, which may have taken the angle in `30_ALWI.png` or the date in
-  /// `20211212_ALWI.png` for the patient. Any other such component of the file names therefore causes the warning.
-  /// Folders may be mere batches of an upload. They cause it only if they outnumber the pattern's patients, or divide
-  /// most of those that have several images.
+  /// This also applies if `patients` has a pattern, since that is often a guess. It may have taken the date for the
+  /// patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of an upload, so both cause the
+  /// warning.
   func checkPatientFields() {
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
     let hasPattern = !settings.patients.patterns.isEmpty
-    guard settings.source.layout != nil, hasPattern || (settings.patients == .unstated && known.count == 0) else {
-      return
-    }
+    let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
+    let isUnstated = settings.patients == .unstated && known.count == 0
+    guard settings.source.layout != nil, hasPattern || isUnstated else { return }
     let parts = parts(of: entries)
-    // If each image is a part of its own, the divided patients are those with several images.
-    let divisibleCount = known.dividedCount(Array(entries.indices))
-    let folders = Identifier(name: "", cells: entries.map { NSString(string: $0.path).deletingLastPathComponent })
-    let finders = PatientFinder.all(in: entries).filter { finder in
-      let field = finder.identifier
-      let isFolder = folders.count > 0 && field.contains(folders)
-      return !isFolder || field.count > known.count || 2 * known.dividedCount(field.values) > divisibleCount
-    }
-    guard let finder = finders.first(where: { $0.identifier.dividedCount(parts) > 0 }) else { return }
-    let count = finder.identifier.dividedCount(parts)
-    let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
-    let dismissal = hasPattern ? "replace `patients` by `{patient}` in the pattern of `images`" : "set `patients: none`"
-    let gap: SensitiveText =
-      """
-      This pattern does not match \(finder.unmatchedCount.counted("file")); without a further pattern, each such file \
-      counts as a separate patient.
-      """
+    let findings = PatientFinder.all(in: entries).compactMap { finding(of: $0, dividedBy: parts) }
+    guard let first = findings.first else { return }
+    let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,
       """
-      A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several \
-      splits, so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
-      \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, \(dismissal).
-      """, details: finder.unmatchedCount > 0 ? gap : nil,
-      testSetBias: "test images seem to show patients that models were trained on")
+      A part of the paths may be the patient. \(list) If these values are patients, accuracy on new patients may be \
+      far lower: set that line in `data`\(areSplitsGiven ? ", and describe the images without their splits" : ""). \
+      Otherwise, \(hasPattern ? "ignore this warning" : "set `patients: none`").
+      """, testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
+  }
+
+  /// Returns a sentence with the line for `patients` that a finder proposes, or `nil` if each of its values is in one
+  /// split.
+  /// - Parameter parts: the fold or split of each image.
+  private func finding(of finder: PatientFinder, dividedBy parts: [Int?]) -> SensitiveText? {
+    let count = finder.identifier.dividedCount(parts)
+    guard count > 0 else { return nil }
+    let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
+    let unmatched = finder.unmatchedCount.counted("file")
+    let gap = finder.unmatchedCount == 0 ? "" : " It does not match \(unmatched), which count as a patient each."
+    let verb = count == 1 ? "is" : "are"
+    return "`\(line)` would find \(finder.description), and \(count) of them \(verb) in several splits.\(gap)"
   }
 
   /// Returns the number of the fold or split of each entry.

@@ -25,6 +25,9 @@ struct PathField {
   /// Whether the field's number follows a keyword for a patient or a group of images, such as `patient` or `video`.
   var hasPatientKeyword: Bool { PathKeywords.patientsAndGroups.contains(word) }
 
+  /// Whether the field's number follows a word for a person or an animal, such as `patient` or `mouse`.
+  var namesIndividual: Bool { PathKeywords.individuals.contains(word) }
+
   /// Whether a word such as `slice` or `site` says that the field is no patient.
   var hasOtherMeaning: Bool { (PathKeywords.slices + PathKeywords.sites).contains(word) }
 

@@ -44,7 +44,8 @@ struct PatientFinder: Sendable {
   /// The z-score that the similarity within patients must exceed, relative to random groupings of the same images.
   private static let minScore = 5.0
 
-  /// Returns a finder for each field that seems to be the patient, the outermost first.
+  /// Returns a finder for each field that seems to be the patient: first one that follows a keyword such as `video`,
+  /// and then the others, from the outermost to the innermost.
   static func all(in entries: [ManifestEntry]) -> [PatientFinder] {
     candidates(in: entries).map { PatientFinder(entries, startingWith: $0) }.uniqued(by: \.patients.firstIndices)
   }
@@ -82,27 +83,32 @@ struct PatientFinder: Sendable {
 
   var identifier: Identifier { Identifier(name: "", cells: patients.map { $0 ?? "" }) }
 
-  /// Returns the outermost field that follows a keyword such as `patient`. If there is none, returns all fields whose
-  /// images look alike, are numbered per value, or form small groups.
+  /// Returns the outermost field that follows a keyword, and then all fields whose images look alike, are numbered per
+  /// value, or form small groups. Only a keyword such as `patient` rules out other fields, since a patient may have
+  /// several of what `video` or `series` names.
   private static func candidates(in entries: [ManifestEntry]) -> [(PathField, Evidence)] {
     let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
-    for (index, field) in fields.enumerated() where field.hasPatientKeyword {
+    let named = fields.enumerated().first { index, field in
       // A number such as the 1 in `video1` may restart for each value of an earlier field, and is then not unique.
-      if fields[..<index].allSatisfy({ $0.distinctValues.count <= field.distinctValues.count }) {
-        return [(field, .word)]
-      }
-    }
-    return fields.filter { $0.distinctValues.count >= minPatients && !$0.hasOtherMeaning }.compactMap { field in
-      let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
-        .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
-      let matchedCount = field.values.count { $0 != nil }
-      // A value that occurs in a third of the images or more is a prefix such as `IMG`, not a patient.
-      guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
-      if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
-      guard field.hasIdentifiers else { return nil }
-      if areCounted(groups) { return (field, .counter) }
-      return areSmallAndLeading(field, in: entries) ? (field, .smallGroups) : nil
-    }
+      field.hasPatientKeyword && fields[..<index].allSatisfy { $0.distinctValues.count <= field.distinctValues.count }
+    }?.element
+    let byKeyword = named.map { [($0, Evidence.word)] } ?? []
+    guard named?.namesIndividual != true else { return byKeyword }
+    return byKeyword + fields.compactMap { field in evidence(for: field, in: entries).map { (field, $0) } }
+  }
+
+  /// Returns why the images or the numbering suggest that a field is the patient, or `nil` if they do not.
+  private static func evidence(for field: PathField, in entries: [ManifestEntry]) -> Evidence? {
+    guard field.distinctValues.count >= minPatients, !field.hasOtherMeaning else { return nil }
+    let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
+      .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
+    let matchedCount = field.values.count { $0 != nil }
+    // A value that occurs in a third of the images or more is a prefix such as `IMG`, not a patient.
+    guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
+    if lookAlike(groups) { return field.hasIdentifiers ? .similarity : .similarKinds }
+    guard field.hasIdentifiers else { return nil }
+    if areCounted(groups) { return .counter }
+    return areSmallAndLeading(field, in: entries) ? .smallGroups : nil
   }
 
   /// Returns whether the field's values repeat within classes, and are not determined by the class, split, site, view
