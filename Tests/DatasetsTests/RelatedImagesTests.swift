@@ -25,7 +25,7 @@ import Testing
 
   /// Prepares images of 12 patients with 6 images each.
   /// - Parameters:
-  ///   - yaml: the fields of `data` beside `folder`; `nil` for those that are proposed.
+  ///   - yaml: the fields of `data`; `nil` for those that are proposed.
   ///   - path: the path of an image, given its class, the number of its patient and its own number.
   private func preparePatients(
     _ yaml: String? = nil, _ path: (_ label: String, _ patient: Int, _ image: Int) -> String
@@ -40,7 +40,7 @@ import Testing
             in: folder)
         }
       }
-      prepared = try yaml.map { try folder.prepare("folder: .\n\($0)") } ?? folder.survey()
+      prepared = try yaml.map { try folder.prepare($0) } ?? folder.survey()
     }
     return try #require(prepared)
   }
@@ -88,38 +88,60 @@ import Testing
   @Test func `study file without the patients gets a warning with the line that names them`() throws {
     let path = { (label: String, patient: Int, image: Int) in "\(label)/\(Self.letters(patient))_\(image + 4).png" }
     let line = #"patients: "{patient}_*.*""#
-    let serious = try preparePatients("", path).summary.warnings.filter(\.canOverturnConclusion).map(\.text)
+    let serious = try preparePatients("folder: .", path).summary.warnings.filter(\.canOverturnConclusion).map(\.text)
     #expect(serious.contains { $0.contains("12 values such as `AAXY`") && $0.contains(line) }, "\(serious)")
-    let named = try preparePatients(line, path)
+    let named = try preparePatients("folder: .\n\(line)", path)
     #expect(dividedCount(named) { String($0.prefix(6)) } == 0 && !named.hasWarning("may be the patient"))
-    let error = message { _ = try preparePatients("patients: '{patient}-*'", path) }
+    let error = message { _ = try preparePatients("folder: .\npatients: '{patient}-*'", path) }
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
   }
 
   /// The scanner, the patient and the visit are in any order, and each is a folder or a part of the file name. The
   /// study file takes the visit for the patient. Two patients may share the name of a visit, as they may share a date.
-  @Test(arguments: 0..<24) func `visits are not taken for the patients in silence`(seed: Int) throws {
+  @Test(arguments: 0..<24, ["patients", "images"])
+  func `visits are not taken for the patients in silence`(seed: Int, key: String) throws {
     var random = RandomGenerator(seed: UInt64(seed))
     let order = random.permutation(of: 3)
     let folderCount = seed % 4
-    let isVisitShared = Bool.random(using: &random)
-    let word = Bool.random(using: &random) ? "video" : ""
+    let word = ["", "video", "case"][seed % 3]
+    let isVisitShared = Bool.random(using: &random) && word != "case"
 
     func name(scanner: String, patient: String, visit: String) -> String {
       let fields = [scanner, patient, visit]
       return order.enumerated().map { fields[$1] + ($0 < folderCount ? "/" : "_") }.joined()
     }
 
-    let pattern = name(scanner: "*", patient: "*", visit: "{patient}") + "*"
-    let prepared = try preparePatients("patients: '\(pattern)'") { label, patient, image in
+    func path(label: String, patient: Int, image: Int) -> String {
       let number = 6 * patient + image
       let visit = isVisitShared && number == 12 ? 0 : number / 2
       let scanner = patient % 2 + patient / 4 * 2
       let start = name(scanner: "S\(scanner)", patient: Self.letters(patient), visit: "\(word)\(100 + visit)")
       return "\(label)/\(start)\(number).png"
     }
+
+    let pattern = name(scanner: "*", patient: "*", visit: "{patient}") + "*"
+    let yaml = key == "images" ? "images: '{label}/\(pattern).png'" : "folder: .\npatients: '\(pattern)'"
+    let prepared = try preparePatients(yaml, path)
     #expect(dividedCount(prepared) { $0.filter(\.isUppercase) } > 0)
-    #expect(prepared.seriousWarnings.contains("12 values such as `AAXY`"), "\(pattern)")
+    #expect(prepared.seriousWarnings.contains("12 values such as `AAXY`"), "\(yaml)")
+  }
+
+  /// Images with the same number look alike, as the slices at one height do.
+  @Test(arguments: [
+    ("p", "{label}/{patient}_*.png", true), ("p", "{label}/{patient}_{slice}.png", false),
+    ("case", "{label}/{patient}_*.png", false),
+  ])
+  func `slices cause no warning if the paths or the study file explain them`(
+    word: String, pattern: String, isWarned: Bool
+  ) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<72 {
+        let (patient, slice) = number.quotientAndRemainder(dividingBy: 6)
+        try write(texture(number, patient: slice), to: "\(patient % 2)/\(word)\(patient)_\(slice).png", in: folder)
+      }
+      #expect(try folder.prepare("images: '\(pattern)'").hasWarning("may be the patient") == isWarned)
+    }
   }
 
   /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
@@ -148,7 +170,7 @@ import Testing
   }
 
   @Test func `field patients turns the check off`() throws {
-    let separate = try preparePatients("patients: none") { "\($0)/patient\($1)/\($2).png" }
+    let separate = try preparePatients("folder: .\npatients: none") { "\($0)/patient\($1)/\($2).png" }
     #expect(!separate.hasWarning("may be the patient"))
     #expect(dividedCount(separate) { String($0.dropLast(6)) } > 0)
   }

@@ -77,10 +77,10 @@ extension DatasetBuilder {
   fileprivate var patientRow: Row {
     guard manifest.patients == nil else {
       let patterns = settings.patients.patterns.map(\.text).joined(separator: ", ")
-      return Row(
-        "patient",
-        patterns.isEmpty || manifest.columnNames.patient != nil
-          ? origin(column: manifest.columnNames.patient) : patterns)
+      // A column or a placeholder of `images` takes precedence over the patterns.
+      let column = manifest.columnNames.patient
+      let hasPlaceholder = settings.source.layout?.imageFields.contains(FieldName.patient) == true
+      return Row("patient", patterns.isEmpty || column != nil || hasPlaceholder ? origin(column: column) : patterns)
     }
     var row = Row(
       "patient",

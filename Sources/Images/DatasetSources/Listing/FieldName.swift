@@ -1,9 +1,9 @@
 /// The names of the path placeholders and table columns that heatsweep interprets.
-enum FieldName {
+package enum FieldName {
   static let label = "label"
-  static let patient = "patient"
+  package static let patient = "patient"
   static let view = "view"
-  static let slice = "slice"
+  package static let slice = "slice"
   static let split = "split"
   static let site = "site"
   static let group = "group"

@@ -203,7 +203,7 @@ extension [WildcardPattern] {
 
   /// Returns the values of the first pattern that matches each path; `nil` for paths that match none.
   /// - Parameter atEnd: whether to match only the last components of each path.
-  func firstMatches(in paths: [String], atEnd: Bool = false) -> [[String: String]?] {
+  package func firstMatches(in paths: [String], atEnd: Bool = false) -> [[String: String]?] {
     var all = [[String: String]?](repeating: nil, count: paths.count)
     for pattern in self {
       let indices = all.indices.filter { all[$0] == nil }

@@ -94,25 +94,33 @@ extension DatasetChecks {
 
   /// Warns of every part of the paths that seems to identify patients and whose images are in several splits.
   ///
-  /// This also applies if `patients` has a pattern, since that is often a guess. It may have taken the date for the
-  /// patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of an upload, so both cause the
-  /// warning.
+  /// This also applies if a pattern in `patients` or `images` names the patients, since that is often a guess. It may
+  /// have taken the date for the patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of
+  /// an upload, so both cause the warning.
   func checkPatientFields() {
+    guard let layout = settings.source.layout, settings.patients != .eachFile else { return }
     let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    let hasPattern = !settings.patients.patterns.isEmpty
     let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
-    let isUnstated = settings.patients == .unstated && known.count == 0
-    guard settings.source.layout != nil, hasPattern || isUnstated else { return }
+    let hasPlaceholder = layout.imageFields.contains(FieldName.patient)
+    let hasPattern = hasPlaceholder || settings.patients != .unstated
+    guard hasPattern || known.count == 0 else { return }
+    let placeholders = layout.images.firstMatches(in: entries.map(\.path), atEnd: true)
+    let slices = Identifier(name: "", cells: placeholders.map { $0?[FieldName.slice] ?? "" })
     let parts = parts(of: entries)
-    let findings = PatientFinder.all(in: entries).compactMap { finding(of: $0, dividedBy: parts) }
+    let findings = PatientFinder.all(in: entries).filter { !slices.contains($0.identifier) }
+      .compactMap { finding(of: $0, dividedBy: parts) }
     guard let first = findings.first else { return }
     let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
-    let areSplitsGiven = entries.contains { $0.split != nil }
+    let steps = [
+      "set the line that finds them in `data`",
+      hasPlaceholder ? "rename `{patient}` to `{case_id}` in the other patterns" : nil,
+      entries.contains { $0.split != nil } ? "describe the images without their splits" : nil,
+    ]
     warn(
       isSerious: true,
       """
       A part of the paths may be the patient. \(list) If these values are patients, accuracy on new patients may be \
-      far lower: set that line in `data`\(areSplitsGiven ? ", and describe the images without their splits" : ""). \
+      far lower: \(steps.compactMap(\.self).list("and")). \
       Otherwise, \(hasPattern ? "ignore this warning" : "set `patients: none`").
       """, testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
   }

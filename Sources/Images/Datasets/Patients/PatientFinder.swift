@@ -44,10 +44,28 @@ struct PatientFinder: Sendable {
   /// The z-score that the similarity within patients must exceed, relative to random groupings of the same images.
   private static let minScore = 5.0
 
-  /// Returns a finder for each field that seems to be the patient: first one that follows a keyword such as `video`,
-  /// and then the others, from the outermost to the innermost.
+  /// Returns the finders that a study file may start with: that of the field after a keyword such as `patient` or
+  /// `video`, or else one for each field that seems to be the patient, the outermost first.
+  static func proposals(in entries: [ManifestEntry]) -> [PatientFinder] {
+    finders(for: candidates(in: entries), in: entries)
+  }
+
+  /// Returns a finder for each field that may be the patient, even if another field follows a keyword.
+  ///
+  /// Beside a field such as `case07`, which names an individual, only a field that groups several of them counts.
+  /// Otherwise, the numbers of a patient's slices would count too.
   static func all(in entries: [ManifestEntry]) -> [PatientFinder] {
-    candidates(in: entries).map { PatientFinder(entries, startingWith: $0) }.uniqued(by: \.patients.firstIndices)
+    let fields = repeatedFields(in: entries)
+    let named = keywordField(among: fields)
+    let others = fields.filter { field in
+      guard let named, named.namesIndividual else { return true }
+      return field.identifier.isCoarser(than: named.identifier)
+    }
+    return finders(for: (named.map { [($0, .word)] } ?? []) + withEvidence(others, in: entries), in: entries)
+  }
+
+  private static func finders(for candidates: [(PathField, Evidence)], in entries: [ManifestEntry]) -> [PatientFinder] {
+    candidates.map { PatientFinder(entries, startingWith: $0) }.uniqued(by: \.patients.firstIndices)
   }
 
   /// Adds patterns for the paths that the first field does not match.
@@ -83,32 +101,37 @@ struct PatientFinder: Sendable {
 
   var identifier: Identifier { Identifier(name: "", cells: patients.map { $0 ?? "" }) }
 
-  /// Returns the outermost field that follows a keyword, and then all fields whose images look alike, are numbered per
-  /// value, or form small groups. Only a keyword such as `patient` rules out other fields, since a patient may have
-  /// several of what `video` or `series` names.
+  /// Returns the field that follows a keyword. If there is none, returns all fields that seem to be the patient.
   private static func candidates(in entries: [ManifestEntry]) -> [(PathField, Evidence)] {
-    let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
-    let named = fields.enumerated().first { index, field in
+    let fields = repeatedFields(in: entries)
+    return keywordField(among: fields).map { [($0, .word)] } ?? withEvidence(fields, in: entries)
+  }
+
+  private static func repeatedFields(in entries: [ManifestEntry]) -> [PathField] {
+    PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
+  }
+
+  /// Returns the outermost field that follows a keyword such as `patient` or `video`.
+  private static func keywordField(among fields: [PathField]) -> PathField? {
+    fields.enumerated().first { index, field in
       // A number such as the 1 in `video1` may restart for each value of an earlier field, and is then not unique.
       field.hasPatientKeyword && fields[..<index].allSatisfy { $0.distinctValues.count <= field.distinctValues.count }
     }?.element
-    let byKeyword = named.map { [($0, Evidence.word)] } ?? []
-    guard named?.namesIndividual != true else { return byKeyword }
-    return byKeyword + fields.compactMap { field in evidence(for: field, in: entries).map { (field, $0) } }
   }
 
-  /// Returns why the images or the numbering suggest that a field is the patient, or `nil` if they do not.
-  private static func evidence(for field: PathField, in entries: [ManifestEntry]) -> Evidence? {
-    guard field.distinctValues.count >= minPatients, !field.hasOtherMeaning else { return nil }
-    let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
-      .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
-    let matchedCount = field.values.count { $0 != nil }
-    // A value that occurs in a third of the images or more is a prefix such as `IMG`, not a patient.
-    guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
-    if lookAlike(groups) { return field.hasIdentifiers ? .similarity : .similarKinds }
-    guard field.hasIdentifiers else { return nil }
-    if areCounted(groups) { return .counter }
-    return areSmallAndLeading(field, in: entries) ? .smallGroups : nil
+  /// Returns the fields whose images look alike, are numbered per value, or form small groups.
+  private static func withEvidence(_ fields: [PathField], in entries: [ManifestEntry]) -> [(PathField, Evidence)] {
+    fields.filter { $0.distinctValues.count >= minPatients && !$0.hasOtherMeaning }.compactMap { field in
+      let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
+        .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
+      let matchedCount = field.values.count { $0 != nil }
+      // A value that occurs in a third of the images or more is a prefix such as `IMG`, not a patient.
+      guard groups.allSatisfy({ 3 * $0.count < matchedCount }) else { return nil }
+      if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
+      guard field.hasIdentifiers else { return nil }
+      if areCounted(groups) { return (field, .counter) }
+      return areSmallAndLeading(field, in: entries) ? (field, .smallGroups) : nil
+    }
   }
 
   /// Returns whether the field's values repeat within classes, and are not determined by the class, split, site, view

@@ -55,14 +55,14 @@ extension DatasetReading {
       among: manifest.otherColumns, patients: nil, classes: manifest.entries.map(\.label), isUsable: canKeepTogether
     )
     .filter { column in
-      ColumnMeaning.namesPatient(column.name) || known.map { column.contains($0) && column.count < $0.count } ?? true
+      ColumnMeaning.namesPatient(column.name) || known.map(column.isCoarser) ?? true
     }
     let ofColumns = columns.filter(canKeepTogether).map(withPatients)
     if columns.map(\.name).contains(where: ColumnMeaning.namesPatient) { return orSelf(ofColumns) }
     // A column that is constant for each of the known patients may also be a measurement.
     let areIdentifiers = columns.map(\.name).allSatisfy(ColumnMeaning.namesIdentifier)
     guard known == nil else { return orSelf((areIdentifiers ? [] : [self]) + ofColumns) }
-    let fields = PatientFinder.all(in: manifest.entries).filter { field in
+    let fields = PatientFinder.proposals(in: manifest.entries).filter { field in
       field.unmatchedCount == 0 && field.evidence > .similarKinds && canKeepTogether(field.identifier)
         && !columns.contains { $0.contains(field.identifier) && canKeepTogether($0) }
     }
