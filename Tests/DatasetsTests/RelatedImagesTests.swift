@@ -104,7 +104,7 @@ import Testing
     let order = random.permutation(of: 3)
     let folderCount = seed % 4
     let word = ["", "video", "case"][seed % 3]
-    let isVisitShared = Bool.random(using: &random) && word != "case"
+    let isVisitShared = Bool.random(using: &random)
 
     func name(scanner: String, patient: String, visit: String) -> String {
       let fields = [scanner, patient, visit]
@@ -127,21 +127,18 @@ import Testing
   }
 
   /// Images with the same number look alike, as the slices at one height do.
-  @Test(arguments: [
-    ("p", "{label}/{patient}_*.png", true), ("p", "{label}/{patient}_{slice}.png", false),
-    ("case", "{label}/{patient}_*.png", false),
-  ])
-  func `slices cause no warning if the paths or the study file explain them`(
-    word: String, pattern: String, isWarned: Bool
-  ) throws {
-    try inTemporaryDirectory { url in
-      let folder = try ImageFolder(url, [])
-      for number in 0..<72 {
-        let (patient, slice) = number.quotientAndRemainder(dividingBy: 6)
-        try write(texture(number, patient: slice), to: "\(patient % 2)/\(word)\(patient)_\(slice).png", in: folder)
-      }
-      #expect(try folder.prepare("images: '\(pattern)'").hasWarning("may be the patient") == isWarned)
+  @Test(arguments: ["*", "{slice}"]) func `slices cause no warning if the study file names them`(part: String) throws {
+    let prepared = try preparePatients("images: '{label}/{patient}_\(part).png'") { label, slice, patient in
+      "\(label)/\(label)\(patient)_\(slice).png"
     }
+    #expect(prepared.hasWarning("may be the patient") == (part == "*"))
+  }
+
+  @Test(arguments: [5, 12]) func `patients with one slice each are not taken for slices`(sliceCount: Int) throws {
+    let prepared = try preparePatients("images: '{label}/*_{slice}_*.png'") { label, patient, image in
+      "\(label)/\(Self.letters(patient))_\(patient % sliceCount)_\(image + 4).png"
+    }
+    #expect(prepared.hasWarning("12 values such as `AAXY`"))
   }
 
   /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.

@@ -86,11 +86,6 @@ package struct Identifier {
     inner.dividedCount(values.enumerated().map { $1 ?? "\0\($0)" }) == 0
   }
 
-  /// Returns whether this contains another identifier and has fewer values, as patients have fewer than their studies.
-  package func isCoarser(than inner: Identifier) -> Bool {
-    contains(inner) && count < inner.count
-  }
-
   /// Returns the number of values whose images are in several parts, such as splits.
   /// - Parameter parts: the part of each image.
   package func dividedCount(_ parts: [some Hashable]) -> Int {

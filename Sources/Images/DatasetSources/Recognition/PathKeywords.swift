@@ -5,7 +5,7 @@ package enum PathKeywords {
   ]
 
   /// The words for persons and animals.
-  package static let individuals = patients.union(["animal", "mouse", "rat"])
+  static let individuals = patients.union(["animal", "mouse", "rat"])
 
   /// The words for patients and for other units whose images must stay in one split.
   package static let patientsAndGroups = individuals.union([

@@ -107,13 +107,13 @@ extension DatasetChecks {
     let placeholders = layout.images.firstMatches(in: entries.map(\.path), atEnd: true)
     let slices = Identifier(name: "", cells: placeholders.map { $0?[FieldName.slice] ?? "" })
     let parts = parts(of: entries)
-    let findings = PatientFinder.all(in: entries).filter { !slices.contains($0.identifier) }
+    let findings = PatientFinder.all(in: entries).filter { $0.identifier.values != slices.values }
       .compactMap { finding(of: $0, dividedBy: parts) }
     guard let first = findings.first else { return }
     let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
     let steps = [
       "set the line that finds them in `data`",
-      hasPlaceholder ? "rename `{patient}` to `{case_id}` in the other patterns" : nil,
+      hasPlaceholder ? "rename `patient` to `case_id` in the other fields" : nil,
       entries.contains { $0.split != nil } ? "describe the images without their splits" : nil,
     ]
     warn(

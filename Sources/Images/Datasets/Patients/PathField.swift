@@ -22,13 +22,8 @@ struct PathField {
   /// The maximum number of folder levels above a file that are considered as fields.
   private static let maxFolders = 3
 
-  var identifier: Identifier { Identifier(name: "", cells: values.map { $0 ?? "" }) }
-
   /// Whether the field's number follows a keyword for a patient or a group of images, such as `patient` or `video`.
   var hasPatientKeyword: Bool { PathKeywords.patientsAndGroups.contains(word) }
-
-  /// Whether the field's number follows a word for a person or an animal, such as `patient` or `mouse`.
-  var namesIndividual: Bool { PathKeywords.individuals.contains(word) }
 
   /// Whether a word such as `slice` or `site` says that the field is no patient.
   var hasOtherMeaning: Bool { (PathKeywords.slices + PathKeywords.sites).contains(word) }

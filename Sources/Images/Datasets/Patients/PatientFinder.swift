@@ -50,18 +50,12 @@ struct PatientFinder: Sendable {
     finders(for: candidates(in: entries), in: entries)
   }
 
-  /// Returns a finder for each field that may be the patient, even if another field follows a keyword.
-  ///
-  /// Beside a field such as `case07`, which names an individual, only a field that groups several of them counts.
-  /// Otherwise, the numbers of a patient's slices would count too.
+  /// Returns a finder for each field that may be the patient, even if another field follows a keyword: a patient may
+  /// have several videos or cases.
   static func all(in entries: [ManifestEntry]) -> [PatientFinder] {
     let fields = repeatedFields(in: entries)
-    let named = keywordField(among: fields)
-    let others = fields.filter { field in
-      guard let named, named.namesIndividual else { return true }
-      return field.identifier.isCoarser(than: named.identifier)
-    }
-    return finders(for: (named.map { [($0, .word)] } ?? []) + withEvidence(others, in: entries), in: entries)
+    let named = keywordField(among: fields).map { [($0, Evidence.word)] } ?? []
+    return finders(for: named + withEvidence(fields, in: entries), in: entries)
   }
 
   private static func finders(for candidates: [(PathField, Evidence)], in entries: [ManifestEntry]) -> [PatientFinder] {

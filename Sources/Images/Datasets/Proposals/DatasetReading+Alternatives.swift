@@ -55,7 +55,7 @@ extension DatasetReading {
       among: manifest.otherColumns, patients: nil, classes: manifest.entries.map(\.label), isUsable: canKeepTogether
     )
     .filter { column in
-      ColumnMeaning.namesPatient(column.name) || known.map(column.isCoarser) ?? true
+      ColumnMeaning.namesPatient(column.name) || known.map { column.contains($0) && column.count < $0.count } ?? true
     }
     let ofColumns = columns.filter(canKeepTogether).map(withPatients)
     if columns.map(\.name).contains(where: ColumnMeaning.namesPatient) { return orSelf(ofColumns) }
