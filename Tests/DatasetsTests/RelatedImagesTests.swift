@@ -134,11 +134,12 @@ import Testing
     #expect(prepared.hasWarning("may be the patient") == (part == "*"))
   }
 
-  @Test(arguments: [5, 12]) func `patients with one slice each are not taken for slices`(sliceCount: Int) throws {
-    let prepared = try preparePatients("images: '{label}/*_{slice}_*.png'") { label, patient, image in
-      "\(label)/\(Self.letters(patient))_\(patient % sliceCount)_\(image + 4).png"
+  @Test(arguments: ["{patient}_{slice}", "{slice}_*", "*_{slice}"])
+  func `patients are not taken for slices in silence`(start: String) throws {
+    let prepared = try preparePatients("images: '{label}/\(start)_*.png'") { label, patient, image in
+      "\(label)/\(100 + 2 * patient + image / 3)_\(500 + patient)_\(6 * patient + image).png"
     }
-    #expect(prepared.hasWarning("12 values such as `AAXY`"))
+    #expect(prepared.hasWarning("12 values such as `500`"))
   }
 
   /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.

@@ -92,7 +92,8 @@ extension DatasetChecks {
       details: "To use these images, give them a view, such as `other`.")
   }
 
-  /// Warns of every part of the paths that seems to identify patients and whose images are in several splits.
+  /// Warns of every part of the paths that seems to identify patients and whose images are in several splits, except
+  /// the numbers of slices.
   ///
   /// This also applies if a pattern in `patients` or `images` names the patients, since that is often a guess. It may
   /// have taken the date for the patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of
@@ -104,10 +105,9 @@ extension DatasetChecks {
     let hasPlaceholder = layout.imageFields.contains(FieldName.patient)
     let hasPattern = hasPlaceholder || settings.patients != .unstated
     guard hasPattern || known.count == 0 else { return }
-    let placeholders = layout.images.firstMatches(in: entries.map(\.path), atEnd: true)
-    let slices = Identifier(name: "", cells: placeholders.map { $0?[FieldName.slice] ?? "" })
+    let slices = Self.sliceNumbers(of: entries, in: layout, patients: known)
     let parts = parts(of: entries)
-    let findings = PatientFinder.all(in: entries).filter { $0.identifier.values != slices.values }
+    let findings = PatientFinder.all(in: entries).filter { $0.identifier.values != slices?.values }
       .compactMap { finding(of: $0, dividedBy: parts) }
     guard let first = findings.first else { return }
     let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
@@ -123,6 +123,17 @@ extension DatasetChecks {
       far lower: \(steps.compactMap(\.self).list("and")). \
       Otherwise, \(hasPattern ? "ignore this warning" : "set `patients: none`").
       """, testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
+  }
+
+  /// Returns the values of `{slice}` if at least half of the patients have each of them, on average. Returns `nil`
+  /// otherwise, since a draft may have taken the number of the patient for that of a slice.
+  private static func sliceNumbers(
+    of entries: [ManifestEntry], in layout: DatasetLayout, patients: Identifier
+  ) -> Identifier? {
+    let placeholders = layout.images.firstMatches(in: entries.map(\.path), atEnd: true)
+    let slices = Identifier(name: "", cells: placeholders.map { $0?[FieldName.slice] ?? "" })
+    let pairCount = Set(zip(slices.values, patients.values).map { [$0, $1] }).count
+    return patients.count > 0 && 2 * pairCount >= slices.count * patients.count ? slices : nil
   }
 
   /// Returns a sentence with the line for `patients` that a finder proposes, or `nil` if each of its values is in one
