@@ -25,7 +25,7 @@ struct WorkerProcess {
           found = WorkerProcess(identifier: process, trial: trial)
           return true
         }
-        // The trial has just finished, or is being evaluated.
+        // The trial has just finished, or features are being written.
         kill(process, SIGCONT)
       }
       return false

@@ -93,7 +93,7 @@ extension DatasetChecks {
   }
 
   /// Warns of every part of the paths that seems to identify patients and whose images are in several splits, except
-  /// the numbers of slices.
+  /// the part that `sliceNumbers(of:in:patients:)` returns.
   ///
   /// This also applies if a pattern in `patients` or `images` names the patients, since that is often a guess. It may
   /// have taken the date for the patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of
@@ -112,7 +112,7 @@ extension DatasetChecks {
     guard let first = findings.first else { return }
     let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
     let steps = [
-      "set the line that finds them in `data`",
+      "put that `patients` line into `data`",
       hasPlaceholder ? "rename `patient` to `case_id` in the other fields" : nil,
       entries.contains { $0.split != nil } ? "describe the images without their splits" : nil,
     ]
@@ -125,8 +125,10 @@ extension DatasetChecks {
       """, testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
   }
 
-  /// Returns the values of `{slice}` if at least half of the patients have each of them, on average. Returns `nil`
+  /// Returns the values of `{slice}` if the average patient has at least half of all slice numbers. Returns `nil`
   /// otherwise, since a draft may have taken the number of the patient for that of a slice.
+  ///
+  /// This misses such a mistake if most patients were imaged on the same dates, and the date was taken for the patient.
   private static func sliceNumbers(
     of entries: [ManifestEntry], in layout: DatasetLayout, patients: Identifier
   ) -> Identifier? {
@@ -144,7 +146,7 @@ extension DatasetChecks {
     guard count > 0 else { return nil }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
     let unmatched = finder.unmatchedCount.counted("file")
-    let gap = finder.unmatchedCount == 0 ? "" : " It does not match \(unmatched), which count as a patient each."
+    let gap = finder.unmatchedCount == 0 ? "" : " It does not match \(unmatched); each such file is one patient."
     let verb = count == 1 ? "is" : "are"
     return "`\(line)` would find \(finder.description), and \(count) of them \(verb) in several splits.\(gap)"
   }
