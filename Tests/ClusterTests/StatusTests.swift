@@ -93,7 +93,7 @@ enum StatusSample {
     "subset":"the first trial of each \
     arm","elapsed_seconds":3600,
     "seconds_left":5400,"study":"sample","time":1700000000.5,"trials":{"diverged":1,"done":3,"retrying":1,"failed":1,
-    "pending":4,"planned":10,"running":1,"pruned":0,"cancelled":0,"other_shards":0},
+    "pending":4,"planned":10,"running":1,"pruned":0,"cancelled":0},
     "trials_per_hour":4,"omitted_failures":0,"omitted_workers":0,
     "workers":[{"description":"epoch 1/2","finished":4,"fraction":0.5,"gpu":"NVIDIA \
     A100","host":"lab1","is_silent":false,"name":"worker-1",

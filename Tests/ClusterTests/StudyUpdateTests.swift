@@ -138,19 +138,15 @@ final class StudyUpdateTests {
     #expect(try content() == ["b: result of a, weights of a", "a: result of b, weights of b"])
   }
 
-  @Test func `result with other settings is a conflict, and a trial without a result is replaced`() throws {
+  @Test func `ID of a stored trial with other settings is a conflict`() throws {
     try create(sweep("a=1 b=2"), finished: ["a"])
     let stored = try StoredStudy(directory: directory)
-    #expect(try TrialMatching(of: sweep("a=5 b=2"), in: stored).conflicts.map(\.edited.identity) == ["5"])
-    let edited = try sweep("a=1 b=5")
-    #expect(TrialMatching(of: edited, in: stored).conflicts.isEmpty)
-    try update(to: edited)
-    #expect(try content() == [abc[0], "b: -, -"])
-    // A new name for the new settings is no conflict.
-    #expect(try TrialMatching(of: sweep("a=5 old=1 b=5"), in: StoredStudy(directory: directory)).conflicts.isEmpty)
-    // The name of a result that was left out is still taken.
-    try update(to: sweep("b=5"))
-    #expect(try TrialMatching(of: sweep("a=5 b=5"), in: StoredStudy(directory: directory)).conflicts.count == 1)
+    #expect(try TrialMatching(of: sweep("a=5 b=6"), in: stored).conflictingIDs == ["a", "b"])
+    // The stored trial may have got another ID.
+    #expect(try TrialMatching(of: sweep("a=5 old=1 b=2"), in: stored).conflictingIDs == [])
+    // The ID of a result that was left out is still taken.
+    try update(to: sweep("b=2"))
+    #expect(try TrialMatching(of: sweep("a=5 b=2"), in: StoredStudy(directory: directory)).conflictingIDs == ["a"])
   }
 
   @Test func `attempts from before an edit are not accepted`() throws {
@@ -163,9 +159,9 @@ final class StudyUpdateTests {
 
     try StudyStore(directory: directory, sweep: sweep("a=1 b=2")).apply([.leased(attempt, worker: "w")])
     let old = try token()
-    // The question alone does not change the trials.
+    // A comment alone does not change the trials.
     let study = try StoredStudy(directory: directory).sweep
-    try update(to: Sweep(name: "n", studyText: "another question", trials: study.trials))
+    try update(to: Sweep(name: "n", studyText: "another comment", trials: study.trials))
     #expect(try token() == old && StoredStudy(directory: directory).trials[0].state == .leased)
     try update(to: sweep("b=2 a=1"))
     #expect(try token() != old)
@@ -175,13 +171,12 @@ final class StudyUpdateTests {
   @Test func `result of a retried trial is kept until there is a new one`() throws {
     let study = try sweep("a=1 b=2")
     try create(study, finished: ["a", "b"])
-    let checkpoint = TrialFile(name: "checkpoint-1", digest: String(repeating: "a", count: 64), size: 4)
     do {
       let store = try StudyStore(directory: directory, sweep: study)
       let old = try store.tokenGenerator()(0, 1, "")
-      try store.retry([0], checkpoints: [0: checkpoint])
+      try store.retry([0])
       let entry = try store.trials()[0]
-      #expect(entry.state == .pending && entry.resultDigest == nil && entry.checkpoints == [checkpoint])
+      #expect(entry.state == .pending && entry.resultDigest == nil && entry.checkpoints == [])
       #expect(try store.tokenGenerator()(0, 1, "") != old)
     }
     #expect(try content() == Array(abc.prefix(2)))

@@ -209,8 +209,7 @@ def execute(pod, objects):
         incidents = "workers_lost trials_requeued failures_retried trials_failed duplicate_results result_mismatches"
         status = dict(
             study="small", state="running", generation=1, time=0, may_have_workers=False,
-            trials=dict(planned=1, done=0, diverged=0, failed=0, running=1, pending=0, retrying=0, pruned=0, cancelled=0,
-                        other_shards=0),
+            trials=dict(planned=1, done=0, diverged=0, failed=0, running=1, pending=0, retrying=0, pruned=0, cancelled=0),
             workers=[worker] * is_running(objects, f"{study}-workers"), omitted_workers=0,
             incidents=dict.fromkeys(incidents.split(), 0), failures=[], omitted_failures=0)
         print(json.dumps(dict(status=status, log="", has_trial_ended=False)))

@@ -9,14 +9,8 @@ import TrialResults
 /// The finding about a search agrees with the model that `export` and `predict` use.
 struct SearchVerdictTests {
   /// Returns the report of a search on four classes.
-  /// - Parameters:
-  ///   - accuracies: for each trial, on the validation and on the test images, or NaN if it is pruned.
-  ///   - epochCount: the number of epochs of a finished trial. A pruned trial has one.
-  ///   - hasRobustAccuracy: whether a trial has a robust accuracy on the validation images in an epoch, counted from 1.
-  private func report(
-    _ fields: String, _ accuracies: [(validation: Double, test: Double)], epochCount: Int = 1,
-    hasRobustAccuracy: (_ trial: Int, _ epoch: Int) -> Bool = { _, _ in false }
-  ) throws -> StudyReport {
+  /// - Parameter accuracies: for each trial, on the validation and on the test images, or NaN if it is pruned.
+  private func report(_ fields: String, _ accuracies: [(validation: Double, test: Double)]) throws -> StudyReport {
     let text = """
       name: s
       images: {training: 32, validation: 8, test: 8}
@@ -28,22 +22,16 @@ struct SearchVerdictTests {
     let study = try StudyFile(text: text, name: "s.yaml").unresolved
     let records = study.trials().map { trial in
       let (validation, accuracy) = accuracies[trial.number]
-      let epochs = (1...(accuracy.isNaN ? 1 : epochCount)).map { epoch in
-        EpochResult(
-          trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
-          validationAccuracy: validation, robustAccuracy: hasRobustAccuracy(trial.number, epoch) ? 0.5 : nil)
-      }
+      let epoch = EpochResult(
+        trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
+        validationAccuracy: validation)
       let test = Evaluation(imageCount: 8, accuracy: accuracy, loss: 1, mapMetrics: [:])
-      var result = TrialResult(epochs: epochs, test: accuracy.isNaN ? nil : test, testByClass: [:])
+      var result = TrialResult(epochs: [epoch], test: accuracy.isNaN ? nil : test, testByClass: [:])
       result.isPruned = accuracy.isNaN
       return TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: "w", attempts: 1)
     }
     return StudyReport(
       study: study, studyText: text, records: records, images: [], examples: [], versions: SyntheticStudy.versions)
-  }
-
-  private func hasMixedObjectives(_ report: StudyReport) -> Bool {
-    report.warningKinds.contains(.mixed)
   }
 
   private static let range = "lr_schedule: constant\nlearning_rate: {low: 1e-5, high: 1e-1}"
@@ -167,32 +155,6 @@ struct SearchVerdictTests {
     let html = try report.html()
     #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
     #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))
-  }
-
-  @Test(arguments: [("pruner: asha", true), ("sampler: bayesian", true), ("sampler: sobol", false)])
-  func `search whose objective has changed has a warning`(field: String, usesResults: Bool) throws {
-    func hasWarning(robustTrials: Set<Int>) throws -> Bool {
-      let accuracies = Array(repeating: (validation: 0.75, test: 0.75), count: 4)
-      let report = try report("\(Self.range)\n\(field)", accuracies) { trial, _ in robustTrials.contains(trial) }
-      return hasMixedObjectives(report)
-    }
-
-    #expect(try hasWarning(robustTrials: [2, 3]) == usesResults)
-    #expect(try !hasWarning(robustTrials: []) && !hasWarning(robustTrials: [0, 1, 2, 3]))
-  }
-
-  @Test func `new evaluation of a pruned search does not change its objective`() throws {
-    func hasWarning(robustEpochs: ClosedRange<Int>) throws -> Bool {
-      let accuracies: [(validation: Double, test: Double)] = [(0.75, 0.75), (0.75, 0.75), (0.5, .nan), (0.5, .nan)]
-      let report = try report("\(Self.range)\npruner: asha\nepochs: 3", accuracies, epochCount: 3) { trial, epoch in
-        !accuracies[trial].test.isNaN && robustEpochs.contains(epoch)
-      }
-      return hasMixedObjectives(report)
-    }
-
-    // An evaluation measures the last epoch of the finished trials, which the pruner has never compared.
-    #expect(try !hasWarning(robustEpochs: 3...3))
-    #expect(try hasWarning(robustEpochs: 1...3))
   }
 
   @Test func `table of the best has every searched setting, within the width of a terminal`() throws {

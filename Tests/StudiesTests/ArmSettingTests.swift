@@ -34,13 +34,14 @@ import Testing
   @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
     let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
     let settings = Set(properties).subtracting([
-      "name", "sweep", "searchSpace", "otherAlternatives", "earlierStages", "recommendation",
+      "name", "sweep", "searchSpace", "otherAlternatives", "recommendation",
     ])
     #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count)
   }
 
-  @Test(arguments: ArmSetting.all.map(\.name))
-  func `changed setting changes the identity and a column, and is named`(name: String) throws {
+  /// `start_from` changes trials only through their other settings; see `StartFromTests`.
+  @Test(arguments: ArmSetting.all.map(\.name).filter { $0 != "start_from" })
+  func `changed setting changes the identity and a column, and is no growth`(name: String) throws {
     let before: Trial
     var after: Trial
     if name == "refit" {
@@ -60,8 +61,12 @@ import Testing
     }
     #expect(after.arm.differingSettings(from: before.arm) == [name])
     #expect(after.identity != before.identity)
-    let changes = after.trainingChanges(since: before).map(\.description)
-    #expect(!changes.isEmpty && changes.allSatisfy { $0.hasPrefix(name) }, "\(changes)")
+    let studies = [before, after].map { trial in
+      var experiment = trial.experiment
+      experiment.arms = [trial.arm]
+      return Study(name: "s", seed: 1, experiments: [experiment])
+    }
+    #expect(StudyGrowth(from: studies[0], to: studies[1]).violations.first?.field == name)
     #expect(SettingColumn.varying(among: [before, after]).contains { $0.field.hasPrefix(name) })
   }
 

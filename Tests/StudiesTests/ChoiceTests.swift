@@ -131,7 +131,7 @@ struct ChoiceTests {
   @Test func `edit of any choice changes all trials of a Bayesian search`() throws {
     let fields = "sampler: bayesian\noptimizer: {choice: [adam, sgd]}\nweight_decay: "
     for (before, after) in try zip(study(fields + "0.1").trials(), study(fields + "0.2").trials()) {
-      #expect(before.identity != after.identity && !after.trainingChanges(since: before).isEmpty)
+      #expect(before.identity != after.identity)
     }
   }
 
@@ -162,10 +162,20 @@ struct ChoiceTests {
     #expect(error.description.contains(message), "\(error)")
   }
 
-  @Test func `pruner works beside a baseline, but not in shards`() throws {
+  @Test func `pruner works beside a baseline`() throws {
     let search = "{name: b, pruner: asha, ema_decay: {low: 0.5, high: 0.9}}"
     #expect(
       try study("", arms: "[{name: a}, \(search)]").experiments[0].arms.map { $0.pruner == .none } == [true, false])
-    #expect(Shard.reasonNotShardable(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
+  }
+
+  @Test func `each pretrained network of a search has its own weights`() throws {
+    let names = ["timm/resnet18.a1_in1k", "timm/resnet50.a1_in1k", "facebook/dinov2-small"]
+    let text = """
+      name: s
+      arms: [{name: a, model: {choice: [\(names.joined(separator: ", "))]}}]
+      experiments: [{name: e, data: {folder: photos}}]
+      """
+    let arms = try StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].alternatives
+    #expect(arms.map(\.model.name) == ["resnet18", "resnet50", "dinov2_small"] && arms.map(\.weights?.path) == names)
   }
 }

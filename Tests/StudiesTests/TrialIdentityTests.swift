@@ -65,100 +65,11 @@ import TrialTestKit
   }
 
   @Test(arguments: [
-    ("epochs: 2", "epochs: 4", ["epochs (2, now 4)"]), ("batch_size: 8", "batch_size: 4", ["batch_size (8, now 4)"]),
-    ("seed: 7", "seed: 8", ["seed"]), ("epochs: 2", "epochs: 2\nkeep: best", ["keep (last, now best)"]),
-    ("epochs: 2", "epochs: 2\npatience: 1", ["patience"]),
-    ("epochs: 2", "epochs: 2\nlr_schedule: {decay: linear}", ["lr_schedule.warmup_ratio (0.1, now 0)"]),
-    ("training: 16", "training: 32", ["images.training (16, now 32)"]),
-    ("scenario: size", "scenario: corner", ["scenario"]),
-    ("epochs: 2", "epochs: 2\ninstruction_set: avx2", ["instruction_set"]),
-    ("high: 1e-2", "high: 2e-2", ["learning_rate"]), ("epochs: 2", "epochs: 2\nmodel: resnet18", ["model"]),
+    ("epochs: 2", "epochs: 4"), ("seed: 7", "seed: 8"), ("training: 16", "training: 32"),
+    ("scenario: size", "scenario: corner"), ("epochs: 2", "epochs: 2\ninstruction_set: avx2"),
+    ("high: 1e-2", "high: 2e-2"),
   ])
-  func `changed settings are named`(old: String, new: String, changes: [String]) throws {
-    let before = try trials(StudySamples.valid)[0]
-    let after = try trials(replacing: old, by: new)[0]
-    #expect(after.identity != before.identity)
-    let found = after.trainingChanges(since: before).map(\.description)
-    #expect(found.count == changes.count && zip(found, changes).allSatisfy { $0.hasPrefix($1) }, "\(found)")
-  }
-
-  @Test func `changed mitigation is named by its field`() throws {
-    let before = try trials(StudySamples.valid)[3]
-    let after = try trials(replacing: "weight: 0.5", by: "weight: 0.25")[3]
-    #expect(after.trainingChanges(since: before).map(\.description) == ["mitigation.weight (0.5, now 0.25)"])
-  }
-}
-
-/// Comparisons that are added or removed when results are known.
-@Suite struct AnalysisPlanTests {
-  private func study(_ comparisons: String = "", replacing old: String = "seed: 7", by new: String = "seed: 7") throws
-    -> Study
-  {
-    try StudyFile.parse(text: StudySamples.valid(replacing: old, by: new) + comparisons, name: "study.yaml")
-  }
-
-  private let accuracy = "comparisons: [{reference: a, arms: [b], metrics: [test_accuracy]}]\n"
-  private let both = "comparisons: [{reference: a, arms: [b], metrics: [test_accuracy, gradcam_inside]}]\n"
-
-  private func update(
-    _ plan: inout AnalysisPlan, to study: Study, newNames: [String: String] = [:], armsWithResults: [String],
-    time: Double = 5
-  ) {
-    plan.update(
-      to: study, newName: { newNames[$1] ?? $1 }, hasResults: { armsWithResults.contains($1) && $0 == "one" },
-      time: time)
-  }
-
-  @Test func `comparison is late only if both arms had results`() throws {
-    let edited = try study(both)
-    for arms in [[], ["a"], ["b"], ["a", "b"]] {
-      var plan = AnalysisPlan(try study(accuracy))
-      update(&plan, to: edited, armsWithResults: arms)
-      #expect(edited.plannedComparisons.map(plan.lateAddition) == [nil, arms.count == 2 ? 5 : nil])
-      // Later edits do not change that.
-      update(&plan, to: edited, armsWithResults: ["a", "b"], time: 9)
-      #expect(edited.plannedComparisons.map(plan.lateAddition) == [nil, arms.count == 2 ? 5 : nil])
-    }
-  }
-
-  @Test func `removed comparison is remembered if its result was known`() throws {
-    var plan = AnalysisPlan(try study(both))
-    update(&plan, to: try study(accuracy), armsWithResults: ["a"])
-    #expect(plan.removedComparisons(from: try study(accuracy)).isEmpty)
-    plan = AnalysisPlan(try study(both))
-    update(&plan, to: try study(accuracy), armsWithResults: ["a", "b"])
-    #expect(plan.removedComparisons(from: try study(accuracy)).map(\.metric) == [.gradcamInside])
-    // It was planned, so it may return.
-    update(&plan, to: try study(both), armsWithResults: ["a", "b"])
-    #expect(try study(both).plannedComparisons.allSatisfy { plan.lateAddition(of: $0) == nil })
-    #expect(plan.removedComparisons(from: try study(both)).isEmpty)
-  }
-
-  @Test func `renamed arm keeps its planned comparisons`() throws {
-    var plan = AnalysisPlan(try study(accuracy))
-    let renamed = try study(accuracy.replacing("[b]", with: "[new]"), replacing: "name: b", by: "name: new")
-    update(&plan, to: renamed, newNames: ["b": "new"], armsWithResults: ["a", "new"])
-    #expect(renamed.plannedComparisons.map(plan.lateAddition) == [nil])
-    #expect(plan.removedComparisons(from: renamed).isEmpty)
-  }
-
-  @Test func `changed criteria are remembered if there were results`() throws {
-    let edited = try study(accuracy, replacing: "trials_per_arm: 3", by: "trials_per_arm: 9")
-    var plan = AnalysisPlan(try study(accuracy))
-    update(&plan, to: edited, armsWithResults: [])
-    #expect(plan.earlierCriteria(of: "one", in: edited) == nil)
-    plan = AnalysisPlan(try study(accuracy))
-    update(&plan, to: edited, armsWithResults: ["a"])
-    #expect(plan.earlierCriteria(of: "one", in: edited)?.trialsPerArm == 3)
-    // This experiment had no results.
-    #expect(plan.earlierCriteria(of: "two", in: edited) == nil)
-  }
-
-  @Test func `subset is no change of plans`() throws {
-    let subset = try study("subset: {trials_per_arm: 1}\n")
-    var plan = AnalysisPlan(subset)
-    update(&plan, to: try study(), armsWithResults: ["a", "b"])
-    #expect(plan.earlierCriteria(of: "one", in: try study()) == nil)
-    #expect(try study().plannedComparisons.allSatisfy { plan.lateAddition(of: $0) == nil })
+  func `edit that affects the training changes the identity`(old: String, new: String) throws {
+    #expect(try trials(replacing: old, by: new)[0].identity != trials(StudySamples.valid)[0].identity)
   }
 }

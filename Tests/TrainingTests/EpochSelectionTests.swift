@@ -137,24 +137,4 @@ import TrialTestKit
     #expect(try disturbed.train(trial, cancelAfter: 1, checkpointInterval: .zero) == result)
     #expect(try disturbed.weights() == undisturbed.weights())
   }
-
-  @Test(arguments: [0, 0.9]) func `finished model is evaluated again without training`(averageDecay: Double) throws {
-    let directory = try TrialDirectory()
-    var old = trial()
-    old.arm.averageDecay = averageDecay
-    let result = try directory.train(old)
-    let weights = try directory.weights()
-    for checkpoint in Checkpoints(directory: directory.url).all {
-      try FileManager.default.removeItem(at: checkpoint.url)
-    }
-    var new = old
-    new.experiment.evaluation = EvaluationPlan(methods: [.gradcam, .inputGradient], slowMethodImages: 0)
-    #expect(new.identity == old.identity)
-    _ = try Checkpoints(directory: directory.url).save(result, of: new)
-    let evaluated = try directory.train(new, cancelAfter: 0)
-    #expect(evaluated.epochs == result.epochs && evaluated.testedEpoch == result.testedEpoch)
-    #expect(evaluated.predictions == result.predictions && evaluated.test?[.gradcam] == result.test?[.gradcam])
-    #expect(evaluated.test?[.inputGradient] != nil && evaluated.test?[.hirescam] == nil)
-    #expect(try directory.weights() == weights)
-  }
 }

@@ -57,7 +57,7 @@ import TrialTestKit
       try folder.study(data: "not_shortcuts: marks", mitigation: "none").trials()[0].identity == first[0].identity)
     let other = try folder.study(data: "group: side").trials()
     #expect(
-      other[0].identity == first[0].identity && other[1].trainingChanges(since: first[1]).map(\.field) == ["group"])
+      other[0].identity == first[0].identity && other[1].identity != first[1].identity)
   }
 
   @Test(arguments: [

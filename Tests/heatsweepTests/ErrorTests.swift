@@ -116,8 +116,7 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.startStudy(),
         [
-          "output: arm `cce` of experiment `size` and 3 more have results with other settings: seed (3, now 4); "
-            + "restore the seed, or ",
+          "output: a study can only grow, but it has other changes: seed (3, now 4); ",
           "choose another directory with --output",
         ])
       try expectResultsUntouched(sandbox)
@@ -210,24 +209,6 @@ extension EndToEndTests {
       try sandbox.write(study, to: "tiny.yaml")
       try expectSingleLineError(
         try sandbox.start(["check", "tiny.yaml"]), ["target_layers: all maps of layer `norm` would be zero"])
-    }
-
-    /// Recreates the database with other results.
-    /// - Parameter payload: returns the new result of a trial, or `nil` to keep it.
-    private func replaceResults(
-      of sandbox: StudySandbox, in sweep: Sweep? = nil, _ payload: (String) -> Data?
-    ) throws {
-      let stored = try StoredStudy(directory: sandbox.output)
-      for suffix in ["", "-wal", "-shm"] {
-        try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
-      }
-      let store = try StudyStore(directory: sandbox.output, sweep: sweep ?? stored.sweep)
-      for record in stored.trials {
-        let work = TrialAttempt(trialNumber: record.number, number: 1)
-        let bytes = try #require(payload(record.id) ?? record.result)
-        let result = ResultReport(attempt: work, requestNumber: 1, digest: record.id, kind: .done, payload: bytes)
-        try store.apply([.leased(work, worker: "w"), .accepted(result, worker: "w")])
-      }
     }
   }
 }

@@ -51,34 +51,15 @@ extension EndToEndTests {
       #expect(try text("photos.yaml").contains("seed: 2 "))
     }
 
-    @Test func `corrected positive class keeps the weights, and swaps sensitivity and specificity`() throws {
+    @Test func `external test set is read with the positive class of the study`() throws {
       try sandbox.writePhotos()
-      // Both classes are dark here, so that sensitivity and specificity differ.
-      var random = RandomGenerator(seed: 1)
-      for image in 0..<6 {
-        let folder = sandbox.root.appending(path: "more/\(image < 3 ? "day" : "night")")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        let pixels = (0..<32 * 32).map { _ in UInt8(20 + random.uniform(below: 23)) }
-        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: folder.appending(path: "\(image).png"))
-      }
-
-      func run(positive: String) throws -> String {
-        let experiment = "{name: e, data: {folder: photos, positive: \(positive)}, arms: [{name: a}]}"
-        try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
-        return try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1").errors
-      }
-
-      _ = try run(positive: "night")
-      let errors = try sandbox.succeed("test", "output", "more").errors
+      try FileManager.default.copyItem(
+        at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "more"))
+      let experiment = "{name: e, data: {folder: photos, positive: night}, arms: [{name: a}]}"
+      try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
+      try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1")
+      let errors = try sandbox.run("test", "output", "more").errors
       #expect(errors.contains("more is read with folder: more; patients: not named; positive: night"), "\(errors)")
-      let before = try StudyDirectory(sandbox.output)
-      let old = try #require(before.externalTests.first?.metrics.values.first).overall
-      #expect(try run(positive: "day").contains("1 evaluated again"))
-      let after = try StudyDirectory(sandbox.output)
-      let new = try #require(after.externalTests.first?.metrics.values.first).overall
-      #expect(after.records[0].result?.modelDigest == before.records[0].result?.modelDigest)
-      #expect(new[.sensitivity] == old[.specificity] && new[.sensitivity] != old[.sensitivity])
-      #expect(try after.pipeline(of: after.records).threshold?.className == "day")
     }
 
     @Test(arguments: [false, true])
@@ -165,20 +146,17 @@ extension EndToEndTests {
       #expect(rows.count == 26 && rows.count { $0[0].contains("/\($0[1])/") } > 20, "\(rows)")
     }
 
-    @Test func `new photographs lead to new models beside the earlier results`() throws {
+    @Test func `new photographs need another output directory, which the folder then stands for`() throws {
       try sandbox.writePhotos()
       let arguments = ["run", "photos", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"]
       #expect(try sandbox.start(arguments).waitForExit() == 0)
       let photos = sandbox.root.appending(path: "photos/day")
       try FileManager.default.copyItem(at: photos.appending(path: "1.png"), to: photos.appending(path: "new.png"))
       let second = try sandbox.start(arguments)
-      #expect(try second.waitForExit() == 0, "\(second.errors)")
-      #expect(second.errors.contains("training new models. The earlier results are now in "), "\(second.errors)")
-      for directory in ["heatsweep-output-photos", "heatsweep-output-photos.1"] {
-        #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: "\(directory)/report.html").path))
-      }
+      #expect(try second.waitForExit() == 1 && second.errors.contains("data (1 image added"), "\(second.errors)")
+      try sandbox.succeed(arguments + ["--output", "second"])
       let errors = try sandbox.succeed("export", "photos", "--output", "model.onnx").errors
-      #expect(errors.contains("using the study photos in heatsweep-output-photos: "), "\(errors)")
+      #expect(errors.contains("using the study photos in second: "), "\(errors)")
     }
 
     @Test func `folder stands for the study that was run last`() throws {

@@ -17,7 +17,7 @@ extension EndToEndTests {
       "status output", "status output --web", "status output --watch", "report output", "logs output",
       "logs output 0 --follow", "stop output", "cancel output 0", "run output", "run output --retry 0 --queue-only",
       "run tiny.yaml --output output", "coordinator tiny.yaml --output output --bind ipc://socket",
-      "merge output output --output merged", "compare output --value test_accuracy",
+      "compare output --value test_accuracy",
       "export output --output model.onnx",
       "predict output outside", "test output outside",
     ]
@@ -80,10 +80,7 @@ extension EndToEndTests {
       for (path, target) in links {
         try #require(symlink(target, "\(sandbox.output.path)/\(path)") == 0)
       }
-      try sandbox.succeed("merge", "alias", "output", "--output", "merged")
-      #expect(
-        FileManager.default.contentsEqual(
-          atPath: "\(sandbox.root.path)/merged/\(weights)", andPath: sandbox.file("best").path))
+      try sandbox.succeed("export", "alias", "--trial", "0", "--output", "model.heatsweep")
       try expectOutsideIsUntouched(by: sandbox.succeed("run", "alias", "--retry", "0"))
     }
 

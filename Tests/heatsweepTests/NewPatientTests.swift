@@ -238,26 +238,11 @@ extension EndToEndTests {
       #expect(sandbox.text("output/external.json").contains("newer-model"))
     }
 
-    @Test func `different test sets with the same name are not merged`() throws {
-      try runStudy(GeneratedScans(), count: 30)
-      try FileManager.default.copyItem(at: sandbox.output, to: url("copy"))
-      try GeneratedScans().write(100..<112, to: url("a/new"), hasMasks: false)
-      try GeneratedScans().write(200..<212, to: url("b/new"), hasMasks: false)
-      try sandbox.succeed("test", "output", "a/new/images.csv")
-      try sandbox.succeed("test", "copy", "b/new/images.csv")
-      let merge = try sandbox.succeed("merge", "output", "copy", "--output", "merged")
-      #expect(merge.errors.contains("the test set 'new/images.csv' is left out"), "\(merge.errors)")
-    }
-
     @Test func `damaged and partial results of a study are named when they are read`() throws {
       try runStudy(GeneratedScans(), count: 30)
-      try FileManager.default.copyItem(at: sandbox.output, to: url("untested"))
-      try GeneratedScans().write(100..<112, to: url("new"), hasMasks: false)
-      try sandbox.succeed("test", "output", "new/images.csv")
-      try sandbox.write("[{", to: "untested/external.json")
-      let merge = try sandbox.succeed("merge", "output", "untested", "--output", "merged")
-      #expect(merge.errors.contains("untested: external.json cannot be read"), "\(merge.errors)")
-      #expect(merge.errors.contains("is left out, since not all directories have it"), "\(merge.errors)")
+      try sandbox.write("[{", to: "output/external.json")
+      try sandbox.succeed("report", "output")
+      #expect(sandbox.text("output/summary.json").contains("external.json cannot be read"))
 
       let problem = "datasets.json: the file is damaged; to write it again, run: heatsweep run "
       try sandbox.write("[{", to: "output/datasets.json")

@@ -280,7 +280,7 @@ extension EndToEndTests {
       let changed = "the weights have changed since the study began"
       try expectSingleLineError(try sandbox.start(["run", "output"]), ["start.safetensors: ", changed])
       try expectSingleLineError(
-        try sandbox.startStudy(), ["other settings: weights (the contents of start.safetensors have changed); restore"])
+        try sandbox.startStudy(), ["changes: weights (the contents of start.safetensors have changed); undo"])
 
       try writeWeights(seed: 99)
       let second = try sandbox.run("run", "output", "--workers", "1")

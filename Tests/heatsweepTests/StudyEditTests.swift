@@ -40,105 +40,56 @@ extension EndToEndTests {
       #expect(try sandbox.results().values.allSatisfy { $0["attempts"] == "1" })
     }
 
-    @Test func `smaller study leaves trials out of the report, and they return without training`() throws {
+    @Test func `added trials are disclosed, and another time limit needs no training`() throws {
       let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      let (trainings, messages) = try run(TinyStudy.short.replacing(Self.heatmapArm, with: ""), in: sandbox)
-      #expect(trainings == 0 && messages.contains("4 trials, 4 left out of the report, with their results kept\n"))
-      #expect(try Set(sandbox.results().keys) == Set(TinyStudy.keys.filter { $0.contains("cce") }))
-      #expect(try run(TinyStudy.short, in: sandbox, ["--trials", "1"]).trainings == 0)
-      #expect(try run(TinyStudy.short, in: sandbox).trainings == 0)
-      try sandbox.expectMatchesReference()
+      let limited = try run(TinyStudy.short + "max_time: {study: 1 d}\n", in: sandbox)
+      #expect(limited.trainings == 0 && limited.messages.contains("no trials are affected\n"), "\(limited.messages)")
+      #expect(!sandbox.text("output/report.html").contains("when results were known"))
+      try run(TinyStudy.short.replacing("trials_per_arm: 2", with: "trials_per_arm: 3"), in: sandbox)
+      #expect(sandbox.text("output/report.html").contains("when results were known: trials_per_arm (was 2, now 3)"))
     }
 
-    @Test func `names, question, comparisons and thresholds need no training`() throws {
+    @Test(arguments: [
+      (TinyStudy.short + "evaluation: {metric: auroc}\n", [], "evaluation.metric (not set, now auroc)"),
+      (TinyStudy.short + "equivalence_margin: 0.4\n", ["--detach"], "equivalence_margin (not set, now 0.4)"),
+      (TinyStudy.short.replacing("weight: 1}", with: "weight: 2}"), [], "mitigation.weight (1, now 2)"),
+      (TinyStudy.short.replacing(heatmapArm, with: ""), [], "arms (`heatmap` is missing)"),
+      (TinyStudy.short, ["--trials", "1"], "subset (the full study, now the first trial of each arm)"),
+    ])
+    func `any other edit is named, and changes nothing`(text: String, options: [String], change: String) throws {
       let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      let text =
-        TinyStudy.short.replacing("name: cce", with: "name: baseline")
-        .replacing("min_validation_accuracy: 0", with: "min_selection_accuracy: 0") + """
-          question: Where do models look?
-          comparisons:
-            - {reference: baseline, arms: [heatmap], metrics: [test_accuracy, gradcam_inside]}
-
-          """
-      let (trainings, messages) = try run(text, in: sandbox)
-      #expect(
-        trainings == 0 && messages.contains("the study file has changed: no trials are affected\n"), "\(messages)")
-      let results = try sandbox.results()
-      #expect(Set(results.keys) == Set(TinyStudy.keys.map { $0.replacing("cce", with: "baseline") }))
-      let reference = try FinishedStudy.of(TinyStudy.short)
-      #expect(
-        try Data(contentsOf: sandbox.file("models/size-baseline-01/weights.safetensors"))
-          == reference.files["models/size-cce-01/weights.safetensors"])
-      #expect(!sandbox.exists("models/size-cce-01"))
-      let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      #expect(report.contains("Where do models look?"))
-      // Test accuracy was planned by default.
-      #expect(
-        report.contains("2 comparisons added when the results were known: gradcam_inside of heatmap vs. baseline"))
-      #expect(report.contains("min_selection_accuracy (was none, now 0.0)"))
-      let summary = try String(contentsOf: sandbox.file("summary.json"), encoding: .utf8)
-      #expect(summary.matches(of: /"role" : "exploratory"/).count == 2)
-      // The report alone says the same.
-      #expect(try sandbox.run("report", "output").waitForExit() == 0)
-      #expect(try String(contentsOf: sandbox.file("summary.json"), encoding: .utf8) == summary)
-    }
-
-    @Test func `changed settings of an arm with results are named`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      let text = TinyStudy.short.replacing("paper, weight: 1}", with: "paper, weight: 2}")
+      let before = try sandbox.outputContents()
       try sandbox.write(text, to: "tiny.yaml")
       try expectSingleLineError(
-        try sandbox.startStudy(),
+        try sandbox.start(["run", "tiny.yaml", "--output", "output"] + options),
         [
-          "output: arm `heatmap` of experiment `size` and 1 more have results with other settings: "
-            + "mitigation.weight (1, now 2); ",
-          "restore the settings, or give the arms new names to train them beside the old results",
+          "a study can only grow, but it has other changes: \(change); undo them, or choose ", "--output",
         ])
-      #expect(try run(text.replacing("name: heatmap", with: "name: strong"), in: sandbox).trainings == 4)
-      #expect(try run(TinyStudy.short, in: sandbox).trainings == 0)
-      try sandbox.expectMatchesReference()
+      #expect(try sandbox.outputContents() == before)
     }
 
-    @Test func `directory of another study is rejected`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      let other = TinyStudy.short.replacing("name: tiny", with: "name: other")
-        .replacing("name: size", with: "name: new").replacing(Self.markerExperiment, with: "")
-      try sandbox.write(other, to: "tiny.yaml")
-      try expectSingleLineError(
-        try sandbox.startStudy(),
-        ["output: contains the results of another study, `tiny`; choose another directory with --output"])
-      try sandbox.write(TinyStudy.short, to: "tiny.yaml")
-      #expect(try sandbox.startStudy().waitForExit() == 0)
-      try sandbox.expectMatchesReference()
-    }
-
-    @Test func `edit that is refused for missing weights removes nothing`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      try FileManager.default.removeItem(at: sandbox.file("models/size-cce-01/weights.safetensors"))
-      try FileManager.default.createDirectory(
-        at: sandbox.file("tensorboard/size-cce-00"), withIntermediateDirectories: true)
-      try sandbox.write(TinyStudy.short + "evaluation: {methods: [input_gradient]}\n", to: "tiny.yaml")
-      #expect(try sandbox.startStudy().waitForExit() == 1)
-      #expect(sandbox.exists("tensorboard/size-cce-00"))
-    }
-
-    @Test func `metrics of the earlier positive class are not reported while models await their evaluation`() throws {
+    @Test func `corrected labels and removed images are counted and named`() throws {
       let sandbox = try StudySandbox()
       try sandbox.writePhotos()
       try sandbox.runOnPhotos(into: "output")
-      // A shard leaves half of the evaluations undone, as an interruption would.
-      try sandbox.runOnPhotos(into: "output", shard: "1/2", positive: "night")
-      #expect(try sandbox.column("sensitivity").filter { !$0.value.isEmpty }.keys.sorted() == ["e-a-00", "e-b-00"])
-      #expect(!sandbox.hasFinalReport)
+      let photos = sandbox.root.appending(path: "photos")
+      try FileManager.default.moveItem(
+        at: photos.appending(path: "day/1.png"), to: photos.appending(path: "night/x.png"))
+      try FileManager.default.removeItem(at: photos.appending(path: "day/3.png"))
+      try expectSingleLineError(
+        try sandbox.start(["run", "photos.yaml", "--output", "output"]),
+        [
+          "data (1 image with a changed label, such as night/x.png: day, now night; ",
+          "; 1 image removed, such as day/3.png; ",
+          "To keep the earlier images in their splits, set `split: {table: ",
+        ])
     }
 
-    @Test func `minimum selection accuracy that is added later gets the robust accuracy`() throws {
-      let sandbox = try StudySandbox()
-      let text = SmallStudy.text(arms: ["{name: a}"], trials: 1, "evaluation: {robustness: false}")
-        .replacing("scenario: size", with: "scenario: tag")
-      try run(text, in: sandbox)
-      try run(text + "min_selection_accuracy: 0.1\n", in: sandbox)
-      #expect(try sandbox.column("validation_robust_accuracy").values.compactMap { Double($0) }.count == 1)
+    @Test func `new question of finished models is exploratory`() throws {
+      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
+      let asked = try sandbox.succeed("compare", "output", "--value", "gradcam_inside", "--json")
+      #expect(asked.output.contains("exploratory") && asked.errors.contains("by gradcam_inside is exploratory"))
+      #expect(try !sandbox.succeed("compare", "output", "--value", "test_accuracy").errors.contains("exploratory"))
     }
 
     @Test func `external test sets that would replace each other are refused`() throws {
@@ -150,22 +101,6 @@ extension EndToEndTests {
       try sandbox.write(study, to: "s.yaml")
       let run = try sandbox.run("check", "s.yaml")
       #expect(try run.waitForExit() == 1 && run.errors.contains("external[1]: "), "\(run.errors)")
-    }
-
-    @Test func `another attribution method needs the models, but no training`() throws {
-      let sandbox = try FinishedStudy.of(TinyStudy.short).sandbox()
-      let text = TinyStudy.short + "evaluation: {methods: [hirescam, gradcam, input_gradient]}\n"
-      #expect(try run(text, in: sandbox).messages.contains("8 trials, 8 evaluated again\n"))
-      let reference = try FinishedStudy.of(TinyStudy.short)
-      for (key, row) in try sandbox.results() {
-        #expect(row["input_gradient_inside"].flatMap(Double.init) != nil, "\(key)")
-        let path = "models/\(key)/weights.safetensors"
-        #expect(try Data(contentsOf: sandbox.file(path)) == reference.files[path], "\(key)")
-        #expect(sandbox.checkpoints(key) == [], "\(key)")
-      }
-      // Without the additional method, the results are the old ones.
-      try run(TinyStudy.short, in: sandbox)
-      try sandbox.expectMatchesReference()
     }
   }
 }

@@ -107,8 +107,8 @@ extension EndToEndTests {
         try expectSingleLineError(
           try sandbox.start(arguments + other),
           [
-            "output: contains results of a subset (the first trial of each arm, at most 8 images per split), not of ",
-            "; choose another directory with --output",
+            "subset (the first trial of each arm, at most 8 images per split, now ",
+            "or choose another directory with --output",
           ])
       }
       // With the same limits, and from the output directory alone.
@@ -129,7 +129,7 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       try expectSingleLineError(
         try sandbox.start(["run", "tiny.yaml", "--images", "8", "--output", "output"]),
-        ["output: contains results of the full study, not of at most 8 images per split; choose another directory"])
+        ["subset (the full study, now at most 8 images per split); undo them, or choose another directory"])
       try sandbox.expectMatchesReference()
     }
 

@@ -30,7 +30,7 @@ struct CheckCommand: ParsableCommand {
   func run() throws {
     let datasets = cache.settings.makeDatasetStore()
     let file = try study.source.loadOrCreateFile(draft: folder.options, datasets: datasets)
-    let loadedStudy = try study.source.load(file, shard: nil, output: nil, datasets: datasets)
+    let loadedStudy = try study.source.load(file, output: nil, datasets: datasets)
     try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) }, cache: cache.settings)
   }
 }

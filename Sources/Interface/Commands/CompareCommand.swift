@@ -17,7 +17,8 @@ struct CompareCommand: ParsableCommand {
       For the output directory of a study, prints the report's statistics for a metric: the means of the reference \
       (baseline) arm and the other arm, their difference with its 95 % confidence interval, and the p-value before and \
       after the correction for multiple comparisons. Arms that the report does not compare by this metric get the same \
-      test, with Holm's correction for all comparisons. The last column has the verdict.
+      test, with Holm's correction for all comparisons, and a warning that the result is exploratory. The last column \
+      has the verdict.
 
       For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \

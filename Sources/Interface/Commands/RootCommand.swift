@@ -31,7 +31,7 @@ struct RootCommand: ParsableCommand {
           ListCommand.self, StatusCommand.self, LogsCommand.self, CancelCommand.self, StopCommand.self,
           RemoveCommand.self,
         ]),
-      CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self]),
+      CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self]),
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),
       CommandGroup(name: "Cluster", subcommands: [CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),

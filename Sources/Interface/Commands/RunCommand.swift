@@ -11,7 +11,7 @@ struct RunCommand: ParsableCommand {
       Trains and evaluates all trials, and writes the report. Ctrl-C stops the study; run the same command to resume \
       it. Closing the terminal does not stop it. If you add trials, arms or experiments to the study file and run the \
       command again, only the new trials are trained, with the options of the last run; --local and --without \
-      unset them.
+      unset them. Apart from time limits, any other edit needs another --output.
 
       For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per \
       class, or a table that lists the images.

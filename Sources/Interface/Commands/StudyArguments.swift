@@ -26,8 +26,8 @@ struct StudyArgument: ParsableArguments {
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let session = try StudySession(
-      studyRun: source.load(file, shard: subset.shard, output: output, datasets: datasets), launch: launch,
-      archivesOldResults: source.isFolderOfImages, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
+      studyRun: source.load(file, output: output, datasets: datasets), launch: launch,
+      allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
 }
@@ -75,15 +75,7 @@ struct SubsetOptions: ParsableArguments {
 
   @Option(parsing: .unconditional, help: .value("n", "Use at most n images per split.")) var images: Int?
 
-  @Option(
-    help: .value("k/n", "Train only every n-th trial per arm, from the k-th. 'heatsweep merge' combines the results."),
-    transform: { text in
-      guard let shard = Shard(text) else { throw ValidationError("expected k/n with k from 1 to n, such as 1/2") }
-      return shard
-    })
-  var shard: Shard?
-
-  var isEmpty: Bool { trials == nil && images == nil && shard == nil }
+  var isEmpty: Bool { trials == nil && images == nil }
 
   func validate() throws {
     if let trials { try requireOption("--trials", trials, in: 1...100_000) }

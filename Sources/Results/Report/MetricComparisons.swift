@@ -8,7 +8,7 @@ package struct MetricComparisons: Encodable {
   package let results: [Difference]
 
   /// One line for each group of trials, arm or experiment that is missing from the comparisons, and for each comparison
-  /// that is unreliable.
+  /// that is unreliable or exploratory.
   package let warnings: [String]
 
   /// Collects the report's comparisons by `metrics`, and adds a comparison with its reference for each arm that the
@@ -27,7 +27,11 @@ package struct MetricComparisons: Encodable {
     let doubts = all.filter { $0.test == nil || $0.verdict.reason == .optimistic }.map {
       "Experiment \($0.experiment), \($0.arm.name) against \($0.reference.name): \($0.doubt ?? "no models yet")."
     }
-    warnings = [report.pendingNote].compactMap(\.self) + report.missingTrials + singleArms + doubts.uniqued()
+    let unplanned = results.filter { $0.role == .exploratory }.map {
+      "The comparison by \($0.metric.name) is exploratory, since it was not planned. Confirm it in a new study."
+    }
+    warnings =
+      [report.pendingNote].compactMap(\.self) + report.missingTrials + singleArms + (doubts + unplanned).uniqued()
   }
 
   package func encode(to encoder: any Encoder) throws { try results.encode(to: encoder) }
@@ -41,6 +45,6 @@ extension ExperimentAnalysis {
       .filter { arm, _ in
         !comparisons.contains { $0.metric == metric && $0.arm.name == arm.name && $0.testSet == arm.testSet }
       }
-      .map { ArmComparison([$0], by: metric, experiment: name, role: .secondary) }
+      .map { ArmComparison([$0], by: metric, experiment: name, role: .exploratory) }
   }
 }

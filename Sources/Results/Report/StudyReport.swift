@@ -104,7 +104,7 @@ package struct StudyReport: Sendable {
     var names = NameTable()
     testSets = names.add(datasets, externalTests)
     analysis = Analysis(
-      study: study, plan: analysisPlan, records: records, testSets: testSets, titles: ArmLabel.titles)
+      study: study, records: records, testSets: testSets, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
     firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
     self.images = images

@@ -33,6 +33,7 @@ package struct BayesianSampler: Sendable {
 
   private let space: SearchSpace
   private let seed: UInt64
+  private let startingValues: [SettingValues]
   private let sequence: SobolSampler
 
   /// The number of startup trials, which take their points from the Sobol sequence instead of the Gaussian process.
@@ -43,7 +44,10 @@ package struct BayesianSampler: Sendable {
   /// The maximum number of finished trials to which the Gaussian process is fitted, since fitting takes O(n³) time.
   private static let maxTrialCount = 200
 
-  package init(space: SearchSpace, seed: UInt64) {
+  /// - Parameter startingValues: the values of the first trials, which `space` must be able to sample. The values that
+  ///   they lack come from the Sobol sequence.
+  package init(space: SearchSpace, seed: UInt64, startingFrom startingValues: [SettingValues] = []) {
+    self.startingValues = startingValues
     self.space = space
     self.seed = seed
     sequence = SobolSampler(dimensions: space.dimensions.count, seed: seed)
@@ -52,10 +56,12 @@ package struct BayesianSampler: Sendable {
   /// Returns the hyperparameter values to use for a new trial.
   /// - Parameters:
   ///   - index: the number of the new trial, from 0.
-  ///   - observed: the finished trials. Trials with numbers outside the current ranges are still used, but trials with
-  ///     a categorical value that the search space lacks are ignored.
+  ///   - observed: the finished trials.
   ///   - pending: the hyperparameter values of the running trials.
   package func values(_ index: Int, observed: [Observation] = [], pending: [SettingValues] = []) -> SettingValues {
+    if index < startingValues.count {
+      return space.sample(at: sequence.point(index), given: startingValues[index]).values
+    }
     let trials = modeledTrials(of: observed)
     guard index >= initialPointCount, !trials.isEmpty else { return space.values(at: sequence.point(index)) }
     let running = pending.compactMap(space.point)

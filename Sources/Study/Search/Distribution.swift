@@ -77,19 +77,6 @@ package enum Distribution: Codable, Sendable, Hashable {
     }
   }
 
-  /// Returns the position of a value like `position(of:)`, but also accepts numbers that the distribution lacks. A
-  /// number outside a range gets an extrapolated position, and a number that is not among numeric choices gets the
-  /// position between the neighboring choices. Returns `nil` for an unknown category, and for 0 on a logarithmic scale.
-  func extendedPosition(of value: SettingValue) -> Double? {
-    if let position = position(of: value) { return position }
-    guard let number = value.number, isOrdered, number > 0 || !isLogarithmic else { return nil }
-    return switch self {
-    case .float(let low, let high): position(of: number, in: low...high)
-    case .integer(let low, let high): position(of: number, in: Self.numbers(roundingTo: low...high))
-    case .categorical(let choices): Double(choices.compactMap(\.number).count { $0 < number }) / Double(choices.count)
-    }
-  }
-
   /// Rounds a position to the canonical position of its integer or categorical value, so that equal values have equal
   /// positions. Positions in a continuous range are unchanged.
   func snapped(_ position: Double) -> Double {

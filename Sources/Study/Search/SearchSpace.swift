@@ -57,35 +57,55 @@ package struct SearchSpace: Codable, Sendable, Equatable {
 
   /// Returns the values of the active dimensions at a point.
   package func values(at point: [Double]) -> SettingValues {
-    var values: SettingValues = [:]
-    for index in subspaces[subspaceIndex(containing: point)].dimensions {
-      values[dimensions[index].name] = dimensions[index].distribution.value(at: point[index])
+    sample(at: point, given: [:]).values
+  }
+
+  /// Returns some given values, completed by those at a point, and the index in `subspaces` of their subspace.
+  ///
+  /// Among the subspaces that can sample the given values, the one that shares most choices with the point is used.
+  /// - Precondition: `canSample(given)`.
+  package func sample(at point: [Double], given: SettingValues) -> (subspace: Int, values: SettingValues) {
+    func differenceCount(_ index: Int) -> Int {
+      let own = subspaces[index]
+      return own.dimensions.count { dimension in
+        let choice = own.choices[dimensions[dimension].name]
+        return choice != nil && choice != dimensions[dimension].distribution.value(at: point[dimension])
+      }
     }
-    return values
+
+    let candidates = subspaces.indices.filter { canSample(given, in: subspaces[$0]) }
+    guard let index = candidates.min(by: { differenceCount($0) < differenceCount($1) }) else {
+      preconditionFailure("the search space cannot sample \(given)")
+    }
+    var values = given.merging(subspaces[index].choices) { value, _ in value }
+    for dimension in subspaces[index].dimensions where values[dimensions[dimension].name] == nil {
+      values[dimensions[dimension].name] = dimensions[dimension].distribution.value(at: point[dimension])
+    }
+    return (index, values)
+  }
+
+  /// Returns whether one trial can have all these values, and possibly others.
+  package func canSample(_ values: SettingValues) -> Bool {
+    subspaces.contains { canSample(values, in: $0) }
+  }
+
+  private func canSample(_ values: SettingValues, in subspace: Subspace) -> Bool {
+    subspace.choices.allSatisfy { values[$0.key, default: $0.value] == $0.value }
+      && subspace.dimensions.count { position(of: values, inDimension: $0) != nil } == values.count
   }
 
   /// Returns the index in `subspaces` of the subspace from which exactly `values` can be sampled; `nil` if there is
   /// none.
   package func subspaceIndex(of values: SettingValues) -> Int? {
-    subspaces.firstIndex { subspace in
-      subspace.choices.allSatisfy { values[$0.key] == $0.value } && subspace.dimensions.count == values.count
-        && subspace.dimensions.allSatisfy { position(of: values, inDimension: $0) != nil }
-    }
+    subspaces.firstIndex { $0.dimensions.count == values.count && canSample(values, in: $0) }
   }
 
-  /// Converts hyperparameter values to a point, as the inverse of `values(at:)`. Numbers outside their range, as after
-  /// the range was narrowed, get extrapolated coordinates. Returns `nil` if `values` lacks an active dimension, or has
-  /// a category that the space lacks.
+  /// Converts hyperparameter values to a point, as the inverse of `values(at:)`; `nil` if they cannot be sampled.
   func point(of values: SettingValues) -> [Double]? {
-    let similar = subspaces.firstIndex {
-      $0.choices.allSatisfy { values[$0.key] == $0.value || $0.value.number != nil }
-    }
-    guard let subspace = subspaceIndex(of: values) ?? similar else { return nil }
+    guard let subspace = subspaceIndex(of: values) else { return nil }
     var point = inactivePositions
     for index in subspaces[subspace].dimensions {
-      let dimension = dimensions[index]
-      guard let position = values[dimension.name].flatMap(dimension.distribution.extendedPosition) else { return nil }
-      point[index] = position
+      point[index] = position(of: values, inDimension: index) ?? point[index]
     }
     return point
   }
@@ -109,7 +129,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     values[dimensions[index].name].flatMap(dimensions[index].distribution.position)
   }
 
-  package func subspaceIndex(containing point: [Double]) -> Int {
+  private func subspaceIndex(containing point: [Double]) -> Int {
     let containing = subspaces.dropLast().firstIndex { subspace in
       subspace.dimensions.allSatisfy { index in
         guard let choice = subspace.choices[dimensions[index].name] else { return true }

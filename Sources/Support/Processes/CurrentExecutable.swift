@@ -3,7 +3,7 @@ import Foundation
 
 /// The running program.
 package enum CurrentExecutable {
-  package static let version = "3.0.0"
+  package static let version = "4.0.0"
 
   package static let path: String = {
     let link = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")

@@ -232,7 +232,7 @@ package struct CoordinatorStateMachine: Sendable {
     }
     for entry in trials {
       switch entry.state {
-      case .pending, .failed, .cancelled, .otherShard: break
+      case .pending, .failed, .cancelled: break
       case .done:
         // The previous coordinator may have been killed before it published the output files of the accepted result.
         if !entry.stored.outputFiles.isEmpty {

@@ -19,13 +19,10 @@ package enum TrialState: String, Sendable, Codable, CaseIterable {
   /// The trial has ended without a result; see `CancellationCause`.
   case cancelled
 
-  /// The trial is trained in another output directory, whose results can be merged with this one.
-  case otherShard = "other_shard"
-
   package var isFinal: Bool {
     switch self {
     case .pending, .leased, .running, .backoff: false
-    case .done, .failed, .cancelled, .otherShard: true
+    case .done, .failed, .cancelled: true
     }
   }
 }
@@ -86,9 +83,6 @@ package struct StoredTrial: Sendable, Equatable {
   package var worker: String?
 
   package var hasResultMismatch = false
-
-  /// Whether `result` was measured in another way than the edited study asks for, so that it must not be reported.
-  package var needsEvaluation = false
 
   package init(_ plan: PlannedTrial, state: TrialState = .pending, attempts: Int = 0, openAttempts: [Int] = []) {
     self.plan = plan

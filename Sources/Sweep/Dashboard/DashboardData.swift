@@ -126,9 +126,6 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
     case failed
 
     case cancelled
-
-    /// The trial belongs to another shard.
-    case otherShard = "elsewhere"
   }
 
   /// The number of the trial, from 0.

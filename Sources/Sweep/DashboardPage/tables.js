@@ -90,7 +90,7 @@ const drawWorkers = () => {
 // The buttons above the table of trials select trials by state: this is the value of the button for each state.
 const filterByState = {
   pending: "pending", running: "running", retrying: "problems", done: "finished", pruned: "finished",
-  excluded: "problems", diverged: "problems", failed: "problems", cancelled: "problems", elsewhere: "elsewhere",
+  excluded: "problems", diverged: "problems", failed: "problems", cancelled: "problems",
 };
 // The metrics in the table, `[name, title]`.
 let trialMetrics = [];

@@ -96,11 +96,10 @@ extension StudyDirectory {
 
   private func makeReport(from inputs: AnalysisInputs, examples: ModelExamples) -> StudyReport {
     let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
-    let hasOtherShards = stored.trials.contains { $0.state == .otherShard }
     return StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
       datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
-      versions: .current, expectsMoreResults: isRunning || hasOtherShards, resultsDigest: inputs.digest)
+      versions: .current, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
   }
 }

@@ -7,14 +7,6 @@ extension StudyRun {
     TimeLimits(trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
   }
 
-  /// Returns whether this run leaves an unfinished trial to another shard.
-  func leavesToOtherShard(_ number: Int, stored: StoredTrial?) -> Bool {
-    switch origin {
-    case .studyFile(_, let excludedTrials): excludedTrials.contains(number)
-    case .outputDirectory: stored?.state == .otherShard
-    }
-  }
-
   /// Sets the options that depend on the study.
   /// - Parameter maxSharedBytes: the limit of the cached features that hosts share; `nil` if they share none.
   package func configure(_ options: inout CoordinatorOptions, maxSharedBytes: Int? = nil) {
@@ -25,7 +17,6 @@ extension StudyRun {
     options.fileSharing = maxSharedBytes.map { FileSharing(isUsed: workload.usesFeatures, maxBytes: $0) }
     options.timeLimits = timeLimits
     options.order = trials.trainingOrder
-    if case .studyFile(_, let excludedTrials) = origin { options.otherShards = excludedTrials }
   }
 
   /// Returns a warning if trials remain, and stored results come from another build than the current one.

@@ -9,18 +9,11 @@ import TrialResults
 
 /// A study that is run in an output directory.
 package struct StudyRun: Sendable {
-  /// Where the study was read from.
-  package enum Origin: Sendable {
-    /// A study file. `excludedTrials` are the numbers of the trials that other shards train.
-    case studyFile(path: String, excludedTrials: Set<Int>)
-
-    /// The output directory. The trials remain divided among the shards as in the previous run.
-    case outputDirectory
-  }
-
   private typealias Plan = (study: Study, trials: [Trial], sweep: Sweep)
 
-  package let origin: Origin
+  /// The path of the study file, for suggested commands; `nil` if the study was read from its output directory.
+  package let file: String?
+
   package let directory: URL
   package private(set) var study: Study
 
@@ -39,20 +32,15 @@ package struct StudyRun: Sendable {
   /// The folder with synthetic images that another machine has generated; `nil` to generate them here.
   var generatedImages: URL?
 
-  /// The path of the study file, for suggested commands; `nil` if the study was read from its output directory.
-  package var file: String? { if case .studyFile(let path, _) = origin { path } else { nil } }
-
   /// Plans the trials of a study file.
   /// - Parameter datasets: the store that has already loaded the study's images.
-  package init(
-    _ study: Study, file: StudyFile, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
-  ) throws {
+  package init(_ study: Study, file: StudyFile, directory: URL, datasets: DatasetStore = DatasetStore()) throws {
     self.directory = directory
     self.datasets = datasets
     let plan = try Self.makePlan(for: study, file: file, in: directory)
     if let reason = plan.study.rejectionReason(among: plan.trials) { throw HeatsweepError("\(file.name): \(reason)") }
     (self.study, trials, sweep) = plan
-    origin = .studyFile(path: file.name, excludedTrials: try shard?.excludedTrialNumbers(among: plan.trials) ?? [])
+    self.file = file.name
   }
 
   /// Plans a study with the precision (dtype) and the sampled hyperparameters of the previous run, if there was one.
@@ -65,11 +53,7 @@ package struct StudyRun: Sendable {
     guard let header = try? StoreHeader(directory: directory),
       let previous = try? StudyDirectory.study(of: header, in: directory)
     else { return try plan(study, trials: study.trials()) }
-    let previousFile = try? StudyFile(text: header.studyText, name: header.name)
-    let continued = try study.continuingSearches(of: (previous, previousFile), in: file) {
-      let stored = try StoredStudy(directory: directory)
-      return try stored.allTrials.filter { $0.result != nil }.map(stored.decodedTrial)
-    }.keepingPrecision(of: previous)
+    let continued = study.keepingPrecision(of: previous)
     let fresh = try plan(continued, trials: continued.trials())
     // The stored trials take seconds to read, so they are read only if they differ from the freshly sampled ones.
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
@@ -103,7 +87,7 @@ package struct StudyRun: Sendable {
   package init(storedIn directory: URL, datasets: DatasetStore) throws {
     self.directory = directory
     self.datasets = datasets
-    origin = .outputDirectory
+    file = nil
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)

@@ -84,7 +84,7 @@ final class StudyWorkload: Workload {
     let isLastOfSearch = search.withLock { search in
       let previous = search.records[ended.number]
       // A retried trial that ends without a result keeps its earlier one, which the coordinator has not loaded.
-      let keepsResult = ended.result == nil && previous.result != nil && !ended.needsEvaluation
+      let keepsResult = ended.result == nil && previous.result != nil
       return search.end(keepsResult ? previous : record(of: previous.trial, ended))
     }
     let trial = trial(ended.number)
@@ -96,8 +96,6 @@ final class StudyWorkload: Workload {
     var stored = stored
     // Results take long to decode, and to keep in memory.
     if !hasSearch { stored.result = nil }
-    // A sampler or pruner reads no test metrics, and so need not wait until a model has been evaluated again.
-    if !stored.state.isFinal { stored.needsEvaluation = false }
     return TrialRecord(trial, stored, in: run.study)
   }
 

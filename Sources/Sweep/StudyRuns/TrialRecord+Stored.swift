@@ -7,13 +7,13 @@ extension TrialRecord {
   /// Decodes the result of a stored trial. A trial that is retried has the state of its previous result.
   package init(_ trial: Trial, _ stored: StoredTrial, in study: Study) {
     let latest = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
-    let result = stored.needsEvaluation || latest?.valueError(in: trial.experiment) != nil ? nil : latest
+    let result = latest?.valueError(in: trial.experiment) != nil ? nil : latest
     let stateWithoutResult: State =
       switch stored.state {
       case .done: .unreadable
       case .failed: .failed
       case .cancelled: .cancelled
-      case .pending, .leased, .running, .backoff, .otherShard: .pending
+      case .pending, .leased, .running, .backoff: .pending
       }
     let values = trial.hasDeferredValues ? latest?.sampledValues ?? SearchState(of: stored).values : nil
     self.init(

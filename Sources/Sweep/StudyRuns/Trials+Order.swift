@@ -33,8 +33,7 @@ extension [Trial] {
     for trial in self {
       guard let weights = trial.arm.weights else { continue }
       let usesFeatures = usesFeaturesByArm[trial.armID] ?? (trial.featurePlan != .recomputed)
-      let hasFixedNetwork = trial.arm.searchSpace.subspaces.count == 1 && trial.searchStage == nil
-      if hasFixedNetwork { usesFeaturesByArm[trial.armID] = usesFeatures }
+      if trial.arm.searchSpace.subspaces.count == 1 { usesFeaturesByArm[trial.armID] = usesFeatures }
       guard usesFeatures else { continue }
       keys[trial.number] = "\(trial.experiment.name) \(weights.digest ?? "") \(trial.arm.trainableLayers.rawValue)"
     }

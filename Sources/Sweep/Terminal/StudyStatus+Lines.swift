@@ -7,7 +7,6 @@ extension StudyStatus {
   package var lines: [String] {
     var lines = [headline, "  \(trialCounts)"]
     if let subset { lines.append("  subset: \(subset)") }
-    if trials.otherShards > 0 { lines.append("  in other shards: \(trials.otherShards.counted("trial"))") }
     lines += adviceLines
     lines += queueLines
     if isRunning {

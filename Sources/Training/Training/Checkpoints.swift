@@ -35,25 +35,6 @@ package struct Checkpoints {
     return checkpoint.url.lastPathComponent
   }
 
-  /// Saves a checkpoint of a finished training, from which the model is evaluated again. For an arm with `refit`, saves
-  /// the initial state: its stored head has seen the validation images, and is trained again, which takes seconds.
-  /// - Parameter trial: with the values that its sampler has chosen.
-  package func save(_ result: TrialResult, of trial: Trial) throws -> String {
-    let weights = directory.appendingPathComponent(TrialResult.weightsFileName)
-    let branch = trial.branches[0]
-    var state = TrainingState(of: branch)
-    guard !branch.arm.refit else { return try save(state, of: branch) }
-    state.parameters = try trial.parameters(contentsOf: weights)
-    // The stored weights of an arm with `ema_decay` are its average, which is what the next evaluation takes.
-    for name in state.average?.values.keys.sorted() ?? [] {
-      state.average?.values[name] = state.parameters[name]
-    }
-    state.optimizer.state.steps = branch.stepCount
-    state.epochs = result.epochs
-    state.trainingSeconds = result.trainingSeconds
-    return try save(state, of: branch)
-  }
-
   /// The latest usable training state; `nil` if there is none. Unusable files get the extension `damaged`.
   package func load(
     _ trial: Trial, pretrained weights: PretrainedWeights? = nil, warn: (String) -> Void = { _ in }

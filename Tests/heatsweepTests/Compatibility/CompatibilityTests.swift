@@ -115,17 +115,28 @@ extension EndToEndTests {
     // MARK: Study files, host files and commands are accepted
 
     @Test(arguments: Release.allCases)
-    func `fields, metrics, commands and options keep their names`(release: Release) throws {
+    func `fields, metrics, commands and options keep their names, unless the changelog lists them`(release: Release)
+      throws
+    {
       let sandbox = try Fixture.interface.sandbox(of: release)
       let folder = sandbox.root.appending(path: "reference")
       let manual = repositoryRoot.appending(path: "Sources/Interface/HeatsweepKit/Manual.docc")
       var count = 0
       for page in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
         let promised = try names(in: folder.appending(path: page))
-        #expect(try promised.subtracting(names(in: manual.appending(path: page))) == [], "\(page)")
+        let removed = try promised.subtracting(names(in: manual.appending(path: page)))
+        #expect(removed.filter { !Self.isListedAsRemoved($0) } == [], "\(page)")
         count += promised.count
       }
       #expect(count > 300)
+    }
+
+    /// Returns whether the changelog names a field, a command, or an option or its command, in its table of removals.
+    private static func isListedAsRemoved(_ name: String) -> Bool {
+      let changelog = try? String(contentsOf: repositoryRoot.appending(path: ".github/CHANGELOG.md"), encoding: .utf8)
+      let removed = (changelog ?? "").matches(of: /\n\| ([^|]*)/).map(\.1).joined()
+      let parts = name.replacing(" --", with: "\n--").split(separator: "\n")
+      return parts.contains { removed.contains("`\($0)`") }
     }
 
     /// Returns the names that a page of the reference defines. An option has its command in front.
@@ -179,6 +190,46 @@ extension EndToEndTests {
     @Test(arguments: Release.allCases, [["study.yaml", "--output", "output"]] + (isThorough ? [["output"]] : []))
     func `interrupted search is resumed, and keeps its results`(release: Release, arguments: [String]) throws {
       try expectResumption(of: release, in: Fixture.search.sandbox(of: release), by: arguments)
+    }
+
+    @Test(arguments: Release.allCases)
+    func `finished study file is unchanged, and may grow`(release: Release) throws {
+      let sandbox = try Fixture.comparison.sandbox(of: release)
+      let run = ["run", "study.yaml", "--output", "output", "--workers", "1"]
+      let errors = try sandbox.succeed(run).errors
+      #expect(!errors.contains("has changed") && errors.contains("6 already finished"), "\(errors)")
+      let grown = sandbox.text("study.yaml").replacing("trials_per_arm: 3", with: "trials_per_arm: 4")
+      try sandbox.write(grown, to: "study.yaml")
+      #expect(try sandbox.succeed(run + ["--mix-training-versions"]).errors.contains("8 trials, 2 new"))
+    }
+
+    // MARK: Removed features are named
+
+    @Test(
+      arguments: [
+        ("UPDATE trial SET state = 'other_shard' WHERE number = 0", "`--shard`"),
+        (replacement(of: #""earlierStages":[]"#, by: #""earlierStages":[{}]"#, in: "study", "resolved"), "refined"),
+        (replacement(of: #"{"comparison":"#, by: #"{"lateAddition":1,"comparison":"#, in: "study", "plan"), "added"),
+        (replacement(of: #""arm":"contrastive""#, by: #""arm":"gone""#, in: "study", "plan"), "removed after"),
+        (replacement(of: #"ValidationAccuracy":0"#, by: #"ValidationAccuracy":0.5"#, in: "study", "plan"), "minimum"),
+        ("UPDATE result SET is_outdated = 2 WHERE trial = 0", "an edit of `evaluation`"),
+        (
+          replacement(of: #""metric":"score""#, by: #""metric":"auroc""#, in: "result", "payload").dropLast()
+            + " WHERE trial = 0", "an edit of the metric"
+        ),
+      ] as [(String, String)])
+    func `study with a removed feature is refused, and left untouched`(sql: String, feature: String) throws {
+      let sandbox = try Fixture.comparison.sandbox()
+      try sandbox.rewriteStore(sql, in: StoreFormat(firstVersion: 300, migrations: []))
+      let before = try sandbox.outputContents()
+      let commands = [
+        "run output", "run study.yaml --output output", "run output --retry 0 --queue-only", "status output",
+        "report output", "cancel output 0", "export output --output a.onnx",
+      ]
+      for command in commands {
+        try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), [feature, "heatsweep 3.0"])
+        #expect(try sandbox.outputContents() == before, "\(command)")
+      }
     }
 
     /// Makes up an earlier version, whose stored types had another key.

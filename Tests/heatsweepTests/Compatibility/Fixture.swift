@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Documents
 import Foundation
 import SQLite
@@ -34,18 +35,31 @@ enum Fixture: String {
 }
 
 extension StudySandbox {
-  /// Migrates the store of `output` and changes it by SQL statements, as if a program had written it that way.
-  func rewriteStore(_ sql: String) throws {
-    let path = file(StudyStore.fileName).path
-    let current = StoreFormat.current
-    let format = StoreFormat(
-      firstVersion: current.firstVersion, migrations: current.migrations + [{ try $0.execute(sql) }])
-    _ = try StudyStore(StoredStudy(directory: output, format: format))
-    try Database(path: path).execute("PRAGMA user_version = \(current.version)")
+  /// Brings the store of `output` to a format and changes it by SQL statements, as if it were written that way.
+  func rewriteStore(_ sql: String, in format: StoreFormat = .current) throws {
+    let next = StoreFormat(firstVersion: format.firstVersion, migrations: format.migrations + [{ try $0.execute(sql) }])
+    _ = try StudyStore(StoredStudy(directory: output, format: next))
+    try Database(path: file(StudyStore.fileName).path).execute("PRAGMA user_version = \(format.version)")
   }
 }
 
 /// Returns the SQL statement that replaces a text in a column with JSON.
 func replacement(of old: String, by new: String, in table: String, _ column: String) -> String {
   "UPDATE \(table) SET \(column) = CAST(replace(CAST(\(column) AS TEXT), '\(old)', '\(new)') AS BLOB);"
+}
+
+/// Creates the store again, for another sweep or with other results.
+/// - Parameter payload: returns the result of a trial by its ID; `nil` to keep it.
+func replaceResults(of sandbox: StudySandbox, in sweep: Sweep? = nil, _ payload: (String) -> Data?) throws {
+  let stored = try StoredStudy(directory: sandbox.output)
+  for suffix in ["", "-wal", "-shm"] {
+    try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
+  }
+  let store = try StudyStore(directory: sandbox.output, sweep: sweep ?? stored.sweep)
+  for record in stored.trials {
+    let work = TrialAttempt(trialNumber: record.number, number: 1)
+    let bytes = try #require(payload(record.id) ?? record.result)
+    let result = ResultReport(attempt: work, requestNumber: 1, digest: record.id, kind: .done, payload: bytes)
+    try store.apply([.leased(work, worker: "w"), .accepted(result, worker: "w")])
+  }
 }

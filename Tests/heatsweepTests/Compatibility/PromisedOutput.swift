@@ -3,8 +3,8 @@ import Foundation
 
 /// The values of a table or a JSON document, by their paths. A later version may add values and reword sentences.
 struct PromisedOutput {
-  /// These describe the program that prints them, the moment or the location.
-  private static let changingKeys: Set = ["versions", "results_digest", "time", "report"]
+  /// These describe the program that prints them, the moment or the location. `other_shards` went with `--shard`.
+  private static let changingKeys: Set = ["versions", "results_digest", "time", "report", "other_shards"]
 
   private var values: [String: String] = [:]
 

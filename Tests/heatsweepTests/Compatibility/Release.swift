@@ -3,7 +3,6 @@ import TestKit
 
 /// A version of heatsweep whose files all later versions read. `scripts/golden/release-fixtures` writes them.
 enum Release: String, CaseIterable {
-  /// Until 3.0 is published, its files are written again whenever a format changes.
   case version3 = "3.0"
 
   /// The folder with the archives of the fixtures, and their checksums.

@@ -84,17 +84,6 @@ extension EndToEndTests {
       #expect(try !warnsOfVersions())
     }
 
-    @Test func `earlier models are not evaluated again, but trained again if the user says so`() throws {
-      try makeTrainingEarlier()
-      let evaluated = Self.study.replacing("[hirescam]", with: "[hirescam, gradcam]")
-      try expectSingleLineError(try run(evaluated), ["4 trials (size-a-00, ", "would be trained again from the start"])
-      let mixed = try run(evaluated, "--mix-training-versions")
-      #expect(try mixed.waitForExit() == 0)
-      #expect(mixed.messages.contains("4 trials, 4 trained again\n"))
-      #expect(try versions() == Array(repeating: Self.current, count: 4))
-      #expect(!sandbox.text("output/logs/trials/size-a-00.log").contains("continuing from"))
-    }
-
     @Test func `earlier checkpoint is discarded only if the user says so`() throws {
       let sandbox = try Fixture.search.sandbox()
       let id = try #require(
@@ -115,31 +104,24 @@ extension EndToEndTests {
     @Test func `changed default leads to the stored study, and an edit does not`() throws {
       try makeTrainingEarlier()
       try expectSingleLineError(
-        try run(Self.study.replacing("epochs: 1", with: "epochs: 2")), ["epochs (1, now 2); restore the settings"])
-      let earlierDefault = replacement(of: #""labelSmoothing":0"#, by: #""labelSmoothing":0.1"#, in: "trial", "payload")
-      try sandbox.rewriteStore(earlierDefault + "UPDATE trial SET identity = 'earlier ' || id")
-      try expectSingleLineError(try run(Self.study), ["label_smoothing", "other defaults", "heatsweep run output"])
+        try run(Self.study.replacing("epochs: 1", with: "epochs: 2")), ["epochs (1, now 2); undo them"])
+      try sandbox.rewriteStore(
+        replacement(of: #""labelSmoothing":0"#, by: #""labelSmoothing":0.1"#, in: "study", "resolved"))
+      try expectSingleLineError(try run(Self.study), ["other defaults of label_smoothing", "heatsweep run output"])
       try sandbox.succeed("run", "output")
     }
 
     @Test func `directory of an unpublished version is refused by its name, and left untouched`() throws {
       try sandbox.write(Self.study, to: "tiny.yaml")
       try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 104")
-      func contents() throws -> [String: Data] {
-        // SQLite creates these two files for any reader.
-        try FileManager.default.subpathsOfDirectory(atPath: sandbox.output.path).filter { !$0.contains(/-(wal|shm)$/) }
-          .reduce(into: [:]) { $0[$1] = try? Data(contentsOf: sandbox.file($1)) }
-      }
-
-      let before = try contents()
+      let before = try sandbox.outputContents()
       let commands = [
         "run output", "run tiny.yaml --output output", "run output --retry 0", "status output", "report output",
         "run output --retry 0 --queue-only", "cancel output 0", "export output --output a.onnx", "predict output .",
-        "merge output output --output both",
       ]
       for command in commands {
         try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), ["is from heatsweep 2.1,"])
-        #expect(try contents() == before, "\(command)")
+        #expect(try sandbox.outputContents() == before, "\(command)")
       }
       try sandbox.file("data").makeDirectory()
       try #require(symlink("/usr", sandbox.file("data/cached").path) == 0)
@@ -162,10 +144,7 @@ extension EndToEndTests {
       let sweep = try Sweep(
         name: study.name, studyText: Self.study, resolvedStudy: stored.sweep.resolvedStudy,
         analysisPlan: stored.sweep.analysisPlan, trials: planned)
-      for suffix in ["", "-wal", "-shm"] {
-        try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
-      }
-      try StudyStore(directory: sandbox.output, sweep: sweep).adopt(stored.trials)
+      try replaceResults(of: sandbox, in: sweep) { _ in nil }
 
       func hasEarlierRate() throws -> [Bool] {
         try sandbox.rows("output/results.csv").map { $0["learning_rate"].flatMap(Double.init) == 7e-4 }

@@ -71,45 +71,68 @@ extension EndToEndTests {
       #expect(log.contains("winner of b: {augmentation.noise: ") && log.contains(/3\s+models\s+per\s+arm/), "\(log)")
     }
 
+    /// A search whose first trials learn nothing, and whose trial number 4 wins.
+    private static let slowStart = """
+      {name: a, learning_rate: {low: 1e-8, high: 0.1}, start_from: [{learning_rate: 1e-4}, {learning_rate: 2e-4},
+        {learning_rate: 5e-4}, {learning_rate: 1e-8}, {learning_rate: 0.05}]}
+      """
+
+    /// Returns the fields that limit `slowStart` to some of its trials.
+    private func limit(trials: Int, finals: Int) -> String {
+      "final_trials: \(finals)\nsubset: {trials_per_arm: \(trials)}"
+    }
+
     @Test func `final models are trained again only if another configuration wins`() throws {
-      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}")
+      try write(arms: Self.slowStart, trials: 5, limit(trials: 3, finals: 3))
       let first = try run().finals
-      try write(arms: "{name: a, learning_rate: {low: 1e-8, high: 1e-7}}", trials: 4, "final_trials: 4")
+      try write(arms: Self.slowStart, trials: 5, limit(trials: 4, finals: 4))
       let grown = try run().finals
       #expect(grown.count == 4 && grown.prefix(3).map(\.result) == first.map(\.result))
-      try write(arms: "{name: a, learning_rate: {low: 0.03, high: 0.1}}", trials: 5, "final_trials: 4")
+      try write(arms: Self.slowStart, trials: 5, "final_trials: 4")
       let last = try run().finals
       #expect(last.allSatisfy { $0.trial.winnerRound == 4 } && last[0].result?.epochs != first[0].result?.epochs)
       #expect(try run().finals == last)
       #expect(try sandbox.results().values.count { $0["final"] == "true" } == 4)
     }
 
-    @Test func `final models follow their winner through edits`() throws {
+    @Test func `final models follow their winner as the study grows`() throws {
       let search = "learning_rate: {low: 1e-4, high: 1e-3}"
-      try write(arms: "{name: a, \(search)}", trials: 2, "final_trials: 2")
+      try write(arms: "{name: a, batch_size: 4, \(search)}", trials: 2, "final_trials: 2")
       let first = try run().finals.map(\.result)
-      // The final trials of `b` are inserted before the trials of `a`, which are left out.
-      try write(arms: "{name: b, optimizer: sgd, \(search)}", trials: 2, "final_trials: 1")
-      #expect(try run().finals.map(\.trial.arm.name) == ["b"])
-      try write(arms: "{name: renamed, \(search)}", trials: 2, "final_trials: 2")
-      #expect(try run().finals.map(\.result) == first)
-      try write(arms: "{name: renamed, \(search)}", trials: 2, "final_trials: 2\nevaluation: {methods: [gradcam]}")
-      let evaluated = try run().finals
-      #expect(evaluated.map(\.result?.epochs) == first.map(\.?.epochs) && evaluated.allSatisfy { $0.attempts == 2 })
+      // The list changes the name of the arm, and the new trials are inserted before the final ones.
+      try write(arms: "{name: a, batch_size: [2, 4], \(search)}", trials: 2, "final_trials: 2")
+      #expect(try run().finals.filter { $0.trial.arm.name == "a-batch_size_4" }.map(\.result) == first)
     }
 
     @Test func `final trials without a result are dropped if their search continues`() throws {
-      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 2, "final_trials: 1")
+      try write(arms: Self.slowStart, trials: 5, limit(trials: 2, finals: 1))
       _ = try run()
-      try write(arms: "{name: a, learning_rate: {low: 1e-4, high: 1e-3}}", trials: 2, "final_trials: 2")
+      try write(arms: Self.slowStart, trials: 5, limit(trials: 2, finals: 2))
       let (finals, log) = try run()
       #expect(log.contains("4 trials, 1 new"), "\(log)")
       let number = try #require(finals.last).trial.number
       try sandbox.rewriteStore(
         "DELETE FROM result WHERE trial = \(number); UPDATE trial SET state = 'pending' WHERE number = \(number)")
       try sandbox.succeed("cancel", "output", "\(number)")
-      try write(arms: "{name: a, learning_rate: {low: 0.03, high: 0.1}}", trials: 3, "final_trials: 2")
+      try write(arms: Self.slowStart, trials: 5, "final_trials: 2")
       #expect(try run().finals.map(\.state) == [.done, .done])
+    }
+
+    @Test func `printed winner is the first configuration of a search that starts from it`() throws {
+      let space = """
+        learning_rate: {low: 1e-4, high: 0.1}, batch_size: {low: 2, high: 6},
+          ema_decay: {choice: [0.123456789, 0.987654321]}, lr_schedule: {choice: [constant, {decay: cosine}]},
+          augmentation: {noise: {low: 0, high: 0.1}}
+        """
+      try write(arms: "{name: a, \(space)}", "")
+      let printed = try #require(try run().log.firstMatch(of: /winner of a: (.*)\n/)).1
+      let results = try StudyDirectory(sandbox.output)
+      let winner = try #require(Ranking(results.records, in: results.study.experiments[0]).configurations.first).arm
+      try write(arms: "{name: a, \(space), start_from: [\(printed)]}", "seed: 2")
+      let next = try StudyFile(path: sandbox.root.appending(path: "small.yaml").path).unresolved.trials()[0]
+      #expect(next.sampledValues.count == 5 && abs(next.arm.learningRate / winner.learningRate - 1) < 1e-3)
+      #expect(
+        next.arm.averageDecay == winner.averageDecay && next.arm.learningRateSchedule == winner.learningRateSchedule)
     }
 
     @Test func `cancelled arm trains no final trials`() throws {

@@ -61,7 +61,7 @@ extension StudySandbox {
   }
 
   /// Runs a study of the images of `writePhotos`, with the arms `a` and `b` and two replicates.
-  func runOnPhotos(into output: String, shard: String = "1/1", positive: String = "day", _ fields: String = "") throws {
+  func runOnPhotos(into output: String) throws {
     try write(
       """
       name: photos
@@ -69,10 +69,16 @@ extension StudySandbox {
       epochs: 1
       trials_per_arm: 2
       arms: [{name: a}, {name: b, optimizer: sgd}]
-      experiments: [{name: e, data: {folder: photos, positive: \(positive)}}]
-      \(fields)
+      experiments: [{name: e, data: {folder: photos, positive: day}}]
       """, to: "photos.yaml")
-    try succeed(["run", "photos.yaml", "--workers", "1", "--shard", shard, "--output", output])
+    try succeed(["run", "photos.yaml", "--workers", "1", "--output", output])
+  }
+
+  /// Returns the contents of all files of the output directory, by path.
+  func outputContents() throws -> [String: Data] {
+    // SQLite creates these two files for any reader.
+    try FileManager.default.subpathsOfDirectory(atPath: output.path).filter { !$0.contains(/-(wal|shm)$/) }
+      .reduce(into: [:]) { $0[$1] = try? Data(contentsOf: file($1)) }
   }
 
   /// Whether there is a report other than those that are written while the study runs.

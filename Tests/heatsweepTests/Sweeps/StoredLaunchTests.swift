@@ -46,17 +46,6 @@ extension EndToEndTests {
       #expect(sandbox.text("outcomes") == "complete\ncomplete\n")
     }
 
-    @Test func `finished shard ends again only with the trials of another one`() throws {
-      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], TinyStudy.lightModel))
-      let run = SmallStudy.run + ["--on-finish", Self.hook, "--shard"]
-      for arguments in [run + ["1/2"], run + ["1/2"], ["run", "output"]] {
-        try sandbox.succeed(arguments)
-        #expect(sandbox.text("outcomes") == "complete\n")
-      }
-      try sandbox.succeed(run + ["2/2"])
-      #expect(sandbox.text("outcomes") == "complete\ncomplete\n")
-    }
-
     @Test func `command is reused only for the user, the directory and the study that it was stored for`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 1))
       try sandbox.succeed(SmallStudy.run + ["--on-finish", Self.hook])

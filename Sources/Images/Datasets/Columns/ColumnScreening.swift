@@ -76,7 +76,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
     """
     heatsweep cannot know whether a column is a shortcut: it may restate the class, be a true sign of the class, or be \
     invisible in the images. To declare that a column is not a shortcut, set `not_shortcuts: \
-    [\(YAMLText.scalar(name))]` in `data`.
+    [\(YAMLText.scalar(name))]` in `data`, and run the study with another `--output`.
     """
   }
 

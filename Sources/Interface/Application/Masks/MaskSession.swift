@@ -9,6 +9,7 @@ import Logging
 import Masking
 import PixelProcessing
 import Studies
+import StudyRuns
 import Terminal
 
 /// Predicts masks for the images of a study, lets the user correct them, and writes them.
@@ -135,12 +136,14 @@ package struct MaskSession {
     let latest = try PseudoMaskManifest.latest(for: URL(filePath: source.path), in: .currentDirectory())
     let needsEdit = !source.isFolderOfImages || latest != manifest
     let edit = "set \(manifest.yamlFields(from: job.studyFile.directory)) in `data` of \(job.studyFile.name), and "
+    // The results without these masks stay in their directory.
+    let output = StudyDirectory.defaultName(study: "\(job.studyFile.unresolved.name)-masks")
     return """
       masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \
       \(job.directory.appending(path: subject.folderName).relativePath)
       Look at some of them: \(job.directory.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(commandWithEditor)
-      To train with them, \(needsEdit ? edit : "")run: heatsweep run \(source.path.shellWord)
+      To train with them, \(needsEdit ? edit : "")run: heatsweep run \(source.path.shellWord) --output \(output)
       """
   }
 }

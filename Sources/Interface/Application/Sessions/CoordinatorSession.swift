@@ -101,10 +101,6 @@ struct CoordinatorSession {
     let (report, conclusion) = try coordinator.conclude(session.writeReport)
     dashboard?.finish(coordinator.status.state, conclusion)
     if studyRun.study.subset != nil { session.logEndOfSubset(after: .now - start, localWorkers: localWorkers.count) }
-    if trials.contains(where: { $0.state == .otherShard }) {
-      let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
-      Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
-    }
     return StudyOutcome(
       directory: directory, status: coordinator.status, result: .success(report.finding), trials: trials)
   }

@@ -18,22 +18,14 @@ package struct StudySession {
   /// The device of the workers, from the study file and the options.
   let device: DeviceSetting
 
-  /// Whether results that were produced with different images or settings are moved aside instead of causing an error.
-  /// This suits the study that is generated for a folder, to which users add images.
-  private let archivesOldResults: Bool
-
   /// Whether the user accepts that an upgrade of heatsweep trains the remaining trials differently.
   let allowsMixedTrainingVersions: Bool
 
-  package init(
-    studyRun: StudyRun, launch: LaunchConfiguration, archivesOldResults: Bool = false,
-    allowsMixedTrainingVersions: Bool = false
-  ) throws {
+  package init(studyRun: StudyRun, launch: LaunchConfiguration, allowsMixedTrainingVersions: Bool = false) throws {
     try OutputDirectory(studyRun.directory).check()
     device = try launch.options.device(for: studyRun.study.device)
     self.studyRun = studyRun
     self.launch = launch
-    self.archivesOldResults = archivesOldResults
     self.allowsMixedTrainingVersions = allowsMixedTrainingVersions
   }
 
@@ -70,11 +62,12 @@ package struct StudySession {
 
   /// Ends the previous run, checks that the study may continue, and requeues the trials of `retry`.
   private func prepareNextRun(retrying retry: TrialRetry?) throws {
-    // This comes first, since it downloads the results from Kubernetes that the other steps read.
+    try studyRun.requireOnlyGrowth()
+    // This downloads the results from Kubernetes that the next steps read.
     try BatchSystem.submittedJobs(of: directory)?.cleanUpPreviousSubmission()
     try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
-    guard case .outputDirectory = studyRun.origin else { return }
+    guard studyRun.file == nil else { return }
     let location = settings.backend == .local ? " on this machine" : ""
     let options = settings.options.isEmpty ? "" : " with \(settings.text)"
     Logger.console.info("resuming\(location)\(options)")
@@ -103,8 +96,8 @@ package struct StudySession {
     Logger.console.warning("\(mismatch)")
   }
 
-  /// Applies the edits of the study file since the last run to the output directory, or archives its results.
-  /// A backend calls this after it has found its GPU or cluster, so that a failure to do so archives nothing.
+  /// Applies the edits of the study file since the last run to the output directory.
+  /// A backend calls this after it has found its GPU or cluster, so that a failure to do so changes nothing.
   func applyStudyEdits() throws {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return }
@@ -113,32 +106,9 @@ package struct StudySession {
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     try StoredLaunch.extendTrust(to: studyRun.sweep, in: directory)
-    do {
-      let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
-      guard let changes else { return }
-      Logger.console.info("\(changes)")
-      logWarnings(about: (try? studyRun.study.datasetRecords(from: studyRun.datasets)) ?? [])
-    } catch let conflict as EditConflict {
-      guard archivesOldResults else {
-        throw HeatsweepError("\(directory.path): \(conflict.message)\(conflict.splitAdvice(results: directory))")
-      }
-      try archiveResults(because: conflict)
-    }
-  }
-
-  /// Renames the output directory by appending the first free number, as in `results.1`.
-  private func archiveResults(because conflict: EditConflict) throws {
-    let parent = directory.deletingLastPathComponent()
-    var number = 1
-    var archive: URL { parent.appending(path: "\(directory.lastPathComponent).\(number)") }
-    while FileManager.default.fileExists(atPath: archive.path) {
-      number += 1
-    }
-    try FileManager.default.moveItem(at: directory, to: archive)
-    Logger.console.info(
-      """
-      since the last run, the images or settings have changed (\(conflict.changeList)); training new models. The \
-      earlier results are now in \(archive.relativePath)\(conflict.splitAdvice(results: archive))
-      """)
+    let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
+    guard let changes else { return }
+    Logger.console.info("\(changes)")
+    logWarnings(about: (try? studyRun.study.datasetRecords(from: studyRun.datasets)) ?? [])
   }
 }

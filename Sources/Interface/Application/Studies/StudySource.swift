@@ -88,13 +88,13 @@ package struct StudySource {
 
   /// Downloads the pretrained weights that a study file names, loads its datasets, and plans its trials.
   /// - Parameter output: the output directory; `nil` for the default one.
-  package func load(_ file: StudyFile, shard: Shard?, output: String?, datasets: DatasetStore) throws -> StudyRun {
+  package func load(_ file: StudyFile, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
     let study = try Result { try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles) }
       .mapError { $0.namingGuesses(in: file.text, file: file.name) }.get()
     try validateExternalTestSets(of: study, datasets: datasets)
     let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
-    return try StudyRun(study, file: file, directory: directory, shard: shard, datasets: datasets)
+    return try StudyRun(study, file: file, directory: directory, datasets: datasets)
   }
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.

@@ -16,13 +16,8 @@ package struct Analysis: Sendable {
   /// `conclusions[i]` is the conclusion of `tasks[i]`.
   package private(set) var conclusions: [Conclusion] = []
 
-  /// - Parameters:
-  ///   - plan: the record of which comparisons were planned before their results were known; `nil` to regard all
-  ///     comparisons as planned.
-  ///   - titles: takes the arms of an experiment, and returns the title that each arm has in figures.
-  package init(
-    study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]
-  ) {
+  /// - Parameter titles: takes the arms of an experiment, and returns the title that each arm has in figures.
+  package init(study: Study, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]) {
     let sorted = testSets.completing(records).sortedByNumber()
     let names = study.experiments.flatMap(\.arms).map(\.name).uniqued()
     let styleIndices = Dictionary(uniqueKeysWithValues: zip(names, 0...))
@@ -47,15 +42,10 @@ package struct Analysis: Sendable {
         labels.map { leaderboard, arms in
           ExperimentAnalysis(
             leaderboard, arms: arms, ranked: ranked, study: study, planned: planned[leaderboard.experiment.name] ?? [],
-            plan: plan,
             isFinished: isFinished)
         })
     }
-    // Comparisons that the user removed after seeing their results still count in Holm's correction. Otherwise,
-    // removing them could make the remaining comparisons significant.
-    let removedCount = plan?.removedComparisons(from: study).count ?? 0
-    replaceComparisons(
-      by: comparisons.decided(margin: study.equivalenceMargin, otherCount: removedCount, isFinished: isFinished))
+    replaceComparisons(by: comparisons.decided(margin: study.equivalenceMargin, isFinished: isFinished))
     let main =
       tasks.firstIndex { $0.verdicts.contains { $0.role != .secondary && $0.test != nil } }
       ?? tasks.firstIndex { $0.experiments.contains { $0.choice != nil } }

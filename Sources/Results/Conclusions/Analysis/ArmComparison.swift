@@ -19,7 +19,7 @@ package struct ArmComparison: Sendable {
     /// comparisons.
     case secondary
 
-    /// A secondary comparison that was added to the study after its result was known.
+    /// A comparison that `heatsweep compare` makes on request, and that the study had not planned.
     case exploratory
 
     /// A comparison by which the model for `heatsweep predict` is chosen. It compares the particular models that were
@@ -139,15 +139,15 @@ package struct ArmComparison: Sendable {
 extension [ArmComparison] {
   /// Returns the comparisons with Holm's correction and with their verdicts.
   ///
-  /// Primary comparisons are corrected only for the number of primary comparisons, so that adding exploratory
-  /// comparisons does not change their p-values. Comparisons on the study's own test images and comparisons on external
+  /// Primary comparisons are corrected only for the number of primary comparisons, so that secondary
+  /// comparisons do not change their p-values. Comparisons on the study's own test images and comparisons on external
   /// test sets are corrected separately, so that a later external test does not change earlier verdicts.
   /// - Parameters:
   ///   - margin: see `Study.equivalenceMargin`.
   ///   - otherCount: the number of additional tests that are not in this array but count in the correction, each with
   ///     p = 1.
   ///   - isFinished: `false` while trials are pending, which leaves all comparisons undecided.
-  package func decided(margin: Double, otherCount: Int, isFinished: Bool) -> [ArmComparison] {
+  package func decided(margin: Double, otherCount: Int = 0, isFinished: Bool) -> [ArmComparison] {
     var decided = self
     for family in Dictionary(grouping: indices, by: { self[$0].testSet == nil }).values {
       for members in [family, family.filter { self[$0].role == .primary }] {

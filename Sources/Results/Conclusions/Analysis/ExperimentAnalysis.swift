@@ -45,15 +45,12 @@ package struct ExperimentAnalysis: Sendable {
   ///   for all labels of an experiment.
   init(
     _ leaderboard: Leaderboard, arms unscored: [ArmAnalysis], ranked: [String], study: Study,
-    planned: [PlannedComparison], plan: AnalysisPlan?,
-    isFinished: Bool
+    planned: [PlannedComparison], isFinished: Bool
   ) {
-    let prespecified = planned.filter { plan?.lateAddition(of: $0) == nil }
-    let main = prespecified.isEmpty ? planned : prespecified
     self.leaderboard = leaderboard
     arms = Self.scoring(unscored)
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
-    references = Self.references(among: arms, in: main, ranked: ranked)
+    references = Self.references(among: arms, in: planned, ranked: ranked)
     if isFinished, let defaultArm {
       let all = arms.filter { $0.name != defaultArm.name && !$0.included.isEmpty }.map {
         ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .choice)
@@ -64,10 +61,8 @@ package struct ExperimentAnalysis: Sendable {
     }
     choice = ModelChoice(in: self)
     if isFinished { findShortcuts(in: study) }
-    testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : main.map(\.metric))
-    comparisons = testSets.flatMap {
-      comparisons(on: $0, planned: planned, prespecified: prespecified, areDefaults: study.comparisons.isEmpty)
-    }
+    testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : planned.map(\.metric))
+    comparisons = testSets.flatMap { comparisons(on: $0, planned: planned, areDefaults: study.comparisons.isEmpty) }
   }
 
   package var settings: Experiment { leaderboard.experiment }
@@ -228,9 +223,7 @@ package struct ExperimentAnalysis: Sendable {
     return [TestSet(arms, preferred: preferred)] + others.filter { $0.arms.haveValues(of: $0.metric) }
   }
 
-  private func comparisons(
-    on set: TestSet, planned: [PlannedComparison], prespecified: [PlannedComparison], areDefaults: Bool
-  ) -> [ArmComparison] {
+  private func comparisons(on set: TestSet, planned: [PlannedComparison], areDefaults: Bool) -> [ArmComparison] {
     let rows = pairs(among: set.arms).map {
       PlannedComparison(experiment: name, metric: set.metric, reference: $0.reference.name, arm: $0.arm.name)
     }
@@ -247,14 +240,10 @@ package struct ExperimentAnalysis: Sendable {
     return (rows + others).uniqued().compactMap { item in
       guard let arm = set.arms[named: item.arm], let reference = set.arms[named: item.reference] else { return nil }
       let isRowOfPlannedPair =
-        item.metric == set.metric && prespecified.contains { $0.arm == item.arm && $0.reference == item.reference }
-      let role: ArmComparison.Role =
-        if planned.contains(item), !prespecified.contains(item) {
-          .exploratory
-        } else {
-          isRowOfPlannedPair || (!areDefaults && prespecified.contains(item)) ? .primary : .secondary
-        }
-      return ArmComparison([(arm, reference)], by: item.metric, experiment: name, role: role)
+        item.metric == set.metric && planned.contains { $0.arm == item.arm && $0.reference == item.reference }
+      let isPrimary = isRowOfPlannedPair || (!areDefaults && planned.contains(item))
+      return ArmComparison(
+        [(arm, reference)], by: item.metric, experiment: name, role: isPrimary ? .primary : .secondary)
     }
   }
 

@@ -55,7 +55,7 @@ extension ExperimentAnalysis {
   fileprivate func regionFigure(_ examples: [SavedExample], number: Int) throws -> Figure? {
     let format = source.format.markingRegion
     let panels = try examples.map(\.arm).uniqued().map { arm in
-      // Each shard of a study has saved the examples of one model.
+      // Several models of an arm may have saved examples.
       let trialID = examples.first { $0.arm == arm }?.trialID
       let items = try examples.filter { $0.trialID == trialID }.map(\.example).map { example in
         try ImageGrid.Item(

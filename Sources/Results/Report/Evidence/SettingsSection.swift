@@ -72,7 +72,8 @@ private struct SweepAnalysis {
     let rows = leaderboard.winningSettings.map { [RichText($0.arm), RichText($0.fields)] }
     guard experiment.arms.count > 1, !rows.isEmpty else { return nil }
     return Table(
-      caption: "The winner of each search, as fields of a study file.", columns: [.text("arm"), .text("settings")],
+      caption: "The winner of each search, as fields of its arm or as an item of start_from.",
+      columns: [.text("arm"), .text("settings")],
       rows: rows)
   }
 

@@ -15,7 +15,7 @@ extension StudyReport {
   var remarks: [String] {
     let lists: [[String?]] = [
       [subsetNote, pendingNote, sliceNote], study.foldNotes, missingTrials,
-      [addedComparisons, removedComparisons], changedCriteria, [swapObstacle, missingMasks], limitations,
+      addedTrials, [swapObstacle, missingMasks], limitations,
     ]
     return lists.joined().compactMap(\.self)
   }
@@ -79,46 +79,19 @@ extension StudyReport {
       + "\(required)."
   }
 
-  // MARK: Changes to the study file after results were known, which make p-values too optimistic
+  // MARK: Growth of the study
 
-  private var addedComparisons: String? {
-    let added = study.plannedComparisons.compactMap { comparison in
-      analysisPlan?.lateAddition(of: comparison).map { time in
-        let day = Date(timeIntervalSince1970: time).formatted(.iso8601.year().month().day())
-        return "\(comparison.title), on \(day)"
-      }
-    }
-    guard !added.isEmpty else { return nil }
-    return "\(added.count.counted("comparison")) added when the results were known: \(added.joined(separator: "; ")). "
-      + "They are exploratory, and do not affect the correction of the others."
-  }
-
-  private var removedComparisons: String? {
-    let removed = analysisPlan?.removedComparisons(from: study).map(\.title) ?? []
-    guard !removed.isEmpty else { return nil }
-    return "\(removed.count.counted("comparison")) removed when the results were known: "
-      + "\(removed.joined(separator: "; ")). The correction of p-values still counts them."
-  }
-
-  private var changedCriteria: [String] {
+  /// A note for each experiment that got more trials when results were known, which makes p-values too optimistic.
+  private var addedTrials: [String] {
     study.fullExperiments.compactMap { experiment in
-      guard let earlier = analysisPlan?.earlierCriteria(of: experiment.name, in: study) else { return nil }
-
-      func change<Value: Equatable>(_ field: String, _ old: Value?, _ new: Value?) -> String? {
-        func text(_ value: Value?) -> String {
-          value.map { "\($0)" } ?? "none"
-        }
-
-        return old == new ? nil : "\(field) (was \(text(old)), now \(text(new)))"
-      }
-
-      let changes = [
-        change("trials_per_arm", earlier.trialsPerArm, experiment.trialsPerArm),
-        change("final_trials", earlier.finalTrials, experiment.finalTrials),
-        change("min_validation_accuracy", earlier.minValidationAccuracy, experiment.minValidationAccuracy),
-        change("min_selection_accuracy", earlier.minSelectionAccuracy, experiment.minSelectionAccuracy),
-      ].compactMap(\.self)
-      return "Experiment \(experiment.name): changed when results were known: \(changes.joined(separator: ", ")). "
+      guard let planned = analysisPlan?.sampleSize(of: experiment.name) else { return nil }
+      let counts = [
+        ("trials_per_arm", planned.trialsPerArm, experiment.trialsPerArm),
+        ("final_trials", planned.finalTrials ?? 0, experiment.finalTrials ?? 0),
+      ]
+      let changes = counts.filter { $1 != $2 }.map { "\($0) (was \($1), now \($2))" }
+      guard !changes.isEmpty else { return nil }
+      return "Experiment \(experiment.name): raised when results were known: \(changes.joined(separator: ", ")). "
         + "p-values do not account for this."
     }
   }
@@ -132,7 +105,7 @@ extension StudyReport {
     return
       """
       Backgrounds were not swapped, which is the default if \(SwapResult.Obstacle.body.text). To swap them, set \
-      `swap_test: always` in `evaluation`.
+      `swap_test: always` in `evaluation`, and run the study with another `--output`.
       """
   }
 

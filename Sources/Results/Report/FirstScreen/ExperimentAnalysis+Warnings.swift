@@ -98,19 +98,12 @@ extension ExperimentAnalysis {
   }
 
   private var optimism: [Warning] {
-    var texts: [String] = []
-    if choice?.isOptimistic == true, testSets.count == 1 {
-      texts.append(
-        """
-        The winner’s result is optimistic, since the winner was chosen and tested on the same images. A second study \
-        on these images would also be optimistic.
-        """
-      )
-    }
-    if testSets.flatMap(verdicts).contains(where: { $0.role == .exploratory }) {
-      texts.append("A comparison was added after its result was known. Confirm it in a new study with another seed.")
-    }
-    return texts.map { Warning(.optimistic, $0) }
+    guard choice?.isOptimistic == true, testSets.count == 1 else { return [] }
+    let text = """
+      The winner’s result is optimistic, since the winner was chosen and tested on the same images. A second study \
+      on these images would also be optimistic.
+      """
+    return [Warning(.optimistic, text)]
   }
 
   private var omissions: [Warning] {
@@ -213,7 +206,6 @@ extension ExperimentAnalysis {
   private var mixedConditions: [Warning] {
     let records = arms.flatMap(\.records)
     let replicates = Dictionary(grouping: records, by: \.trial.replicate).values.map { $0.compactMap(\.result) }
-    let searches = Dictionary(grouping: records) { "\($0.trial.arm.name) \($0.trial.fold ?? 0)" }.values
     // For each condition, the values that it has within each set of models that are compared with each other.
     let conditions: KeyValuePairs<String, [[String]]> = [
       "training versions of heatsweep": [replicates.joined().map { "\($0.trainingVersion)" }],
@@ -221,7 +213,6 @@ extension ExperimentAnalysis {
       "kinds of processors": replicates.map {
         $0.compactMap(\.machine).map { $0.gpu == nil ? $0.instructionSet : "GPU" }
       },
-      "objectives of their search": searches.map { $0.compactMap(\.objectiveOfSearch) },
     ]
     return conditions.compactMap { name, sets in
       let values = Set(sets.filter { Set($0).count > 1 }.joined()).sorted()
@@ -232,21 +223,6 @@ extension ExperimentAnalysis {
         : Warning(
           .mixed, text,
           details: "To rule that out, run the study again under equal conditions, with another `--output`.")
-    }
-  }
-}
-
-extension TrialRecord {
-  /// The name of the metric by which the pruner or the adaptive sampler ranked this trial, or `nil` if neither did. It
-  /// differs between trials if `evaluation` was edited during the search.
-  fileprivate var objectiveOfSearch: String? {
-    guard isValidated, let result else { return nil }
-    // With a pruner, use the first prunable epoch, since evaluating a model again changes the score of its last epoch.
-    let epoch =
-      trial.arm.firstPrunableEpoch.map { result.epochs.dropFirst($0 - 1).first }
-      ?? (trial.arm.isAdaptive ? result.selectedEpoch : nil)
-    return epoch.map {
-      $0.score.metric.title + ($0.score.metric == .score && $0.robustAccuracy != nil ? " with robust accuracy" : "")
     }
   }
 }

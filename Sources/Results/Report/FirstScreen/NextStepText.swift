@@ -19,7 +19,7 @@ extension NextStep {
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
       return (
         "if \(column.inQuotes) should not decide the class, \(setting)add an arm with `mitigation: group_adjustment`",
-        run
+        isGroup ? run : runAgain
       )
     case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
     case .addCounterexamples:

@@ -21,19 +21,11 @@ extension StudyReport {
       ])
   }
 
-  /// Sentences that say which parts of a search cannot be reproduced from the study file alone. Empty if everything
-  /// can.
+  /// A sentence on why a search cannot be reproduced from the study file alone; empty if everything can.
   private var searchRemark: String {
-    let arms = study.experiments.flatMap(\.arms)
-    var remark = ""
-    if arms.flatMap(\.stages).contains(where: { $0.isAdaptive || $0.pruner != .none }) {
-      remark +=
-        " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
-    }
-    if arms.contains(where: { !$0.earlierStages.isEmpty }) {
-      remark += " The search was refined, and this file has only its last ranges and choices."
-    }
-    return remark
+    guard study.experiments.flatMap(\.arms).contains(where: { $0.isAdaptive || $0.pruner != .none }) else { return "" }
+    return
+      " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
   }
 
   private var versionTable: Table {

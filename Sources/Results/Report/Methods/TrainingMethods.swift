@@ -60,7 +60,7 @@ extension StudyReport {
 
   var searchSentences: [String] {
     var sentences = sentencesByArm { arm, _ in
-      let clauses = arm.stages.filter { !$0.searchSpace.isEmpty }.map(\.sampler.clause).uniqued()
+      let clauses = [arm].filter { !$0.searchSpace.isEmpty }.map(\.sampler.clause).uniqued()
       return clauses.isEmpty ? nil : clauses.joined(separator: "; later, ")
     }
     sentences += sentencesByArm { arm, experiment in
@@ -68,7 +68,7 @@ extension StudyReport {
       return "the search had a budget of \(experiment.trialsPerArm.counted("trial"))"
     }
     sentences += sentencesByArm { arm, _ in
-      arm.earlierStages.isEmpty ? nil : "the search was refined by hand after some of its results were known"
+      arm.startFrom.isEmpty ? nil : "the search was refined by hand after some of its results were known"
     }
     sentences += sentencesByArm { arm, experiment in
       guard arm.pruner == .asha, arm.samplesTunedHyperparameters || experiment.finalTrials == nil else { return nil }
@@ -182,7 +182,7 @@ extension Arm {
   fileprivate var mitigationClause: String? {
     guard mayHaveMitigation else { return nil }
     // The arm holds only a placeholder for a number that its trials sample.
-    let hasRange = stages.flatMap { $0.dimensions(within: "mitigation") }.contains { $0.distribution.bounds != nil }
+    let hasRange = dimensions(within: "mitigation").contains { $0.distribution.bounds != nil }
     let texts = alternatives.map { arm in
       arm.mitigations.isEmpty ? "none" : arm.mitigations.map { hasRange ? $0.type.title : $0.phrase }.list("and")
     }

@@ -4,15 +4,6 @@ import Studies
 extension Arm {
   /// Returns the distributions of a field and of the fields within it as text; `nil` if they have fixed values.
   func distributionText(within field: String) -> String? {
-    let texts = stages.map { $0.distributionTextOfStage(within: field) }
-    guard Set(texts).count > 1 else { return texts[0] }
-    return zip(stages, texts).map { stage, text in
-      let values = stage.alternatives.compactMap { SettingColumn(field: field)?.valueInArm($0)?.description }.uniqued()
-      return text ?? (values.isEmpty ? "fixed" : values.joined(separator: " or "))
-    }.joined(separator: ", then ")
-  }
-
-  private func distributionTextOfStage(within field: String) -> String? {
     let depth = field.split(separator: ".").count
     let texts = dimensions(within: field).map { dimension in
       // If only a nested field is sampled, such as the warm-up of the schedule, its name precedes the distribution.

@@ -27,15 +27,17 @@ extension Leaderboard {
     return [titles] + rows
   }
 
-  /// The sampled settings of each arm's winner, as YAML for an item of `arms`.
-  var winningSettings: [(arm: String, fields: String)] {
+  /// The sampled settings of each arm's winner, as YAML for an item of `start_from` or of `arms`.
+  package var winningSettings: [(arm: String, fields: String)] {
     experiment.arms.compactMap { arm in
-      let fields = (winner(of: arm).map(values(of:)) ?? []).map { name, value in
-        let isYAML =
-          value.number != nil || ["{", "["].contains(value.description.prefix(1)) || Bool(value.description) != nil
-        return "\(name): \(isYAML ? value.shortText : YAMLText.scalar(value.description))"
+      let sampled = (winner(of: arm).map(self.values(of:)) ?? []).filter { arm.searchSpace.contains($0.name) }
+      var values = SettingValues(uniqueKeysWithValues: sampled.map { ($0.name, $0.value) })
+      for (name, value) in sampled where value.number != nil {
+        values[name] = Double(value.shortText).map(SettingValue.number)
+        // Rounding may move a number out of its range, or make it differ from its choice.
+        if !arm.searchSpace.canSample(values) { values[name] = value }
       }
-      return fields.isEmpty ? nil : (arm.name, "{\(fields.joined(separator: ", "))}")
+      return values.isEmpty ? nil : (arm.name, values.yamlText)
     }
   }
 

@@ -111,7 +111,7 @@ extension Arm {
   /// Returns texts for the nested fields of a setting that have fixed values while others are sampled, such as "decay
   /// cosine".
   private func fixedParts(of setting: ArmSetting) -> [String] {
-    let sampled = stages.flatMap { $0.dimensions(within: setting.name) }.map(\.name)
+    let sampled = dimensions(within: setting.name).map(\.name)
     guard !sampled.contains(setting.name) else { return [] }
     return setting.columns.filter { !sampled.contains($0.field) }.compactMap { column in
       guard let value = column.valueInArm(self), !value.isOff else { return nil }

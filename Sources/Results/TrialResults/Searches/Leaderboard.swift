@@ -43,8 +43,7 @@ package struct Leaderboard: Sendable {
   /// are final, and otherwise the trial ID of the configuration's first model.
   package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
-    return trial.isFinal || (trial.searchStage == nil && experiment.tunedSettings(of: trial.arm).isEmpty)
-      ? trial.arm.name : trial.id
+    return trial.isFinal || experiment.tunedSettings(of: trial.arm).isEmpty ? trial.arm.name : trial.id
   }
 
   /// Whether plots of results against settings show one point per configuration, instead of one point per model. This

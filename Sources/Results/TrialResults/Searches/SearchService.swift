@@ -149,7 +149,7 @@ package struct SearchService: Sendable {
   private func suggestion(for trial: Trial) -> SettingValues {
     let index = indexes[trial.armID, default: Index()]
     let rounds = index.knownRounds.sorted().map { index.rounds[$0, default: []].map { records[$0] } }
-    let experiment = study.arm(of: trial)?.experiment ?? trial.experiment
+    let (experiment, arm) = study.arm(of: trial) ?? (trial.experiment, trial.arm)
     var objectives: [Int: Double] = [:]
     for configuration in Configuration.all(of: Array(rounds.joined()), in: experiment) {
       objectives.merge(configuration.trials.map { ($0.trial.round, configuration.value) }) { $1 }
@@ -157,19 +157,18 @@ package struct SearchService: Sendable {
     var observed: [Observation] = []
     var pending: [SettingValues] = []
     for round in rounds {
-      guard let other = round.map(\.trial).first(where: { !$0.hasUnsampledValues }),
-        let values = other.values(inSpaceOf: trial)
-      else { continue }
+      guard let other = round.map(\.trial).first(where: { !$0.hasUnsampledValues }) else { continue }
       if round.contains(where: \.hasKnownOutcome), !round.contains(where: { $0.state == .pending }) {
         // If all trials of a round diverged or failed, the round's objective is `nil`, which makes the sampler avoid
         // similar settings.
         let objective = round.contains(where: \.isValidated) ? objectives[other.round] : nil
-        observed.append(Observation(values: values, objective: objective))
+        observed.append(Observation(values: other.sampledValues, objective: objective))
       } else {
-        pending.append(values)
+        pending.append(other.sampledValues)
       }
     }
-    let sampler = BayesianSampler(space: trial.arm.searchSpace, seed: study.searchSeed(of: trial.experiment))
+    let sampler = BayesianSampler(
+      space: arm.searchSpace, seed: study.searchSeed(of: experiment), startingFrom: arm.startFrom)
     return sampler.values(trial.round, observed: observed, pending: pending)
   }
 

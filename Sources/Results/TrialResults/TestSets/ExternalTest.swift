@@ -113,8 +113,10 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       + regionOverlaps.values.flatMap { [$0.dice, $0.missingFraction] }.compactMap(\.self)
     return imageCounts.values.allSatisfy((0...Int(Int32.max)).contains)
       && fractions.allSatisfy { fractionError($0) == nil }
-      && study.experiments.allSatisfy {
-        predictions[$0.name]?.isValid(classCount: $0.source.format.classes.count) ?? true
+      && study.experiments.allSatisfy { experiment in
+        guard let stored = predictions[experiment.name] else { return true }
+        let format = experiment.source.format
+        return stored.isValid(classCount: format.classes.count) && stored.positiveClass == format.positiveClass
       }
   }
 
@@ -135,14 +137,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
   }
 
-  /// Computes the metrics again from the stored logits if the positive class of an experiment has been corrected.
-  package mutating func updateMetrics(of experiment: Experiment, records: [TrialRecord]) {
-    guard let stored = predictions[experiment.name],
-      stored.positiveClass != experiment.source.format.positiveClass
-    else { return }
-    add(stored, of: experiment, records: records)
-  }
-
   /// Returns whether the model of a trial was tested.
   package func hasResults(of trial: Trial) -> Bool {
     metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
@@ -151,23 +145,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// Returns whether the test set has predictions for an experiment, and at least one image that is not excluded.
   package func isEvidence(about experiment: String) -> Bool {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
-  }
-
-  /// Adds the results that another directory has for other models on the same test set.
-  package mutating func merge(_ other: ExternalTest) {
-    metrics.merge(other.metrics) { first, _ in first }
-    modelDigests.merge(other.modelDigests) { first, _ in first }
-    regionOverlaps.merge(other.regionOverlaps) { first, _ in first }
-    regionExamples.merge(other.regionExamples) { first, _ in first }
-    predictions.merge(other.predictions) { first, second in
-      // Logits are stored in the order of the images, so they can be merged only if both lists of images are equal.
-      guard first.images == second.images else { return first }
-      var all = first
-      all.logits.merge(second.logits) { first, _ in first }
-      all.patientDecisions.merge(second.patientDecisions) { first, _ in first }
-      all.oodLevels.merge(second.oodLevels) { first, _ in first }
-      return all
-    }
   }
 
   /// Removes the results of models that have been replaced since they were tested.

@@ -43,7 +43,7 @@ extension Arm {
   /// genuine feature of the class.
   package var isAlwaysRecommended: Bool {
     // A setting that is searched, such as `mitigation2.weight`, has only the top of its range in `alternatives`.
-    let searched = stages.flatMap { $0.dimensions(within: "mitigation") }.map { SettingPath($0.name).withoutIndex }
+    let searched = dimensions(within: "mitigation").map { SettingPath($0.name).withoutIndex }
     guard searched.allSatisfy({ $0 == "mitigation" }) else { return false }
     return alternatives.allSatisfy { arm in
       let hasRecommended = !arm.recommendation.isEmpty || arm.mitigations.map(\.type) == [.recommendedForFrozenNetworks]

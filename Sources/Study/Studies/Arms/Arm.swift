@@ -25,10 +25,6 @@ package struct Arm: Codable, Sendable, Equatable {
   /// All `alternatives` except the first, which is this arm itself. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
-  /// The earlier versions of the arm's search, from before the user edited its search space or sampler; empty if the
-  /// search was never refined in this way.
-  package var earlierStages: [SearchStage] = []
-
   /// The mitigations that `mitigation: recommended` resolves to for this arm, if the arm uses all of them; otherwise
   /// empty. It does not matter whether the study file says `recommended` or lists the mitigations by name.
   package var recommendation: [MitigationKind] = []
@@ -102,6 +98,10 @@ package struct Arm: Codable, Sendable, Equatable {
   // MARK: Search
 
   package var sampler = SamplerKind.random
+
+  /// The configurations that the search tries first, one per `Trial.round`. The values that they lack are sampled.
+  package var startFrom: [SettingValues] = []
+
   package var pruner = PrunerKind.none
 
   /// The number of epochs that each trial is trained for before the pruner can stop it.

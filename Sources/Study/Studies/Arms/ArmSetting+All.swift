@@ -27,6 +27,21 @@ extension ArmSetting {
     return setting
   }()
 
+  static let startFrom: ArmSetting = {
+    var setting = ArmSetting(
+      "start_from", \.startFrom, title: "first configurations",
+      """
+      A list of configurations that a search [tries first](searching.md#refining-a-search), like Ray Tune's \
+      `points_to_evaluate`, such as `[{learning_rate: 0.003, mitigation.weight: 2}]`; `none` by default. The values \
+      that a configuration lacks are sampled.
+      """,
+      columns: [.list("start_from", ifEmpty: "none") { $0.startFrom.map(\.yamlText) }],
+      checkedBy: { _ = try $0.configurations() })
+    // The values that a trial starts from are hashed as its other settings.
+    setting.isHashed = false
+    return setting
+  }()
+
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
       "model", \.model,
@@ -239,6 +254,7 @@ extension ArmSetting {
       The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
       (default), `sobol` (quasi-random), or `bayesian` (learns from finished trials).
       """, hashInput: { $0.isAdaptive }),
+    startFrom,
     .choice(
       "pruner", \.pruner,
       "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),

@@ -35,6 +35,9 @@ package struct ArmSetting: Sendable {
   /// Returns the value of the setting that is hashed into `Trial.identity`; by default, the whole property of `Arm`.
   let hashInput: HashInput
 
+  /// Whether the setting is a part of `Trial.identity`.
+  var isHashed = true
+
   /// Returns whether the setting has an effect on a given network architecture.
   var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
 

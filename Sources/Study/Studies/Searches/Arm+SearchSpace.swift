@@ -11,7 +11,7 @@ extension Arm {
 
   /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
   package var samplesTunedHyperparameters: Bool {
-    !earlierStages.isEmpty || !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
+    !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
   }
 
   /// Returns whether a dimension is sampled only to add variation between replicates, rather than to find its best
@@ -27,19 +27,19 @@ extension Arm {
   }
 
   /// One configuration of the arm per combination of its `{choice: [...]}` values, in the order of
-  /// `searchSpace.subspaces`. The alternatives of `earlierStages` follow at the end.
+  /// `searchSpace.subspaces`.
   ///
   /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives, and an arm without choices has one. An
   /// alternative has no further alternatives besides itself, and keeps the whole `searchSpace` only for reference.
   package var alternatives: [Arm] {
-    (0...otherAlternatives.count).map(alternative(at:)) + earlierStages.flatMap(\.arm.alternatives)
+    (0...otherAlternatives.count).map(alternative(at:))
   }
 
   /// Returns the alternative for `searchSpace.subspaces[index]`. Alternative 0 has the arm's own settings.
   /// - Precondition: the arm is one of `Experiment.arms`, unless `index` is 0.
   func alternative(at index: Int) -> Arm {
     precondition(index <= otherAlternatives.count, "arm \(name) has no alternative \(index)")
-    var arm = index == 0 ? currentStage : otherAlternatives[index - 1]
+    var arm = index == 0 ? self : otherAlternatives[index - 1]
     arm.searchSpace = searchSpace
     arm.otherAlternatives = []
     return arm
@@ -50,9 +50,6 @@ extension Arm {
     update(&self)
     for index in otherAlternatives.indices {
       update(&otherAlternatives[index])
-    }
-    for index in earlierStages.indices {
-      earlierStages[index].arm.updateAlternatives(update)
     }
   }
 
@@ -69,7 +66,6 @@ extension Arm {
   /// seed, the same learning rate, and the same value of every setting that both arms sample. Bayesian searches are
   /// never matched, since their values depend on earlier results.
   package func isMatched(with other: Arm) -> Bool {
-    guard earlierStages.isEmpty, other.earlierStages.isEmpty else { return false }
     guard !isAdaptive, !other.isAdaptive, hasSameSamples(as: other) else { return false }
     // A linear probe has no learning rate.
     return isLinearProbe || other.isLinearProbe || fixedLearningRate == other.fixedLearningRate
@@ -83,7 +79,7 @@ extension Arm {
     let ours = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
     let theirs = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
     guard !ours.isEmpty else { return true }
-    guard sampler == other.sampler else { return false }
+    guard sampler == other.sampler, startFrom == other.startFrom else { return false }
     // The random sampler derives a value from the name of the setting, whereas the Sobol sampler derives it from the
     // index of the dimension, which must then match too.
     return ours.elementsEqual(theirs) { here, there in

@@ -52,11 +52,6 @@ extension Experiment {
     return "(2 × balanced accuracy + \(source.format.hasGroupColumn ? withGroups : "robust accuracy")) / 3"
   }
 
-  package func hasSameValidationScore(as other: Experiment) -> Bool {
-    SelectionMetric(of: self) == SelectionMetric(of: other) && scoreIncludesRobustness == other.scoreIncludesRobustness
-      && source.customDataset?.group?.digest == other.source.customDataset?.group?.digest
-  }
-
   /// Whether models are chosen by their robust accuracy, which takes long to measure.
   package var comparesModelsByRobustness: Bool {
     source.mayHaveIrrelevantRegions && (minSelectionAccuracy != nil || !evaluation.skipsRobustness)

@@ -6,16 +6,18 @@ extension Study {
   /// `trials()` and `applying(_:to:)` require consistent search spaces. Only a study that was decoded from a stored
   /// file needs this check.
   package var searchSpaceError: String? {
-    experiments.flatMap(\.arms).flatMap(\.stages).first { !$0.fitsSearchSpace }.map {
+    experiments.flatMap(\.arms).first { !$0.fitsSearchSpace }.map {
       "arm `\($0.name)` does not fit its search space"
     }
   }
 }
 
 extension Arm {
-  /// Whether there is exactly one alternative per subspace, and each alternative accepts all numbers of its subspace.
+  /// Whether there is exactly one alternative per subspace, each alternative accepts all numbers of its subspace, and
+  /// the space contains the configurations to start from.
   fileprivate var fitsSearchSpace: Bool {
     guard otherAlternatives.count + 1 == searchSpace.subspaces.count else { return false }
+    guard startFrom.allSatisfy(searchSpace.canSample) else { return false }
     return zip(alternatives, searchSpace.subspaces).allSatisfy { alternative, subspace in
       subspace.dimensions.allSatisfy { alternative.acceptsNumbers(of: searchSpace.dimensions[$0]) }
     }

@@ -27,10 +27,6 @@ package struct Study: Codable, Sendable, Equatable {
   /// Folders or tables of images on which all models are tested after the training.
   package var external: [ExternalDataset] = []
 
-  /// The arms with refined searches that were removed from the study file, keyed by experiment name. They are kept so
-  /// that their earlier stages can be restored if the user adds the arms again.
-  var omittedSearches: [String: [Arm]] = [:]
-
   package var subset: StudySubset?
 
   /// The SIMD instruction set that all workers must use, so that different CPUs give identical results; `nil` to let

@@ -12,18 +12,13 @@ extension Study {
     var trials: [Trial] = []
     for experiment in experiments {
       for arm in experiment.arms {
-        let stages = arm.stages
-        let digests = stages.map(\.alternativesDigest)
-        let useBFloat16 = stages.map { experiment.usesBFloat16 && experiment.gainsFromBFloat16($0) }
+        let digest = arm.alternativesDigest
+        let usesBFloat16 = experiment.usesBFloat16 && experiment.gainsFromBFloat16(arm)
         for replicate in 0..<experiment.searchTrialCount(of: arm) {
           let id = trialID(replicate: replicate, of: arm, in: experiment)
-          let stage = arm.stageIndex(ofRound: replicate / (experiment.source.foldCount ?? 1))
-          let index = stage ?? 0
-          var trial = trial(number: trials.count, id: id, replicate: replicate, of: stages[index], in: experiment)
-          trial.searchStage = stage
-          if stage != nil { trial.fixedValues = arm.fixedValues(of: trial.arm) }
-          trial.alternativesDigest = digests[index]
-          trial.experiment.usesBFloat16 = useBFloat16[index]
+          var trial = trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment)
+          trial.alternativesDigest = digest
+          trial.experiment.usesBFloat16 = usesBFloat16
           trials.append(trial)
         }
         for index in 0..<experiment.finalTrialCount(of: arm) where !arm.samplesTunedHyperparameters {
@@ -37,8 +32,7 @@ extension Study {
 
   /// Returns `trials()`, except that trials whose settings are unchanged keep their stored hyperparameter values, even
   /// if the samplers of this version of heatsweep would choose different values.
-  /// - Parameter storedStudy: the study that is stored in the output directory. This study may be an edited version of
-  ///   it.
+  /// - Parameter storedStudy: the study that is stored in the output directory. This study may have grown from it.
   package func trials(reusingHyperparametersOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(stored.map { ($0.id, $0.sampledValues) }) { first, _ in first }
     // Each stored trial is sampled again with the current samplers, and `overrides` maps the resulting identity
@@ -51,23 +45,18 @@ extension Study {
     }
     guard !overrides.isEmpty else { return trials() }
     return trials().map { trial in
-      guard let values = overrides[trial.identity] else { return trial }
-      // If an edited search space excludes the stored values, the trial keeps its newly sampled values.
-      return applying(values, to: trial) ?? trial
+      overrides[trial.identity].flatMap { applying($0, to: trial) } ?? trial
     }
   }
 
   /// Returns a copy of `trial` with `values` as its sampled hyperparameters; `nil` if the study lacks the trial's arm,
   /// or if the values are not in the arm's search space.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
-    guard let (_, arm) = arm(of: trial) else { return nil }
-    let stage = arm.stages[arm.stageIndex(ofRound: trial.round) ?? 0]
-    guard let index = stage.searchSpace.subspaceIndex(of: values) else { return nil }
+    guard let (_, arm) = arm(of: trial), let index = arm.searchSpace.subspaceIndex(of: values) else { return nil }
     var trial = trial
-    trial.arm = stage.alternative(at: index).applyingNumbers(of: values)
+    trial.arm = arm.alternative(at: index).applyingNumbers(of: values)
     trial.sampledValues = values
     if trial.isFinal { trial.arm.pruner = .none }
-    if trial.searchStage != nil { trial.fixedValues = arm.fixedValues(of: trial.arm) }
     return trial
   }
 
@@ -85,16 +74,13 @@ extension Study {
   /// - Parameter winner: the best trial of the search, from `trials()`, with its sampled values.
   package func finalTrials(repeating winner: Trial) -> [Trial] {
     guard let (experiment, arm) = arm(of: winner), arm.samplesTunedHyperparameters else { return [] }
-    let stage = arm.stages[arm.stageIndex(ofRound: winner.round) ?? 0]
     let prefix = trialID(replicate: winner.replicate - (winner.fold ?? 0), of: arm, in: experiment) + "."
     return (0..<experiment.finalTrialCount(of: winner.arm)).map { index in
-      var trial = finalTrial(index, number: index, idPrefix: prefix, of: stage, in: experiment)
+      var trial = finalTrial(index, number: index, idPrefix: prefix, of: arm, in: experiment)
       trial.winnerRound = winner.round
       trial.arm = winner.arm
       trial.arm.pruner = .none
       trial.sampledValues = winner.sampledValues
-      trial.fixedValues = winner.fixedValues
-      trial.searchStage = winner.searchStage
       return trial
     }
   }
@@ -129,8 +115,9 @@ extension Study {
 
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
     let point = point(replicate: replicate, of: arm, in: experiment)
-    let values = arm.searchSpace.values(at: point)
-    let sampledArm = arm.alternative(at: arm.searchSpace.subspaceIndex(containing: point)).applyingNumbers(of: values)
+    let given = arm.startingValues(ofRound: replicate / (experiment.source.foldCount ?? 1))
+    let (subspace, values) = arm.searchSpace.sample(at: point, given: given)
+    let sampledArm = arm.alternative(at: subspace).applyingNumbers(of: values)
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
     // A worker needs only the trial's own arm, and the numbers of images in its fold.
     var trialExperiment = experiment

@@ -36,13 +36,6 @@ package struct Trial: Codable, Sendable, Equatable {
   /// For a final trial of a search, the `round` of the best configuration, which it trains again; otherwise `nil`.
   package var winnerRound: Int?
 
-  /// The index in `Arm.stages` of the stage to which the trial belongs; `nil` unless the search was refined.
-  package var searchStage: Int?
-
-  /// The trial's values of the settings that are fixed in its stage of the search, but sampled in other stages; `nil`
-  /// unless the search was refined.
-  var fixedValues: SettingValues?
-
   /// The SHA-256 digest of the settings of all `Arm.alternatives` if `hasDeferredChoice`; otherwise `nil`.
   var alternativesDigest: String?
 

@@ -131,7 +131,6 @@ package final class Coordinator {
     of sweep: Sweep, in directory: URL, _ options: CoordinatorOptions
   ) throws -> (store: StudyStore, upcomingCount: Int) {
     let store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
-    if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
     try store.requeueFailedTrials()
     try store.requeueCancelledTrials(for: options.timeLimits)
     let addition = try options.workload.begin()
@@ -302,7 +301,6 @@ package final class Coordinator {
     case .accepted(let report, _):
       var trial = stateMachine.trials[report.attempt.trialNumber].stored
       trial.result = report.payload
-      trial.needsEvaluation = false
       return trial
     case .failed(let attempt, _, _, _, .failed): return stateMachine.trials[attempt.trialNumber].stored
     case .cancelled(let number, _): return stateMachine.trials[number].stored

@@ -42,9 +42,6 @@ package struct CoordinatorOptions: Sendable {
   /// See `CoordinatorStateMachine.Configuration.order`.
   package var order: [Int] = []
 
-  /// The numbers of the trials that are trained elsewhere; `nil` for the same ones as in the previous run.
-  package var otherShards: Set<Int>?
-
   /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
   package var reservation: ResourceReservation?
 

@@ -16,9 +16,6 @@ extension StudyStatus {
 
     package var retrying = 0
 
-    /// The number of trials of other shards, which `planned` does not include.
-    package var otherShards = 0
-
     /// The number of trials that have a result.
     package var withResults: Int { done + diverged + pruned }
 
@@ -55,9 +52,6 @@ extension StudyStatus {
         }
       case .failed: failed += change
       case .cancelled: cancelled += change
-      case .otherShard:
-        otherShards += change
-        planned -= change
       }
     }
   }

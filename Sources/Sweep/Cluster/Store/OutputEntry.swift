@@ -44,15 +44,6 @@ package enum OutputEntry: String, CaseIterable, Sendable {
     splits.url(in: directory).appending(path: "\(experiment).csv")
   }
 
-  /// Removes the event file with the columns of TensorBoard's table of hyperparameters.
-  package static func removeTensorBoardTable(in directory: URL) {
-    let files = try? FileManager.default.contentsOfDirectory(
-      at: tensorboard.url(in: directory), includingPropertiesForKeys: nil)
-    for file in files ?? [] where file.pathExtension == "heatsweep" {
-      try? FileManager.default.removeItem(at: file)
-    }
-  }
-
   /// Removes the TensorBoard files of trials that are trained again, since TensorBoard cannot reopen a finished run.
   package static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
     for id in ids {

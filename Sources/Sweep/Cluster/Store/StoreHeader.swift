@@ -23,7 +23,7 @@ package struct StoreHeader: Sendable {
   /// Changes with the study, and with the outcome of any trial.
   package let revision: String
 
-  /// The number of trials, including those of other shards.
+  /// The number of trials, including those that were added while the study ran.
   let trialCount: Int
 
   /// The number of trials in the `Sweep`, which lacks those that were added while it ran.

@@ -8,7 +8,7 @@ enum StoreSchema {
   ///
   /// The first `study.planned` trials are those of the `Sweep`. The next ones were added while it ran, and those from
   /// number `study.trials` on were left out of the edited study. `study.upcoming` is `TrialAddition.upcomingCount`.
-  /// `is_outdated` is 1 for the result of a retried trial, and 2 if `StoredTrial.needsEvaluation`.
+  /// `is_outdated` is 1 for the result of a retried trial.
   static let tables = """
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,

@@ -12,7 +12,8 @@ package struct StoredStudy: Sendable {
   /// The trials of `sweep` and those that were added while it ran, with their states and results.
   package let trials: [StoredTrial]
 
-  /// All trials. The trials that were left out when the study was edited come last.
+  /// All trials, followed by those that the study has left out as it grew, such as the unfinished final trials of a
+  /// former winner.
   package let allTrials: [StoredTrial]
 
   package var generation: Int { header.generation }
@@ -52,7 +53,7 @@ extension Database {
       """
       SELECT trial.*, \(includesResults ? "result.payload" : "NULL") AS result, result.kind,
         result.worker AS result_worker, iif(is_outdated, NULL, digest) AS digest,
-        iif(is_outdated, NULL, result.attempt) AS accepted_attempt, is_outdated IS 2 AS needs_evaluation,
+        iif(is_outdated, NULL, result.attempt) AS accepted_attempt,
         EXISTS (SELECT 1 FROM result_mismatch WHERE trial = number) AS has_mismatch
       FROM trial LEFT JOIN result ON result.trial = trial.number WHERE \(condition) ORDER BY number
       """, values
@@ -88,7 +89,6 @@ extension StoredTrial {
     resultKind = try row.resultKind()
     worker = try row["result_worker"]
     hasResultMismatch = try row["has_mismatch"]
-    needsEvaluation = try row["needs_evaluation"]
   }
 }
 

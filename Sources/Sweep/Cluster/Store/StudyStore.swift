@@ -129,7 +129,7 @@ package final class StudyStore {
       try database.requeueTrials(
         where: """
           state = ?1 AND number < (SELECT trials FROM study) AND NOT EXISTS (
-            SELECT 1 FROM trial WHERE state NOT IN ('done', 'cancelled', 'other_shard', ?1)
+            SELECT 1 FROM trial WHERE state NOT IN ('done', 'cancelled', ?1)
               AND number < (SELECT trials FROM study))
           """, [TrialState.failed.rawValue])
     }
@@ -141,18 +141,6 @@ package final class StudyStore {
     let placeholders = reasons.map { _ in "?" }.joined(separator: ", ")
     try writeTransaction {
       try database.requeueTrials(where: "state = 'cancelled' AND failure NOT IN (\(placeholders))", reasons)
-    }
-  }
-
-  /// Leaves these trials to other shards, unless they are finished, and takes back all others.
-  func leaveToOtherShards(_ numbers: Set<Int>) throws {
-    try writeTransaction {
-      try database.requeueTrials(where: "state = 'other_shard'", [])
-      for number in numbers {
-        try database.writeRows(
-          of: "trial",
-          "UPDATE trial SET state = 'other_shard', open_attempts = '' WHERE number = ? AND state != 'done'", [number])
-      }
     }
   }
 

@@ -5,12 +5,6 @@ import SQLite
 
 /// Matches the trials of an edited study with stored trials of the same identity, whose IDs may differ.
 package struct TrialMatching: Sendable {
-  /// The edited study has a different trial with the ID of a stored one.
-  package struct Conflict: Sendable {
-    package let stored: StoredTrial
-    package let edited: PlannedTrial
-  }
-
   /// The trials of the edited study.
   fileprivate let edited: [PlannedTrial]
 
@@ -19,11 +13,8 @@ package struct TrialMatching: Sendable {
 
   package let omittedNumbers: [Int]
 
-  /// The stored trial has no result, and is deleted.
-  package let replacements: [Conflict]
-
-  /// The stored trial has a result, which prevents the update.
-  package let conflicts: [Conflict]
+  /// The IDs that belong to different trials in the stored and the edited study, which prevents the update.
+  package let conflictingIDs: [String]
 
   /// - Parameter added: the trials that follow those of the sweep; see `TrialAddition`.
   package init(of sweep: Sweep, adding added: [PlannedTrial] = [], in stored: StoredStudy) {
@@ -41,14 +32,9 @@ package struct TrialMatching: Sendable {
       storedNumbers[trial.number] = number
       unmatched.remove(number)
     }
-    let trials = Dictionary(uniqueKeysWithValues: edited.map { ($0.id, $0) })
-    let differing = unmatched.sorted().compactMap { number in
-      trials[all[number].id].map { Conflict(stored: all[number], edited: $0) }
-    }
     self.storedNumbers = storedNumbers
-    omittedNumbers = unmatched.sorted().filter { trials[all[$0].id] == nil }
-    replacements = differing.filter { $0.stored.result == nil }
-    conflicts = differing.filter { $0.stored.result != nil }
+    omittedNumbers = unmatched.sorted()
+    conflictingIDs = omittedNumbers.map { all[$0].id }.filter(Set(edited.map(\.id)).contains)
   }
 }
 
@@ -61,17 +47,8 @@ extension StudyStore {
 
   /// Matching trials keep their results, and trials that are left out are kept. No coordinator may be running.
   package func update(to sweep: Sweep, _ matching: TrialMatching) throws {
-    precondition(matching.conflicts.isEmpty, "conflicts have to be resolved by the user")
-    // If this process is killed here, the next update still finds these trials and removes their rows.
-    for conflict in matching.replacements {
-      for path in paths(ofTrial: conflict.stored.id) {
-        try? FileManager.default.removeItem(atPath: path)
-      }
-    }
+    precondition(matching.conflictingIDs.isEmpty, "conflicts have to be resolved by the user")
     try writeTransaction {
-      for conflict in matching.replacements {
-        try database.deleteTrial(conflict.stored.id)
-      }
       try database.renumber(from: matching.storedNumbers + matching.omittedNumbers.map(Optional.some))
       try write(matching.edited, isNew: matching.storedNumbers.map { $0 == nil })
       // The fingerprint does not cover added trials, whose numbers may now belong to others.
@@ -89,23 +66,18 @@ extension StudyStore {
     try finishRenamingDirectories()
   }
 
-  /// Requeues trials. Finished trials keep their results until they have new ones, and resume from `checkpoints`.
-  package func retry(_ numbers: [Int], checkpoints: [Int: TrialFile] = [:], needsEvaluation: Bool = false) throws {
+  /// Requeues trials. Finished trials keep their results until they have new ones.
+  package func retry(_ numbers: [Int]) throws {
     try writeTransaction {
       try invalidateAttempts()
       for number in numbers {
         // The table contains names that the output files of a finished trial had before the result was accepted.
         let hasResult = "EXISTS (SELECT 1 FROM result WHERE trial = ?1 AND NOT is_outdated)"
         try database.execute("DELETE FROM file WHERE trial = ?1 AND \(hasResult)", [number])
-        if checkpoints[number] == nil {
-          try database.writeRows(
-            of: "trial", "UPDATE trial SET epochs = NULL WHERE number = ?1 AND \(hasResult)", [number])
-        }
         try database.writeRows(
-          of: "result", "UPDATE result SET is_outdated = max(is_outdated, ?) WHERE trial = ?",
-          [needsEvaluation ? 2 : 1, number])
+          of: "trial", "UPDATE trial SET epochs = NULL WHERE number = ?1 AND \(hasResult)", [number])
+        try database.writeRows(of: "result", "UPDATE result SET is_outdated = 1 WHERE trial = ?", [number])
         try database.requeueTrials(where: "number = ?", [number])
-        if let file = checkpoints[number] { try database.insert(file, .checkpoint, ofTrial: number) }
       }
     }
   }
@@ -114,11 +86,6 @@ extension StudyStore {
   package func cancel(_ numbers: [Int]) throws {
     let unfinished = try trials().filter { numbers.contains($0.number) && !$0.state.isFinal }
     try apply(unfinished.map { .cancelled(trial: $0.number, reason: CancellationCause.request.description) })
-  }
-
-  /// Stores the outcomes of finished trials from other output directories of the same study.
-  package func adopt(_ trials: [StoredTrial]) throws {
-    try apply(trials.flatMap(\.outcomeChanges))
   }
 
   /// Changes the secret of the tokens, so that no earlier attempt can deliver a result.
@@ -183,26 +150,6 @@ extension StudyStore {
   }
 }
 
-extension StoredTrial {
-  /// The changes that give a new trial the outcome of this one; empty if it has none.
-  fileprivate var outcomeChanges: [DurableChange] {
-    let latest = TrialAttempt(trialNumber: number, number: attempts)
-    let start: [DurableChange] = [.leased(latest, worker: worker ?? ""), .closed(latest)]
-    let reason = failureReason ?? ""
-    switch state {
-    case .done:
-      let report = ResultReport(
-        attempt: TrialAttempt(trialNumber: number, number: acceptedAttempt ?? attempts), requestNumber: 0,
-        digest: resultDigest ?? "", kind: resultKind, payload: result ?? Data())
-      return start + [.accepted(report, worker: worker ?? "")]
-    case .failed:
-      return start + [.failed(latest, failures: failures, reason: reason, domains: domainsWithFailures, state: .failed)]
-    case .cancelled: return start + [.cancelled(trial: number, reason: reason)]
-    case .pending, .leased, .running, .backoff, .otherShard: return []
-    }
-  }
-}
-
 extension Database {
   /// Tables with a column `trial`, and whether their rows have checksums.
   private static let tablesOfTrials = [
@@ -226,7 +173,7 @@ extension Database {
       [addition.trials.count, addition.upcomingCount])
   }
 
-  fileprivate func deleteTrial(_ id: String) throws {
+  private func deleteTrial(_ id: String) throws {
     for (table, _) in Self.tablesOfTrials {
       try execute("DELETE FROM \(table) WHERE trial = (SELECT number FROM trial WHERE id = ?)", [id])
     }

@@ -1,17 +1,13 @@
 import Cluster
 import Coordination
-import Files
 import Foundation
 import Studies
-import Training
-import TrialResults
 
 extension StudyRun {
   /// Applies the edits of the study file since the last run to the output directory, which must be locked. If the
   /// process is killed meanwhile, the next run finishes the changes.
   /// - Returns: a summary of the changes; `nil` if the study is unchanged.
-  /// - Throws: `HeatsweepError` if the directory contains another study, `EditConflict` if the settings of an arm
-  ///   with results have changed.
+  /// - Throws: `HeatsweepError` unless the study has only grown.
   package func applyEdits() throws -> String? {
     // Read errors are ignored here, since the coordinator reports them when it opens the directory.
     guard let header = try? StoreHeader(directory: directory) else { return nil }
@@ -20,21 +16,10 @@ extension StudyRun {
       return nil
     }
     guard let stored = try? StoredStudy(directory: directory) else { return nil }
-    try requireSameImageLimit(as: try StudyDirectory.study(of: header, in: directory))
+    try requireOnlyGrowth()
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
-  }
-
-  /// Writes the checkpoint from which a finished model is evaluated again.
-  /// - Parameter id: the ID under which the trial is stored.
-  /// - Throws: `WeightsError` if the model's file is missing or damaged.
-  func saveCheckpoint(of result: TrialResult, for planned: Trial, id: String) throws -> TrialFile {
-    let trial = result.sampledValues.flatMap { study.applying($0, to: planned) }
-    let folder = OutputEntry.modelDirectory(ofTrial: id, in: directory)
-    let name = try Checkpoints(directory: folder).save(result, of: trial ?? planned)
-    let bytes = try Data(contentsOf: folder.appending(path: name), options: .mappedIfSafe)
-    return TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
   }
 
   /// Whether the stored study is identical to this one.
@@ -53,22 +38,10 @@ extension StudyRun {
   /// Returns whether this run leaves a trial as it is.
   func isSettled(_ trial: StoredTrial) -> Bool {
     let lastingReasons: [String?] = timeLimits.lastingCauses.map(\.description)
-    return trial.state == .done || leavesToOtherShard(trial.number, stored: trial)
-      || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))
+    return trial.state == .done || (trial.state == .cancelled && lastingReasons.contains(trial.failureReason))
   }
 
   private func differs(from old: StoreHeader) -> Bool {
     old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
-  }
-
-  /// Throws if the output directory contains results with another value of `--images`, the option that limits the
-  /// number of images per split. Such results are not comparable. `StudyEdit` checks studies with another name.
-  private func requireSameImageLimit(as storedStudy: Study) throws {
-    guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
-    else { return }
-    let found = storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"
-    let expected = study.subset?.description ?? "the full study"
-    throw HeatsweepError(
-      "\(directory.path): contains results of \(found), not of \(expected); choose another directory with --output")
   }
 }

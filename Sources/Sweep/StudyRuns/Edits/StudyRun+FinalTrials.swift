@@ -6,7 +6,7 @@ import TrialResults
 extension StudyRun {
   /// Returns the trials of this run, followed by the final trials of its searches, with the stored trials that match.
   ///
-  /// A final trial thus follows its winner through an edit: it is renamed, evaluated again or left out with it.
+  /// A final trial thus follows its winner if the study grows, and is renamed with it.
   func matchTrials(in stored: StoredStudy) throws -> (trials: [Trial], matching: TrialMatching) {
     let planned = TrialMatching(of: sweep, in: stored)
     let searched = trials.filter { $0.experiment.finalTrials != nil && !$0.isFinal }

@@ -15,10 +15,10 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
     /// Trains the trial from the start, or from a checkpoint of the current version.
     case train
 
-    /// Discards the checkpoint or the model, which is of another version, and trains from the start.
+    /// Discards the checkpoint, which is of another version, and trains from the start.
     case restart
 
-    /// Ignores the trial: it is in another shard, the user has cancelled it, or its result cannot be decoded.
+    /// Ignores the trial: the user has cancelled it, or its result cannot be decoded.
     case skip
 
     var keptVersion: Int? { if case .keep(let version) = self { version } else { nil } }
@@ -30,7 +30,7 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
   /// The number of finished trials of another version that `incomparable` would be compared with.
   private var finishedCount = 0
 
-  /// The trials whose checkpoints or models would be discarded.
+  /// The trials whose checkpoints would be discarded.
   private var restarted: [Trial] = []
 
   /// Reads the output directory of a run, without changing it; `nil` if there is nothing to accept.
@@ -43,7 +43,7 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
     let storedNumbers = matching.storedNumbers
     let actions = parallelMap(all.count) { number in
       let previous = storedNumbers[number].flatMap { retried.contains($0) ? nil : stored.allTrials[$0] }
-      return Self.action(for: all[number], stored: previous, in: run)
+      return Self.action(for: previous, in: run.directory)
     }
     restarted = all.filter { actions[$0.number] == .restart }
     // Trials are compared within experiments. A result of the current version shows that the user has already accepted.
@@ -59,24 +59,15 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
   }
 
   /// - Parameter stored: `nil` for a trial that is new or retried.
-  private static func action(for trial: Trial, stored: StoredTrial?, in run: StudyRun) -> Action {
-    if let stored, stored.state == .done { return action(forFinished: stored, as: trial) }
-    let isInOtherShard = run.leavesToOtherShard(trial.number, stored: stored)
-    if isInOtherShard || stored?.isCancelledByUser == true { return .skip }
+  private static func action(for stored: StoredTrial?, in directory: URL) -> Action {
+    if let stored, stored.state == .done {
+      return (TrialProvenance(result: stored.result)?.trainingVersion).map(Action.keep) ?? .skip
+    }
+    if stored?.isCancelledByUser == true { return .skip }
     guard let stored, stored.attempts > 0 else { return .train }
-    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: run.directory))
+    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: directory))
     guard let version = try? checkpoints.all.first?.trainingVersion() else { return .train }
     return version == TrainingVersion.current ? .train : .restart
-  }
-
-  private static func action(forFinished stored: StoredTrial, as trial: Trial) -> Action {
-    guard let version = TrialProvenance(result: stored.result)?.trainingVersion else { return .skip }
-    // Diverged and pruned trials have no model to reload, so they are always kept.
-    guard version != TrainingVersion.current, stored.resultKind == .done,
-      let old = try? Trial(payload: stored.plan.payload)
-    else { return .keep(version: version) }
-    // Changed evaluation settings require reloading the model, which only the version that trained it can do.
-    return trial.hasSameEvaluation(as: old) ? .keep(version: version) : .restart
   }
 
   package var description: String {

@@ -18,9 +18,6 @@ extension StudyDirectory {
     try readAllExternalTests().map { stored in
       var test = stored
       test.removeOutdatedResults(records)
-      for experiment in study.experiments {
-        test.updateMetrics(of: experiment, records: records)
-      }
       return test
     }
   }
@@ -101,16 +98,6 @@ extension ExternalTest {
       // Blank images have the fingerprint 0.
       let sets = [self, other].map { Set($0.predictions[experiment]?.fingerprints ?? []).subtracting([0]) }
       return 2 * sets[0].intersection(sets[1]).count > max(sets[0].count, sets[1].count)
-    }
-  }
-
-  /// Returns whether both tests have the same images, names, patients and labels, wherever their folders are.
-  func hasSameContents(as other: ExternalTest) -> Bool {
-    guard imageCounts == other.imageCounts else { return false }
-    return predictions.allSatisfy { experiment, ours in
-      guard let theirs = other.predictions[experiment] else { return true }
-      return ours.fingerprints == theirs.fingerprints && ours.trueClasses == theirs.trueClasses
-        && ours.images == theirs.images
     }
   }
 }

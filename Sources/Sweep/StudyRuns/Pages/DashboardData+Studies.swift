@@ -117,7 +117,6 @@ extension DashboardTrial.State {
         switch stored.state {
         case .leased, .running: .running
         case .backoff: .retrying
-        case .otherShard: .otherShard
         case .pending, .done, .failed, .cancelled: .pending
         }
       }

@@ -39,6 +39,12 @@ extension Experiment {
     var arm = alternatives[0].arm
     arm.otherAlternatives = alternatives.dropFirst().map(\.arm)
     arm.searchSpace = SearchSpace(of: alternatives)
+    if !arm.samplesTunedHyperparameters {
+      usedNames.remove(ArmSetting.startFrom.name)
+    } else if let field = armFields.fields[ArmSetting.startFrom.name] {
+      let foldCount = source.foldCount ?? 1
+      try arm.readStartFrom(field, roundCount: (trialsPerArm + foldCount - 1) / foldCount)
+    }
     let effective = armFields.keepingGridValues(of: usedNames)
     arm.updateAlternatives {
       $0.name = effective.name

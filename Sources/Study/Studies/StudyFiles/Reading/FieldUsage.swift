@@ -25,6 +25,9 @@ struct FieldUsage {
     guard name != "grace_period" else {
       throw field.error("applies to no arm, since none is pruned; remove it, or set `pruner: asha`")
     }
+    guard name != ArmSetting.startFrom.name else {
+      throw field.error("applies to no arm, since none searches; remove it, or give a setting a range or a choice")
+    }
     guard name != ArmSetting.globalPool.name else {
       throw field.error("applies to no arm, since none has a transformer such as `facebook/dinov2-small`; remove it")
     }

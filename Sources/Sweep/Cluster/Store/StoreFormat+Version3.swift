@@ -1,0 +1,40 @@
+import SQLite
+
+extension StoreFormat {
+  /// The features of heatsweep 3.0 that were removed, each with the rows that a store has if it uses the feature.
+  private static let removedFeatures: KeyValuePairs<String, String> = [
+    "`--shard`": "trial WHERE state = 'other_shard'",
+    "a search that was refined in place": #"study WHERE instr(CAST(resolved AS TEXT), '"earlierStages":[{')"#,
+    "comparisons that were added after their results": #"study WHERE instr(CAST(plan AS TEXT), '"lateAddition":')"#,
+    "an edit of `evaluation` or `data` that is still being applied": "result WHERE is_outdated = 2",
+    "an edit of the metric by which its trials are ranked": """
+    trial JOIN result ON result.trial = number, json_each(CAST(result.payload AS TEXT), '$.epochs')
+    WHERE number < (SELECT trials FROM study)
+    GROUP BY json_extract(CAST(trial.payload AS TEXT), '$.experiment.name')
+    HAVING count(DISTINCT json_extract(value, '$.score.metric')) > 1
+    """,
+  ]
+
+  /// The replacements in the JSON of studies and trials. They keep the keys sorted, so that an unchanged study file
+  /// gives the stored bytes: `startFrom` follows an arm's search space, and precedes its `sweep` if it has one.
+  private static let changedKeys: KeyValuePairs<String, String> = [
+    #""earlierStages":[],"#: "",
+    #""omittedSearches":{},"#: "",
+    #"]}]},"sweep":"#: #"]}]},"startFrom":[],"sweep":"#,
+    #"]}]},"targetLayers":"#: #"]}]},"startFrom":[],"targetLayers":"#,
+  ]
+
+  /// Migrates a store of heatsweep 3.0.
+  /// - Throws: `RemovedFeature`.
+  static func migrateFromVersion3(_ database: Database) throws {
+    for (name, rows) in removedFeatures where try database.value("SELECT EXISTS (SELECT 1 FROM \(rows))") == 1 {
+      throw RemovedFeature(name)
+    }
+    for (table, column) in [("study", "resolved"), ("trial", "payload")] {
+      for (old, new) in changedKeys {
+        try database.execute(
+          "UPDATE \(table) SET \(column) = CAST(replace(CAST(\(column) AS TEXT), ?, ?) AS BLOB)", [old, new])
+      }
+    }
+  }
+}
