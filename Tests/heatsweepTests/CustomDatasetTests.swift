@@ -54,7 +54,8 @@ extension EndToEndTests {
       for patient in 0..<24 {
         for image in 0..<6 {
           var random = RandomGenerator(seed: UInt64(6 * patient + image))
-          var pattern = RandomGenerator(seed: UInt64(1000 + patient))
+          // New patients share their pattern with one of the other class, so that no model gets them right by luck.
+          var pattern = RandomGenerator(seed: UInt64(1000 + (patient < 18 ? patient : patient / 2 * 2)))
           let a = pattern.uniform() * 0.8
           let b = pattern.uniform() * 0.8
           let c = pattern.uniform() * 6
@@ -63,7 +64,7 @@ extension EndToEndTests {
             let wave: Double = 60 * sin(a * row + b * column + c)
             return UInt8(128 + wave + 10 * random.uniform())
           }
-          // Of 30 patients, the last six are new.
+          // Of 24 patients, the last six are new.
           let folder = sandbox.root.appending(
             path: "\(patient < 18 ? "scans" : "new")/\(patient % 2 == 0 ? "a" : "b")/patient\(patient + 10)")
           try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)

@@ -1,4 +1,7 @@
 import Foundation
+import ModelExchange
+import Models
+import Statistics
 import TestKit
 import Testing
 
@@ -70,16 +73,24 @@ extension EndToEndTests {
       try #require(generation.status == 0, "\(generation.errors)")
       try sandbox.write(Self.study, to: "exported.yaml")
       try sandbox.succeed("run", "exported.yaml", "--output", "output")
-      var improbableCount = 0
-      for (experiment, folder) in Self.newImages {
+
+      func classify(_ files: [String]) throws -> [Classification] {
+        let outcome = try python.run(["-c", script] + files, in: sandbox.root)
+        try #require(outcome.status == 0, "\(files): \(outcome.errors)")
+        let line = try #require(outcome.output.split(separator: UInt8(ascii: "\n")).last)
+        return try JSONDecoder().decode([Classification].self, from: Data(line))
+      }
+
+      func export(_ experiment: String) throws {
         try sandbox.succeed(
           "export", "output", "--experiment", experiment, "--format", "onnx", "--output", "model.onnx")
+      }
+
+      for (experiment, folder) in Self.newImages {
+        try export(experiment)
         try sandbox.succeed("predict", "output", folder, "--experiment", experiment, "--output", "predictions.csv")
         let rows = try sandbox.rows("predictions.csv")
-        let outcome = try python.run(["-c", script] + rows.compactMap { $0["file"] }, in: sandbox.root)
-        try #require(outcome.status == 0, "\(experiment): \(outcome.errors)")
-        let line = try #require(outcome.output.split(separator: UInt8(ascii: "\n")).last)
-        let found = try JSONDecoder().decode([Classification].self, from: Data(line))
+        let found = try classify(rows.compactMap { $0["file"] })
         // A model that ignores its images would agree with any code.
         try #require(found.count == 4 && Set(rows.map { $0["probability_a"] }).count == 4, "\(experiment)")
         for (row, result) in zip(rows, found) {
@@ -87,10 +98,24 @@ extension EndToEndTests {
           #expect(result.predicted == row["predicted"], "\(experiment): \(row)")
           #expect(abs(result.probabilities["a", default: .nan] - expected) < 1e-3, "\(experiment): \(row)")
         }
-        improbableCount += found.count { $0.probabilities[$0.predicted] != $0.probabilities.values.max() }
       }
-      // The three classes of the color images are so unequal that the most probable one is not always predicted.
-      #expect(improbableCount > 0)
+
+      // Whatever the model has learned, one of these thresholds makes it predict the less probable class.
+      try export("gray")
+      for (threshold, predicted) in [(0.0, "b"), (1, "a")] {
+        try setThreshold(threshold, in: sandbox.root.appending(path: "model.onnx"))
+        #expect(try classify(["new.png"]).map(\.predicted) == [predicted])
+      }
+    }
+
+    /// Replaces the threshold of an exported model of two classes, and keeps its probabilities.
+    private func setThreshold(_ threshold: Double, in file: URL) throws {
+      let data = try Data(contentsOf: file)
+      let exported = try Pipeline(onnx: data, name: file.lastPathComponent)
+      var model = exported.models[0]
+      model.rule = DecisionRule(model.rule.calibration, OperatingPoint(threshold: threshold))
+      let changed = Pipeline(preprocessing: exported.preprocessing, models: [model])
+      try #require(try changed.onnxModel(metadata: ONNXMetadata(data).properties)).write(to: file)
     }
   }
 }
