@@ -68,8 +68,7 @@ let images = group(
         "DatasetSources", "Documents", "Files", "Images", "Parallelism", "PixelProcessing", "Processes", "Randomness",
         "Statistics",
       ]),
-    .target(
-      name: "Demos", dependencies: ["DatasetSources", "Datasets", "Files", "Images", "PixelProcessing", "Randomness"]),
+    .target(name: "Demos", dependencies: ["DatasetSources", "Datasets", "Images", "Randomness"]),
   ])
 
 let study = group(
@@ -215,22 +214,15 @@ let interface = group(
       name: "Application",
       dependencies: [
         "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage",
-        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
+        "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
         "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch",
         "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training",
         "TrialResults", "ZeroMQ", logging,
       ]),
     .target(
-      name: "Benchmarks",
-      dependencies: [
-        "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Kernels", "Mitigations",
-        "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns",
-        "Training", "TrialResults", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      ]),
-    .target(
       name: "Commands",
       dependencies: [
-        "Application", "Attribution", "Benchmarks", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard",
+        "Application", "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard",
         "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
         "ModelExchange", "Models", "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal",
         "TrialResults", "ZeroMQ", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
@@ -250,6 +242,15 @@ let programs: [Target] = [
     name: "heatsweep-dicom", dependencies: ["CImageFormats"],
     cxxSettings: [.unsafeFlags(["-isystem", "/usr/include/gdcm-3.0"])],
     linkerSettings: ["gdcmMSFF", "gdcmDSED", "gdcmDICT", "gdcmCommon"].map { .linkedLibrary($0) }),
+  // For developers: `scripts/bench` builds it, and releases do not contain it.
+  .executableTarget(
+    name: "heatsweep-bench",
+    dependencies: [
+      "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Kernels", "Mitigations",
+      "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns", "Training",
+      "TrialResults", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
+    ],
+    path: "scripts/heatsweep-bench"),
 ]
 
 let tests: [Target] = [
@@ -364,7 +365,7 @@ let tests: [Target] = [
     exclude: ["Golden"]),
   .testTarget(
     name: "BenchTests",
-    dependencies: ["Benchmarks", "Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults"]),
+    dependencies: ["Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults", "heatsweep-bench"]),
   .testTarget(
     name: "DashboardTests",
     dependencies: ["Dashboard", "DashboardPage", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
@@ -377,7 +378,7 @@ let tests: [Target] = [
       "SQLite", "Search", "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training",
       "TrialResults", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
-      "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
+      "heatsweep", "heatsweep-bench", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
     ],
     resources: [.copy("Golden")]),
 ]

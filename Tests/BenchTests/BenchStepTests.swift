@@ -1,9 +1,9 @@
-import Benchmarks
 import Foundation
 import Kernels
 import PyTorch
 import TestKit
 import Testing
+import heatsweep_bench
 
 @Suite struct BenchStepTests {
   @Test func `timing reports median and minimum`() throws {

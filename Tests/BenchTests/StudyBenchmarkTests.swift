@@ -1,9 +1,9 @@
-import Benchmarks
 import Foundation
 import Studies
 import StudyTestKit
 import Testing
 import TrialResults
+import heatsweep_bench
 
 @Suite struct StudyBenchmarkTests {
   /// 2 of 10 trials per arm, with 20 of 40 training, 20 of 20 validation and 4 of 4 test images.

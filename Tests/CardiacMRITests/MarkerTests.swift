@@ -130,7 +130,7 @@ import Testing
 
   @Test func `decoded datasets support interventions`() throws {
     let images = markers(0.9, count: 8).images
-    let read = try #require(CardiacImages(.tag).images(encoded: images.encoded, count: 8, split: .test, seed: 0))
+    let read = try #require(CardiacImages(.tag).images(encoded: images.encoded, count: 8))
     #expect(read.pixels == images.pixels && read.digest == images.digest)
     for intervention in ImageVariant.builtIn {
       #expect(read.applying(intervention)?.pixels == images.applying(intervention)?.pixels)

@@ -1,7 +1,6 @@
 import Conclusions
 import DatasetSources
 import Datasets
-import Demos
 import Foundation
 import Images
 import Mitigations
@@ -75,16 +74,15 @@ import TrialResults
       [Segment(value: 0, name: "background", region: .inside), Segment(value: 1, name: "1", region: .marker)])
   }
 
-  @Test func `decoy benchmark is compared with validation accuracy`() throws {
-    let source = ImageSource.decoys(
-      try DecoyImages(dataset: "fashion-mnist", hasDecoys: true, folder: nil, images: (200, 100, 100)))
+  @Test func `planted letter is compared with validation accuracy`() throws {
+    let source = try Self.photos(", stamp: malignant", [Segment(value: 1, name: "1", region: .inside)])
     let study = Self.study(
       source, [("plain", Models(test: 0.41, robust: 0.05)), ("mitigated", Models(test: 0.81, robust: 0.8))])
     let report = study.report()
     let reliance = try #require(Reliance(of: report.experiment.mainReference))
     #expect(
       abs(reliance.drop.before - 0.99) < 1e-9 && report.shortcuts.map(\.evidence) == [.region(reliance: reliance)])
-    #expect(report.advisedArms == ["mitigated"])
+    #expect(report.verdicts == [.better])
   }
 
   @Test func `best arm is recommended`() throws {

@@ -176,17 +176,11 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "scenario: size", "scenario: huge",
-      """
-      10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
-      `moving_stamp`, found `huge`
-      """
+      "10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge` or `near`, found `huge`"
     ),
     (
       "scenario: size", "scenario: [size]",
-      """
-      10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
-      `moving_stamp`, found a list
-      """
+      "10: experiments[0].scenario: expected `size`, `tag`, `corner`, `edge` or `near`, found a list"
     ),
     (
       "seed: 7", "sampler: bayes",
@@ -347,20 +341,17 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     expect(old, new, line)
   }
 
-  @Test(arguments: [("size", 4), ("decoy", 10), ("clean", 10), ("stamp", 2)])
-  func `numbers of images are multiples of the number of classes`(scenario: String, classCount: Int) {
+  @Test func `numbers of images are multiples of the number of classes`() {
     func failure(trainingImages count: Int) -> String? {
       StudySamples.failure(
         StudySamples.valid(
           replacing: "scenario: size",
-          by: "scenario: \(scenario)\n    images: {training: \(count), validation: 20, test: 20}"))
+          by: "scenario: size\n    images: {training: \(count), validation: 20, test: 20}"))
     }
 
-    let error =
-      "study.yaml:11: experiments[0].images.training: expected a multiple of \(classCount), for balanced classes"
-    #expect(failure(trainingImages: 9 * classCount + 1) == "\(error), found `\(9 * classCount + 1)`")
-    // The sample's model is too large for the images of `decoy` and `clean`, which is found later.
-    #expect(failure(trainingImages: 9 * classCount)?.contains("images.training") != true)
+    let error = "study.yaml:11: experiments[0].images.training: expected a multiple of 4, for balanced classes"
+    #expect(failure(trainingImages: 37) == "\(error), found `37`")
+    #expect(failure(trainingImages: 36) == nil)
   }
 
   @Test func `settings that no arm uses are validated`() {

@@ -46,17 +46,9 @@ extension ImageSource {
     .generated(.cardiac(CardiacImages(dataset, shortcutStrength: shortcutStrength)))
   }
 
-  package static func decoys(_ images: DecoyImages) -> ImageSource {
-    .generated(.decoys(images))
-  }
+  package var syntheticDataset: SyntheticDataset? { generator?.dataset }
 
-  package static func solarCells(_ images: SolarCellImages) -> ImageSource {
-    .generated(.solarCells(images))
-  }
-
-  package var syntheticDataset: SyntheticDataset? { (generator as? CardiacImages)?.dataset }
-
-  package var shortcutStrength: Double? { (generator as? CardiacImages)?.shortcutStrength }
+  package var shortcutStrength: Double? { generator?.shortcutStrength }
 }
 
 extension Quantity {

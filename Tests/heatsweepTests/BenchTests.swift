@@ -2,11 +2,17 @@ import Foundation
 import Testing
 
 extension EndToEndTests {
-  /// The commands of `heatsweep bench`.
+  /// The commands of `heatsweep-bench`.
   @Suite struct BenchTests {
+    private func start(_ arguments: [String], in sandbox: StudySandbox) throws -> ProgramRun {
+      let program = ProgramRun.program.deletingLastPathComponent().appending(path: "heatsweep-bench")
+      return try ProgramRun(arguments, in: sandbox.root, program: program)
+    }
+
     private func object(_ arguments: [String]) throws -> [String: any Sendable] {
       let sandbox = try StudySandbox(tinyStudy: TinyStudy.short)
-      let run = try sandbox.start(["bench"] + arguments)
+      defer { withExtendedLifetime(sandbox) {} }
+      let run = try start(arguments, in: sandbox)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.output.split(separator: "\n").count == 1 && run.messages.isEmpty)
       return try #require(
@@ -52,6 +58,7 @@ extension EndToEndTests {
     }
 
     @Test(arguments: [
+      (["step", "--batch-size", "0"], "--batch-size: expected a number from 1 to 1024, found 0"),
       (["sweep", "missing.yaml"], "missing.yaml: expected a study file, found no such file"),
       (["sweep", "tiny.yaml", "--rounds", "0"], "--rounds: expected a number from 1 to 1000, found 0"),
       (["sweep", "tiny.yaml", "--trials", "0"], "--trials: expected a number from 1 to 100000, found 0"),
@@ -65,7 +72,8 @@ extension EndToEndTests {
     ])
     func `invalid option is a one-line error`(arguments: [String], message: String) throws {
       let sandbox = try StudySandbox()
-      try expectSingleLineError(try sandbox.start(["bench"] + arguments), [message])
+      defer { withExtendedLifetime(sandbox) {} }
+      try expectSingleLineError(try start(arguments, in: sandbox), [message])
     }
   }
 }

@@ -55,13 +55,12 @@ extension EndToEndTests {
       (["status", "."], ["contains no study (no study.sqlite)"]),
       (["report", "."], ["contains no study (no study.sqlite)"]),
 
-      (["bench", "step", "--batch-size", "0"], ["--batch-size: expected a number from 1 to 1024, found 0"]),
       (["status", "tiny.yaml"], ["tiny.yaml: expected the output directory of a study, found a file"]),
       (["run", "tin.yaml"], ["tin.yaml: expected a study file, found no such file; did you mean `tiny.yaml`?"]),
       (["check", "missing.yaml"], ["missing.yaml: expected a study file, found no such file"]),
       (["layers", "n.onnx"], ["Error: n.onnx: no such file\n"]),
       (["layers", "resnet"], ["resnet: no such file or architecture", "did you mean `resnet18`?"]),
-      (["fetch", "fashion_mnist"], ["unknown dataset 'fashion_mnist'", "did you mean `fashion-mnist`?"]),
+      (["fetch", "resnet18"], ["resnet18: expected a repository of the Hugging Face Hub"]),
     ])
     func `invalid argument is a one-line error`(arguments: [String], texts: [String]) throws {
       let sandbox = try StudySandbox()

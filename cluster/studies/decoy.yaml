@@ -1,14 +1,13 @@
 # The standard benchmark DecoyFMNIST (Ross et al., 2017; Friedrich et al., 2023): which method mitigates a shortcut, and at what cost?
-# `heatsweep fetch fashion-mnist` downloads the images. The full study takes hours; a subset takes less than eight minutes on two cores:
+# It has 10,000 of the benchmark's training images. To write them:
 #
-#   scripts/run cluster/studies/decoy.yaml --trials 1 --images 10000
+#     python3 scripts/bench-peers/artifacts.py --only fashion-decoy --only fashion
 name: decoy
 question: Which method prevents models from using a decoy that encodes the class?
 seed: 1
 
 # The network of the benchmark.
 model: {layers: [conv 5x5x20, pool, conv 5x5x50, pool, dense 256, dense 10]}
-images: {training: 55000, validation: 2000, test: 10000}
 epochs: 8
 batch_size: 64
 optimizer: adam
@@ -20,7 +19,7 @@ evaluation: {methods: [hirescam]}
 experiments:
   # All losses have their default weights.
   - name: methods
-    scenario: decoy
+    data: {table: fashion-decoy/images.csv, irrelevant: [2]}
     arms:
       - {name: baseline}
       - {name: recommended, mitigation: recommended}
@@ -33,7 +32,7 @@ experiments:
       - {name: adversarial, mitigation: {type: adversarial}}
       - {name: energy, last_layer_init: uniform, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
-  - {name: ceiling, scenario: clean, arms: [{name: baseline}]}
+  - {name: ceiling, data: {table: fashion/images.csv}, arms: [{name: baseline}]}
 
 comparisons:
   - {experiment: methods, reference: baseline, arms: [recommended, contrastive, right_reasons, energy], metrics: [test_accuracy]}

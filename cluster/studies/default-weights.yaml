@@ -1,5 +1,6 @@
 # Chooses the default weight of each loss by `validation_robust_accuracy` in results.csv, as the mean over five seeds and
 # three kinds of shortcuts. Test images play no part, so there are only a few. For the result, see ../evidence.md.
+# Before the first run: python3 scripts/bench-peers/artifacts.py --only weights-decoy --only weights-stamp
 name: default-weights
 question: Which weight of each loss gives the highest accuracy if the shortcut misleads?
 seed: 55
@@ -61,16 +62,14 @@ experiments:
     batch_size: 4
   # A small patch whose gray level encodes one of ten classes.
   - name: decoy
-    scenario: decoy
+    data: {table: weights-decoy/images.csv, irrelevant: [2]}
     model: {layers: [conv 5x5x16, pool, conv 5x5x32, pool, dense 64, dense 10]}
-    images: {training: 10000, validation: 500, test: 20}
     learning_rate: 5e-3
     epochs: 3
     batch_size: 32
   # A timestamp on photographs, which is much easier to learn than the defects.
   - name: stamp
-    scenario: stamp
-    images: {training: 400, validation: 100, test: 20}
+    data: {table: weights-stamp/images.csv, irrelevant: [2]}
     epochs: 4
     batch_size: 8
 

@@ -1,11 +1,10 @@
 # Fine-tuning on photographs: ResNet-18 from random weights, and from weights that were pretrained on ImageNet.
-# Before the first run: heatsweep fetch solar-cells; heatsweep fetch timm/resnet18.a1_in1k.
+# Before the first run: python3 scripts/bench-peers/artifacts.py --only cells; heatsweep fetch timm/resnet18.a1_in1k.
 name: pretraining
 question: Does pretraining on ImageNet improve the detection of defective solar cells?
 seed: 1
 
 model: resnet18
-images: {training: 600, validation: 100, test: 260}
 epochs: 10
 batch_size: 16
 optimizer: adamw
@@ -19,7 +18,7 @@ arms:
   - {name: baseline-pretrained, weights: timm/resnet18.a1_in1k}
 
 experiments:
-  - {name: cells, scenario: clean, dataset: solar-cells}
+  - {name: cells, data: {table: cells/images.csv}}
 
 comparisons:
   - {reference: baseline, arms: [baseline-pretrained], metrics: [test_accuracy]}

@@ -1,11 +1,12 @@
 # A shortcut on real photographs: a timestamp on 95 % of the defective solar cells and on 5 % of the functional ones.
-# `heatsweep fetch solar-cells` downloads the photographs. 77 models; 55 with `--trials 5`.
+# In the test images, it is on all functional cells and on no defective one. 63 models; 45 with `--trials 5`. To write the images:
+#
+#     python3 scripts/bench-peers/artifacts.py --only cells-corner-swapped --only cells-anywhere-swapped --only cells
 name: stamps
 question: Do models look at the solar cell, or at the timestamp?
 seed: 1
 
 model: compact
-images: {training: 600, validation: 100, test: 260}
 epochs: 10
 batch_size: 8
 optimizer: adam
@@ -21,12 +22,10 @@ arms:
   - {name: contrastive-conv3, last_layer_init: uniform, mitigation: {type: contrastive, target_layers: [conv3]}}
 
 experiments:
-  - {name: corner, scenario: stamp}
-  - {name: anywhere, scenario: moving_stamp}
+  - {name: corner, data: {table: cells-corner-swapped/images.csv, irrelevant: [2]}}
+  - {name: anywhere, data: {table: cells-anywhere-swapped/images.csv, irrelevant: [2]}}
   # The same photographs without timestamps, for reference.
-  - {name: ceiling, scenario: clean, dataset: solar-cells, arms: [{name: baseline}]}
+  - {name: ceiling, data: {table: cells/images.csv}, arms: [{name: baseline}]}
 
-# robust_accuracy is estimated from masks. Its true value is known here: accuracy_marker_swapped in results.csv, with the timestamp on all functional
-# cells and on no defective one.
 comparisons:
-  - {reference: baseline, arms: [recommended], metrics: [robust_accuracy]}
+  - {reference: baseline, arms: [recommended], metrics: [test_accuracy]}

@@ -22,7 +22,7 @@ OTHERS = ["sweep", "overhead"]
 
 def parse():
     parser = argparse.ArgumentParser(prog="scripts/bench", description=__doc__.splitlines()[0])
-    parser.add_argument("--heatsweep", required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--bench", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--study", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--only", choices=["compact", "vgg16", "resnet18", "resnet50", *OTHERS], action="append", help="run only this benchmark; repeatable")
     parser.add_argument(
@@ -73,14 +73,14 @@ def measure(options):
     missing = result["not_measured"]
     for model in steps.plans(options.device):
         if model in chosen:
-            rows, failures = steps.measure(model, options.heatsweep, options.rounds, options.device)
+            rows, failures = steps.measure(model, options.bench, options.rounds, options.device)
             result["steps"] += rows
             missing += failures
     if "sweep" in chosen:
-        command = [options.heatsweep, "bench", "sweep", options.study, "--rounds", options.rounds or 1]
+        command = [options.bench, "sweep", options.study, "--rounds", options.rounds or 1]
         result["sweep"] = run_benchmark("sweep", missing, lambda: machine.run(command, 2))
     if "overhead" in chosen:
-        command = [options.heatsweep, "bench", "sweep", "--trials", 2000, "--workers", 2]
+        command = [options.bench, "sweep", "--trials", 2000, "--workers", 2]
         result["overhead"] = run_benchmark("overhead", missing, lambda: machine.run(command, 2))
         result["optuna"] = run_benchmark("Optuna", missing, optuna_peer.measure)
     if options.keras:

@@ -78,7 +78,7 @@ def loader(options):
     files = [(folder / f"{image}.jpg", folder / f"{image % MASK_COUNT}.png") for image in range(256)]
     pictures = [[Image.open(file).copy() for file in pair] for pair in files]
     tensors = [(tv_tensors.Image(image), tv_tensors.Mask(mask)) for image, mask in pictures]
-    command = [options.heatsweep, "bench", "loader", "study.yaml", "--device", "torch-cpu", "--python", sys.executable]
+    command = [options.bench, "loader", "study.yaml", "--device", "torch-cpu", "--python", sys.executable]
     rounds = []
     for _ in range(3):
         ours = machine.run(command, threads=len(machine.cores()))
@@ -109,7 +109,7 @@ def operators(options):
             torch_step.heatmap_objective(*network(images), labels, outside).backward()
             adam.step()
     settings = ["--model", "resnet50", "--batch-size", 2, "--steps", 1, "--device", "torch-cpu", "--python", sys.executable]
-    ours = machine.run([options.heatsweep, "bench", "step", *settings], threads=1)["device"]["operators"]
+    ours = machine.run([options.bench, "step", *settings], threads=1)["device"]["operators"]
     print(f"heatsweep {ours} operators, PyTorch {peer.count}, ratio {ours / peer.count:.2f}")
 
 
@@ -174,6 +174,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("measurement", choices=measurements)
     parser.add_argument("--heatsweep", type=os.path.abspath, default=Path(__file__).resolve().parents[2] / ".build/release/heatsweep")
+    parser.add_argument("--bench", type=os.path.abspath, default=machine.BENCH, help="the program heatsweep-bench, which `scripts/bench help` builds")
     parser.add_argument("--directory", help="an existing directory in which images and results are kept")
     group = parser.add_argument_group("options of memory")
     group.add_argument("--model", default="timm/resnet18.a1_in1k")

@@ -5,6 +5,9 @@ import os
 import subprocess
 from pathlib import Path
 
+# The program heatsweep-bench, where scripts/bench builds it.
+BENCH = Path(__file__).resolve().parents[2] / ".build-optimized/release/heatsweep-bench"
+
 
 class MeasurementFailed(Exception):
     """A failed measurement, with a one-line reason."""

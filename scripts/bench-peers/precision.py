@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares heatsweep with PyTorch in Float32 and in bfloat16 (`autocast`), alternately on one core: a frozen pass of DINOv2-small, and training steps.
 
-    precision.py [--heatsweep PROGRAM] [--rounds N]
+    precision.py [--bench PROGRAM] [--rounds N]
 
 Needs PyTorch, transformers, and a CPU with instructions for bfloat16. Prints a table for the manual's speed.md, in milliseconds per image.
 """
@@ -46,14 +46,14 @@ def print_row(title, rounds, *measurements):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--heatsweep", default="heatsweep", help="the program")
+    parser.add_argument("--bench", default=machine.BENCH, help="the program heatsweep-bench, which `scripts/bench help` builds")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     os.sched_setaffinity(0, machine.cores()[:1])
     torch.set_num_threads(1)
     print("| | heatsweep | PyTorch | heatsweep, bfloat16 | PyTorch, bfloat16 | ratio to the last |\n|---|---|---|---|---|---|")
     network = AutoModel.from_pretrained("facebook/dinov2-small").eval()
-    frozen = [options.heatsweep, "bench", "pass", "--model", "dinov2_small"]
+    frozen = [options.bench, "pass", "--model", "dinov2_small"]
     print_row(
         "DINOv2-small, frozen pass",
         options.rounds,
@@ -68,7 +68,7 @@ def main():
         print_row(
             f"{title}, training step",
             options.rounds,
-            lambda: milliseconds(options.heatsweep, "bench", "step", *settings),
+            lambda: milliseconds(options.bench, "step", *settings),
             lambda: milliseconds(*peer),
             None,
             lambda: milliseconds(*peer, "--bfloat16"),

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Compares the sampler `bayesian` with Optuna's TPESampler and GPSampler, on test functions with mixed search spaces.
 
-    samplers.py [--heatsweep PROGRAM] [--trials N] [--seeds N]
+    samplers.py [--bench PROGRAM] [--trials N] [--seeds N]
 
-Needs optuna, scikit-learn, scipy and torch, and the optimized program, which scripts/bench builds. Prints a table for the manual's
+Needs optuna, scikit-learn, scipy and torch, and the program heatsweep-bench, which scripts/bench builds. Prints a table for the manual's
 evidence.md: the median of the lowest value that each search has found, and the one-sided Mann-Whitney p for heatsweep being worse than the
 better sampler of Optuna. All samplers have their default settings.
 """
@@ -21,6 +21,8 @@ import numpy as np
 import optuna
 from scipy.stats import mannwhitneyu
 from sklearn import datasets, model_selection, preprocessing, svm
+
+import machine
 
 
 @dataclasses.dataclass
@@ -153,12 +155,12 @@ def search_with_optuna(sampler, problem, trials, seed):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--heatsweep", default="heatsweep", help="the program")
+    parser.add_argument("--bench", default=machine.BENCH, help="the program heatsweep-bench, which `scripts/bench help` builds")
     parser.add_argument("--trials", type=int, default=60)
     parser.add_argument("--seeds", type=int, default=10)
     arguments = parser.parse_args()
     optuna.logging.set_verbosity(optuna.logging.ERROR)
-    searches = [functools.partial(search_with_heatsweep, [arguments.heatsweep, "bench", "sampler"])] + [
+    searches = [functools.partial(search_with_heatsweep, [arguments.bench, "sampler"])] + [
         functools.partial(search_with_optuna, sampler) for sampler in [optuna.samplers.TPESampler, optuna.samplers.GPSampler]]
     print(f"Optuna {optuna.__version__}\n\n| function | heatsweep | `TPESampler` | `GPSampler` | p |\n|---|---|---|---|---|")
     for problem in PROBLEMS:

@@ -38,16 +38,16 @@ def plans(device):
     return DEVICE_PLANS.get(device, PLANS)
 
 
-def command(engine, heatsweep, device):
+def command(engine, bench, device):
     peer = [sys.executable, Path(__file__).with_name("torch_step.py"), "--device", "gpu" if device == "gpu" else "cpu"]
     return {
-        OURS: [heatsweep, "bench", "step", "--device", device, "--python", sys.executable],
+        OURS: [bench, "step", "--device", device, "--python", sys.executable],
         NCHW: peer,
         CHANNELS_LAST: [*peer, "--channels-last"],
     }[engine]
 
 
-def measure(model, heatsweep, rounds=None, device="cpu"):
+def measure(model, bench, rounds=None, device="cpu"):
     """Returns a row per engine and setting, and a list of failures."""
     default_rounds, settings = plans(device)[model]
     rounds = rounds or default_rounds
@@ -62,7 +62,7 @@ def measure(model, heatsweep, rounds=None, device="cpu"):
                     options = ["--model", model, "--loss", loss, "--batch-size", batch_size, "--threads", threads]
                     try:
                         result = machine.run(
-                            [*command(engine, heatsweep, device), *options, "--steps", steps], threads
+                            [*command(engine, bench, device), *options, "--steps", steps], threads
                         )
                         runs.setdefault(key, []).append(result)
                     except machine.MeasurementFailed as failure:

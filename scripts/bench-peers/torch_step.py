@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Measures a training step in PyTorch, for comparison with `heatsweep bench step`.
+"""Measures a training step in PyTorch, for comparison with `scripts/bench step`.
 
-Has the same options and output as `heatsweep bench step`. Times are in milliseconds per image.
+Has the same options and output as `scripts/bench step`. Times are in milliseconds per image.
 """
 
 import argparse

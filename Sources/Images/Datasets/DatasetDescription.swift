@@ -11,15 +11,11 @@ package struct DatasetDescription: Sendable, Equatable {
   /// Sentences that cite the source of the images; `nil` if it is unknown.
   package var origin: String?
 
-  /// The irrelevant region, which may still predict the class, such as `the timestamp`.
+  /// The irrelevant region, which may still predict the class, such as `the marker`.
   package var shortcut: String
 
   /// The region in which the masks mark the shortcut; `nil` if they do not.
   package var shortcutRegion: Region?
-
-  /// Whether the shortcut points to the wrong class in the unedited test images. If so, only the validation images show
-  /// how accurate models are when the shortcut agrees with the class.
-  package var hasMisleadingTestImages = false
 
   /// The name of the region that the outline of a mask surrounds, such as `the heart`.
   package var outlinedRegion: String

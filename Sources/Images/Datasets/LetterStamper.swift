@@ -24,7 +24,7 @@ struct LetterStamper {
   private func stamped(_ sample: Sample) throws -> Sample {
     let format = pixels.format
     let dot = max(min(format.size.rows, format.size.columns) / 56, 1)
-    let stamp = Stamp("R", dot: dot)
+    let stamp = Stamp(dot: dot)
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "stamp", sample.name))
     let rectangle = stamp.rectangle(top: random.uniform(below: 2 * dot), left: random.uniform(below: 2 * dot))
     // In 16 bits, black and white each consist of two equal bytes, so each byte can be painted as if it were a channel.

@@ -22,6 +22,6 @@ extension ImageVariant {
       """,
     isMisleading: true)
 
-  /// The variants of all demos, in the order of their metrics.
+  /// The variants of all scenarios, in the order of their metrics.
   package static let builtIn: [ImageVariant] = [.removed, .added, .swapped]
 }

@@ -27,16 +27,13 @@ package struct ImageVariant: Hashable, Sendable {
   package var name: String { "\(region.name)_\(change)" }
 }
 
-/// The variants of a dataset's images, as rectangles that are painted on a common background.
+/// The variants of a dataset's images, as white rectangles that are painted on a common background.
 package struct ImageVariants: Sendable {
   /// The images without any rectangle, in the same layout as `ImageDataset.intensities`.
   package var background: Intensities
 
   /// The rectangle of each image in each variant; `nil` if the image has none in that variant.
   package var rectangles: [ImageVariant: [PixelRectangle?]]
-
-  /// The gray levels of each image's rectangle, row by row, from 0 to 255; empty for white rectangles.
-  package var patterns: [[UInt8]] = []
 
   package init(background: Intensities, rectangles: [ImageVariant: [PixelRectangle?]]) {
     self.background = background
@@ -54,8 +51,7 @@ extension ImageDataset {
     var intensities = variants.background
     for case (let index, let rectangle?) in rectangles.enumerated() {
       intensities.paint(
-        rectangle, start: valueRange(of: index).lowerBound, width: format.width, channels: format.channels,
-        pattern: variants.patterns.isEmpty ? nil : variants.patterns[index])
+        rectangle, start: valueRange(of: index).lowerBound, width: format.width, channels: format.channels)
     }
     var changed = self
     changed.intensities = intensities

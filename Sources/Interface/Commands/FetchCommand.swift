@@ -1,6 +1,5 @@
 import Application
 import ArgumentParser
-import Documents
 import Files
 import Foundation
 import Studies
@@ -8,30 +7,21 @@ import Terminal
 
 struct FetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "fetch", abstract: "Download a public dataset, or pretrained weights.",
+    commandName: "fetch", abstract: "Download pretrained weights.",
     discussion: """
       Stores the files in ~/.local/share/heatsweep, or in $XDG_DATA_HOME/heatsweep if that variable is set.
 
-      Datasets come from their publisher, from a Debian package or from PyPI, and the SHA-256 digest of each file is \
-      verified. To train on one, set 'dataset' in a study file to its name, and 'scenario' to the artificial \
-      shortcut that is added, or to 'clean' for none:
-        fashion-mnist, mnist  decoy, clean
-        solar-cells           stamp, moving_stamp, clean
-
-      A name with a slash is a repository of the Hugging Face Hub, with the weights of an image classifier and their \
+      The name is that of a repository of the Hugging Face Hub, with the weights of an image classifier and their \
       preprocessing. 'heatsweep run' automatically downloads the weights of a study. timm/NAME.TAG contains \
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
       mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
       forbids downloads. A gated model needs the token in HF_TOKEN, or that of 'hf auth login'. \
       For models that are not built in, run the script heatsweep-export-model.
 
-      Examples: heatsweep fetch fashion-mnist
-                heatsweep fetch timm/resnet18.a1_in1k
+      Example: heatsweep fetch timm/resnet18.a1_in1k
       """)
 
-  @Argument(
-    help: .value("name", "fashion-mnist, mnist, solar-cells, or a repository such as timm/resnet18.a1_in1k."),
-    completion: .list(datasetDownloads.map(\.name)))
+  @Argument(help: .value("name", "A repository such as timm/resnet18.a1_in1k."))
   var name: String
 
   @Option(
@@ -41,24 +31,6 @@ struct FetchCommand: ParsableCommand {
   var from: String?
 
   func run() throws {
-    if name.contains("/") {
-      try fetchWeights()
-    } else {
-      try fetchDataset()
-    }
-  }
-
-  private func fetchDataset() throws {
-    guard let dataset = datasetDownloads.first(where: { $0.name == name }) else {
-      let names = datasetDownloads.map(\.name)
-      throw HeatsweepError(
-        "unknown dataset '\(name)'; expected \(names.joined(separator: ", ")), or a repository of weights "
-          + "such as timm/resnet18.a1_in1k" + SpellingSuggestion.text(for: name, among: names))
-    }
-    try dataset.fetch(from: from.map { URL(filePath: $0) })
-  }
-
-  private func fetchWeights() throws {
     guard let weights = HubWeights(repository: name) else {
       throw HeatsweepError("\(name): expected a repository of the Hugging Face Hub, such as timm/resnet18.a1_in1k")
     }

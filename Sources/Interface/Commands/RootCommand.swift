@@ -35,7 +35,7 @@ struct RootCommand: ParsableCommand {
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),
       CommandGroup(name: "Cluster", subcommands: [CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
-      CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self, ReferenceCommand.self]),
+      CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, ReferenceCommand.self]),
     ])
 
   @Flag(name: .customLong("version"), help: "Print version and build ID.") var showsVersion = false

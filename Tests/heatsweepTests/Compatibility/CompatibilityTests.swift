@@ -121,6 +121,7 @@ extension EndToEndTests {
       let sandbox = try Fixture.interface.sandbox(of: release)
       let folder = sandbox.root.appending(path: "reference")
       let manual = repositoryRoot.appending(path: "Sources/Interface/HeatsweepKit/Manual.docc")
+      let removedNames = ["heatsweep bench", "heatsweep bench --help", "dataset"]
       var count = 0
       for page in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
         let promised = try names(in: folder.appending(path: page))
@@ -162,7 +163,8 @@ extension EndToEndTests {
       let studies = sandbox.root.appending(path: "studies")
       let names = try FileManager.default.contentsOfDirectory(atPath: studies.path)
       try #require(names.count > 10)
-      for name in names {
+      let withRemovedFeatures = ["decoy.yaml", "default-weights.yaml", "pretraining.yaml", "stamps.yaml"]
+      for name in names where !withRemovedFeatures.contains(name) {
         let text = sandbox.text("studies/\(name)")
         _ = try StudyFile(text: text, name: name).unresolved
       }

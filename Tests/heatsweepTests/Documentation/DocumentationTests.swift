@@ -108,8 +108,7 @@ extension EndToEndTests {
       let root = try rootCommand()
       for page in pages {
         let inline = page.prose.flatMap { $0.matches(of: /`(heatsweep [^`]+)`/).map { String($0.1) } }
-        // `heatsweep bench` passes its arguments to another parser.
-        for line in page.code(in: "sh").flatMap(\.lines) + inline where line.contains(/^heatsweep (?!bench)/) {
+        for line in page.code(in: "sh").flatMap(\.lines) + inline where line.hasPrefix("heatsweep ") {
           var words = line.prefix { !"#|'".contains($0) }.split(separator: " ").dropFirst()
           var command = root
           while let subcommands = command.subcommands, let name = words.first, !name.hasPrefix("-") {

@@ -4,23 +4,12 @@ import Kernels
 import Mitigations
 import ModelExchange
 import Networks
-import Randomness
 import Studies
 
 /// A study file whose fields are drawn from all that the reference lists, and the files that it names.
 ///
 /// Most combinations that the manual rules out are not drawn. `heatsweep check` refuses the others.
 struct RandomStudyFile {
-  enum Images {
-    case custom(RandomDataset)
-
-    /// Synthetic hearts.
-    case hearts
-
-    /// Decoys on a folder in the format of MNIST.
-    case digits
-  }
-
   private enum Start {
     case random, safetensors, onnx
   }
@@ -28,7 +17,9 @@ struct RandomStudyFile {
   /// A list of values that all arms inherit.
   static let sharedList = (forward: "[0.01, 2]", reversed: "[2, 0.01]")
 
-  private(set) var images = Images.hearts
+  /// The images of `data`; `nil` for synthetic hearts.
+  private(set) var dataset: RandomDataset?
+
   var study: YAMLFields = ["name": "random"]
   var experiment: YAMLFields = ["name": "discs"]
   var arms: [YAMLFields] = []
@@ -38,11 +29,6 @@ struct RandomStudyFile {
   private var start = Start.random
   private var draw: Draw
 
-  var dataset: RandomDataset? {
-    guard case .custom(let dataset) = images else { return nil }
-    return dataset
-  }
-
   var text: String {
     let armLines = arms.map { "      - \($0)" }
     let experimentLines = experiment.lines.enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
@@ -51,11 +37,8 @@ struct RandomStudyFile {
 
   /// The rows, columns and channels of the images, before they are resized, and the number of classes.
   private var format: (shape: Shape, classCount: Int) {
-    switch images {
-    case .custom(let dataset): ([dataset.rows, dataset.columns, dataset.preparedChannels], dataset.classCount)
-    case .hearts: ([105, 135, 1], 4)
-    case .digits: ([28, 28, 1], 10)
-    }
+    guard let dataset else { return ([105, 135, 1], 4) }
+    return ([dataset.rows, dataset.columns, dataset.preparedChannels], dataset.classCount)
   }
 
   init(seed: UInt64) {
@@ -78,20 +61,16 @@ struct RandomStudyFile {
   private mutating func drawImages(seed: UInt64) {
     if draw.chance(0.88) {
       let dataset = RandomDataset(&draw, seed: seed)
-      images = .custom(dataset)
+      self.dataset = dataset
       experiment["data"] = "\(dataset.data)"
       return
     }
-    let scenario = draw.one(of: ["size", "tag", "tag", "corner", "edge", "near", "decoy", "decoy", "clean"])
+    let scenario = draw.one(of: ["size", "tag", "tag", "corner", "edge", "near"])
     experiment["scenario"] = scenario
-    if ["tag", "decoy"].contains(scenario) {
+    if scenario == "tag" {
       draw.some(of: ["shortcut_strength": ["0.7", "1"]], 0.5, into: &experiment)
     }
     experiment["images"] = "{training: 16, validation: 8, test: 8}"
-    guard ["decoy", "clean"].contains(scenario) else { return }
-    images = .digits
-    experiment["dataset"] = "digits"
-    experiment["images"] = "{training: 40, validation: 20, test: 20}"
   }
 
   private mutating func drawNetwork() {
@@ -297,11 +276,7 @@ struct RandomStudyFile {
   /// Writes `study.yaml` and all that it names.
   func write(to directory: URL) throws {
     try Data(text.utf8).write(to: directory.appending(path: "study.yaml"))
-    switch images {
-    case .custom(let dataset): try dataset.write(to: directory, hasExternalSet: study["external"] != nil)
-    case .digits: try writeDigits(to: directory.appending(path: "digits"))
-    case .hearts: break
-    }
+    try dataset?.write(to: directory, hasExternalSet: study["external"] != nil)
     // Random weights stand for pretrained ones.
     let network = try Network.sequential("layers", inputShape: format.shape, layers: layers)
     let parameters = network.initialParameters(seed: 3)
@@ -311,23 +286,6 @@ struct RandomStudyFile {
     case .onnx:
       try ONNXModel(network, parameters, classNames: (0..<network.classCount).map(String.init), preprocessing: "")
         .write(to: directory.appending(path: "start.onnx"))
-    }
-  }
-
-  private func writeDigits(to folder: URL) throws {
-    func header(_ sizes: [UInt8]) -> Data {
-      Data([0, 0, 8, UInt8(sizes.count)] + sizes.flatMap { [0, 0, 0, $0] })
-    }
-
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    var random = RandomGenerator(seed: 1)
-    for (name, count) in [("train", 80), ("t10k", 30)] as [(String, UInt8)] {
-      let labels = (0..<count).map { $0 % 10 }
-      let pixels = labels.flatMap { label in
-        random.uniforms(28 * 28, in: 0...Double(25 * label + 25)).map { UInt8($0) }
-      }
-      try (header([count, 28, 28]) + pixels).write(to: folder.appending(path: "\(name)-images-idx3-ubyte"))
-      try (header([count]) + labels).write(to: folder.appending(path: "\(name)-labels-idx1-ubyte"))
     }
   }
 }

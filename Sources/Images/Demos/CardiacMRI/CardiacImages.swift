@@ -4,8 +4,9 @@ import Foundation
 import Images
 import Randomness
 
-/// Synthetic cardiac MR images, with or without a white box that correlates with the class.
-package struct CardiacImages: DatasetGenerator {
+/// Synthetic cardiac MR images, with or without a white box that correlates with the class. Any number of them is
+/// generated from a seed.
+package struct CardiacImages: Codable, Sendable, Equatable {
   package var dataset: SyntheticDataset
 
   /// The fraction of the images of the dataset `tag`, 0...1, in which the class decides whether there is a marker;
@@ -20,6 +21,7 @@ package struct CardiacImages: DatasetGenerator {
 
   package var format: ImageFormat { .cardiac }
 
+  /// The regions that occur in the masks.
   package var regions: Set<Region> { format.regions.subtracting(dataset.hasMarkers ? [] : [.marker]) }
 
   package var variants: [ImageVariant] {
@@ -27,6 +29,8 @@ package struct CardiacImages: DatasetGenerator {
     return ImageVariant.builtIn.filter(positions.keys.contains)
   }
 
+  /// Returns a name that identifies the generated images.
+  /// - Parameter countsAndSeed: the sizes of the splits and the seed, as text.
   package func identifier(countsAndSeed: String) -> String {
     "\(dataset.rawValue) \(countsAndSeed)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")
   }
@@ -43,7 +47,8 @@ package struct CardiacImages: DatasetGenerator {
       test: generate(.test, test))
   }
 
-  package func images(encoded: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
+  /// Decodes a split that another machine has generated; `nil` if the data have another format.
+  package func images(encoded: Data, count: Int) -> ImageDataset? {
     guard var images = ImageDataset(encoded: Data(encoded), format, hasVariants: dataset.hasMarkers, count: count),
       images.classIndices == Diagnosis.classIndices(count: count)
     else { return nil }
@@ -58,8 +63,8 @@ package struct CardiacImages: DatasetGenerator {
       switch (dataset, shortcutStrength) {
       case (.size, _): ". Body size and body fat depend on the sex; there is no other shortcut."
       case (.tag, let strength?):
-        ". A white square in the corner indicates the class in \(DemoWording.percent(strength)) of the images and is "
-          + "random in the others."
+        ". A white square in the corner indicates the class in \(String(format: "%.4g", strength * 100))\u{A0}% of the "
+          + "images and is random in the others."
       case (.tag, nil):
         ". A white square in the corner marks all males. Because diseases are unequally common among the sexes, models "
           + "can use this tag instead of the heart."

@@ -121,7 +121,7 @@ package enum WeightsDownload {
 
 /// Downloads a file, and shows the progress on standard error.
 /// - Parameter token: see `FileDownload.token`.
-func downloadShowingProgress(_ address: String, to target: URL, token: String? = nil) throws(DownloadError) {
+private func downloadShowingProgress(_ address: String, to target: URL, token: String?) throws(DownloadError) {
   let progress = ProgressLine()
   defer { progress.update(nil) }
   let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }

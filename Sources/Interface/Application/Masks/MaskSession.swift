@@ -93,7 +93,7 @@ package struct MaskSession {
     switch experiment.source {
     case .generated(let stored):
       let counts = experiment.images
-      return try stored.generator.generate(
+      return stored.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
       var settings = dataset.settings

@@ -38,8 +38,6 @@ package struct Reference: Sendable {
     Society B 26, 313–324.
     Bonett, D. G., Price, R. M. (2012). Adjusted Wald confidence interval for a difference of binomial proportions \
     based on paired data. Journal of Educational and Behavioral Statistics 37, 479–488.
-    Deitsch, S., Christlein, V., Berger, S., Buerhop-Lutz, C., Maier, A., Gallwitz, F., Riess, C. (2019). Automatic \
-    classification of defective photovoltaic module cells in electroluminescence images. Solar Energy 185, 455–468.
     Eliasziw, M., Donner, A. (1991). Application of the McNemar test to non-independent matched pair data. Statistics \
     in Medicine 10, 1981–1991.
     Guo, C., Pleiss, G., Sun, Y., Weinberger, K. Q. (2017). On calibration of modern neural networks. ICML, 1321–1330.

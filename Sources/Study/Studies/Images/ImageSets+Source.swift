@@ -41,7 +41,7 @@ extension ImageSets {
     switch source.imageSource {
     case .generated(let builtIn):
       let counts = source.counts
-      self = try builtIn.generator.generate(
+      self = builtIn.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
@@ -71,15 +71,14 @@ extension ImageSets {
     guard let generator = source.imageSource.generator else { return nil }
     var rest = data[...]
 
-    func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
+    func next(_ count: Int) -> ImageDataset? {
       let size = ImageDataset.encodedSize(generator.format, hasVariants: !generator.variants.isEmpty, count: count)
       defer { rest = rest.dropFirst(size) }
-      return generator.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
+      return generator.images(encoded: Data(rest.prefix(size)), count: count)
     }
 
-    guard let training = next(.training, source.counts.training),
-      let validation = next(.validation, source.counts.validation), let test = next(.test, source.counts.test),
-      rest.isEmpty
+    guard let training = next(source.counts.training), let validation = next(source.counts.validation),
+      let test = next(source.counts.test), rest.isEmpty
     else { return nil }
     self.init(training: training, validation: validation, test: test)
   }

@@ -5,7 +5,7 @@ import Images
 
 /// The dataset of an experiment.
 package enum ImageSource: Codable, Sendable, Equatable {
-  /// A built-in dataset, synthetic or real, into which a known shortcut is inserted: the field `scenario`.
+  /// The synthetic hearts, which have a known shortcut: the field `scenario`.
   case generated(StoredGenerator)
 
   /// The user's own images: the field `data`. The case is indirect, since its payload is large and is in every trial.
@@ -18,7 +18,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   }
 
   /// The generator of a built-in dataset; `nil` for the user's own images.
-  package var generator: (any DatasetGenerator)? {
+  package var generator: CardiacImages? {
     guard case .generated(let stored) = self else { return nil }
     return stored.generator
   }
@@ -39,7 +39,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   /// The kind of images that heatsweep has guessed, such as photographs or scans; `nil` if it is unknown.
   package var subject: ImageSubject? {
-    // Built-in datasets store no subject. They are all grayscale, and so count as scans.
+    // The synthetic hearts store no subject. They are grayscale, and so count as scans.
     customDataset?.subject ?? (format.isResolved && format.channels == 1 ? .scans : nil)
   }
 

@@ -46,10 +46,7 @@ package struct FileRelocation: Sendable {
 
   private func relocated(_ experiment: Experiment) -> Experiment {
     var experiment = experiment
-    switch experiment.source {
-    case .generated(let generator):
-      experiment.source = .generated(generator.mappingPath { location(of: $0, fallback: dataFolder) })
-    case .custom(var dataset):
+    if var dataset = experiment.source.customDataset {
       // A renamed image folder cannot be found by its old name, so `--data` is then taken to be that folder itself.
       let root = dataset.settings.source.layout?.root
       dataset.settings = dataset.settings.mappingPaths { location(of: $0, fallback: $0 == root ? dataFolder : nil) }

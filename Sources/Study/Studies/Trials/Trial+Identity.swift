@@ -1,4 +1,3 @@
-import Demos
 import Documents
 import Files
 import Images
@@ -45,7 +44,7 @@ extension Trial {
   private var imageSourceInput: TrainingInput {
     switch experiment.source {
     case .generated(let generator):
-      return TrainingInput(field: "scenario", value: generator.mappingPath { _ in "" })
+      return TrainingInput(field: "scenario", value: generator)
     case .custom(let dataset):
       var format = dataset.format
       format.groups = nil  // `groupDigest` covers them if they matter.

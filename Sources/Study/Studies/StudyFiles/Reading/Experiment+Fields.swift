@@ -15,8 +15,8 @@ extension Experiment {
     Setting(
       "images",
       """
-      For a `scenario` (demo dataset), the number of images in each split, a multiple of the number of classes, such \
-      as `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
+      For a `scenario` (demo dataset), the number of images in each split, a multiple of its four classes, such as \
+      `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
       """
     ) { $0.images = try ImageCounts($1) },
     Setting(
@@ -76,22 +76,13 @@ extension Experiment {
       "scenario",
       """
       Synthetic cardiac images: `size` and `tag`, the paper's experiments 1 and 2, or a white box, the marker, whose \
-      position encodes the class: `corner`, `edge`, or `near` the heart. Or images of a `dataset`: `decoy` (a patch \
-      whose gray level encodes the class only in the training set), `stamp` and `moving_stamp` (a timestamp in one \
-      corner or anywhere), and `clean` (no shortcut).
+      position encodes the class: `corner`, `edge`, or `near` the heart.
       """),
     FieldDefinition(
       "shortcut_strength",
       """
-      The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `tag` encodes the \
-      sex instead. The default is 1 for `decoy` and 0.9 for timestamps, which puts them on 95 % of the defective and \
-      5 % of the intact solar cells.
-      """),
-    FieldDefinition(
-      "dataset",
-      """
-      With `decoy` and `clean`: `fashion-mnist` (default), `mnist`, or a folder with the four files of another such \
-      dataset. With `stamp`, `moving_stamp` and `clean`: `solar-cells`. `heatsweep fetch` downloads them.
+      The probability, 0 to 1, that the marker of the scenario `tag` encodes the class. By default, it encodes the sex \
+      instead.
       """),
     FieldDefinition(
       "data",
@@ -183,9 +174,8 @@ extension Experiment {
       images = dataset.counts
     } else {
       guard let field = fields["images"] else { throw fields.missingSettingError("images") }
-      source = try ImageSource(scenarioIn: ownFields, images: images, directory: context?.directory)
-      // `images` is parsed again, since each count must be a multiple of the number of classes, which is only now
-      // known.
+      source = try ImageSource(scenarioIn: ownFields)
+      // `images` is parsed again, since only the counts of a scenario must be multiples of the number of classes.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }
   }

@@ -9,7 +9,7 @@ struct BenchPassCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "pass", abstract: "Measure the time in which a frozen network computes the features of an image.",
     discussion: """
-      Uses random weights and images, of the sizes of `heatsweep bench step`. Prints the median time per image after \
+      Uses random weights and images, of the sizes of `heatsweep-bench step`. Prints the median time per image after \
       one warm-up batch.
       """)
 

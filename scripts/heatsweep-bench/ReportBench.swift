@@ -44,6 +44,7 @@ struct BenchReportCommand: ParsableCommand {
   func run() throws {
     try requireOption("--trials", trials, in: 2...100_000)
     try requireOption("--workers", workers, in: 1...1024)
+    let heatsweep = try heatsweepPath()
     let directory = try TemporaryDirectory()
     defer { withExtendedLifetime(directory) {} }
     let file = directory.url.appending(path: "many.yaml")
@@ -52,7 +53,7 @@ struct BenchReportCommand: ParsableCommand {
 
     func seconds(_ arguments: String...) throws -> Double {
       let start = ContinuousClock.now
-      let process = try ChildProcess.spawn(command: [CurrentExecutable.path] + arguments, log: log)
+      let process = try ChildProcess.spawn(command: [heatsweep] + arguments, log: log)
       guard ChildProcess.wait(for: process) == .exited(0) else {
         throw HeatsweepError("heatsweep \(arguments[0]) failed: \(LogTail.lines(of: log).last ?? "no message")")
       }

@@ -7,19 +7,17 @@ import Logging
 import Processes
 import StudyRuns
 
-/// The parser of the arguments of `heatsweep bench`.
-package struct BenchmarksCommand: ParsableCommand {
-  package static let configuration = CommandConfiguration(
-    commandName: "heatsweep bench", abstract: "Run benchmarks. They print JSON.",
+/// The program that measures the published speed figures. `scripts/bench` builds and runs it.
+@main struct BenchmarksCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "heatsweep-bench", abstract: "Run benchmarks. They print JSON.",
     subcommands: [
       BenchStepCommand.self, BenchPassCommand.self, BenchSweepCommand.self, BenchReportCommand.self,
       BenchSearchCommand.self, BenchSamplerCommand.self, BenchLoaderCommand.self, NoOpWorkerCommand.self,
     ])
-
-  package init() {}
 }
 
-/// The worker process of `bench sweep`, started by the coordinator.
+/// The worker process of `sweep` without a study, started by the coordinator.
 struct NoOpWorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(commandName: "worker", shouldDisplay: false)
 
@@ -46,6 +44,15 @@ private struct NoOpRunner: TrialRunner {
   func run(_ trial: TrialSession) throws -> TrialOutcome {
     TrialOutcome(payload: trial.payload, reproducible: trial.payload, kind: .done)
   }
+}
+
+/// Returns the path of the program `heatsweep` beside this one, whose commands and workers some benchmarks measure.
+func heatsweepPath() throws -> String {
+  let path = CurrentExecutable.siblingPath("heatsweep")
+  guard FileManager.default.isExecutableFile(atPath: path) else {
+    throw HeatsweepError("\(path): no such program; run the benchmark with scripts/bench, which builds it")
+  }
+  return path
 }
 
 /// The result of a benchmark as a line of JSON.

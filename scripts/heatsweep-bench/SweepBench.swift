@@ -113,7 +113,7 @@ struct SweepOverhead: Encodable {
       let sweep = try Sweep(
         name: "empty", studyText: "", trials: (0..<trials).map { PlannedTrial(id: "empty-\($0)", payload: payload) })
       let options = CoordinatorOptions(
-        localWorkers: workers, workerCommand: [CurrentExecutable.path, "bench", "worker"],
+        localWorkers: workers, workerCommand: [CurrentExecutable.path, "worker"],
         build: try CurrentExecutable.buildID())
       let records = try Coordinator(
         sweep: sweep, directory: directory.url, options: options, observers: []
@@ -168,6 +168,7 @@ package struct SweepRun {
   /// Runs the subset in a temporary directory.
   init(path: String, trials: Int, images: Int, workers: Int) throws {
     let file = try StudyFile(path: path).subset(trials: trials, images: images)
+    let heatsweep = try heatsweepPath()
     let datasets = DatasetStore()
     let study = try file.resolved(with: datasets)
     let directory = try TemporaryDirectory()
@@ -176,8 +177,8 @@ package struct SweepRun {
     let elapsed = try ContinuousClock().measure {
       let studyRun = try StudyRun(study, file: file, directory: directory.url, datasets: datasets)
       var options = CoordinatorOptions(
-        localWorkers: workers, workerCommand: [CurrentExecutable.path, "worker"],
-        build: try CurrentExecutable.buildID())
+        localWorkers: workers, workerCommand: [heatsweep, "worker"],
+        build: try CurrentExecutable.buildID(of: heatsweep))
       studyRun.configure(&options)
       let coordinator = try Coordinator(
         sweep: studyRun.sweep, directory: directory.url, options: options, observers: [observer])
