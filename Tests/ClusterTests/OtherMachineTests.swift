@@ -151,7 +151,17 @@ final class PendingResultFileTests {
     let crash = ["info: process=1 [Worker] started", "Fatal error: no memory", "0 libswiftCore.so", "1 libc.so.6"]
     #expect(LogTail.fatalError(in: crash) == "no memory")
     #expect(LogTail.fatalError(in: ["Kernels/Buffer.swift:7: Fatal error: no memory", "1 libc.so.6"]) == "no memory")
-    // The log of the next process, which was killed or had another crash.
-    #expect(LogTail.fatalError(in: crash + ["info: process=2 [Worker] started", "0 heatsweep"]) == nil)
+  }
+
+  @Test func `crash is not explained by that of an earlier process`() throws {
+    let logs = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
+    try FileManager.default.createDirectory(at: logs, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: logs) }
+    let slot = WorkerSlot(name: "w", in: logs)
+    let first = "Fatal error: no memory\n"
+    try first.write(toFile: slot.logPath, atomically: false, encoding: .utf8)
+    #expect(slot.recordExit(.signalled(SIGILL), at: .zero).description.hasSuffix(": no memory"))
+    try (first + "0 heatsweep\n").write(toFile: slot.logPath, atomically: false, encoding: .utf8)
+    #expect(slot.recordExit(.signalled(SIGILL), at: .zero).description.hasSuffix("its log ends: 0 heatsweep"))
   }
 }

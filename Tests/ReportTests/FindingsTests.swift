@@ -8,7 +8,7 @@ import Studies
 import StudyTestKit
 import Testing
 
-/// Verdicts and methods, derived from known numbers.
+/// Verdicts and references, derived from known numbers.
 @Suite struct FindingsTests {
   /// A model by its heatmap fraction in the heart and the number of its 300 heatmaps that are empty.
   struct Model {
@@ -234,52 +234,43 @@ import Testing
       ))
   }
 
-  private static var citation: Regex<(Substring, Substring)> {
-    /[(;] ?([A-Z][A-Za-zöé-]+(?: and [A-Za-z]+| et al\.)?, (?:19|20)\d\d)/
-  }
-
-  @Test func `methods and table of arms have each formula`() throws {
+  @Test func `table of arms has each formula`() throws {
     var study = SyntheticStudy.evidence(trials: 6)
     let formulas = ["mean(relu(map) * outside)", "ratio(sum(contrast^2 * outside), sum(contrast^2))"]
     for (index, formula) in formulas.enumerated() {
       study.study.experiments[0].arms[index + 1].mitigation?.type = MitigationKind(formula: try Formula(formula))
     }
     let text = try study.report().pageText()
-    #expect(text.contains("In paper, the formula was \(formulas[0]) for each image, where “map” is the class"))
-    #expect(text.contains("In energy-weak, the formula was \(formulas[1]) for each image, where “contrast” is"))
-    #expect(text.components(separatedBy: formulas[1]).count > 2)
+    #expect(formulas.allSatisfy(text.contains))
   }
 
-  @Test func `methods claim the same initial weights only if the arms have them`() {
-    var study = SyntheticStudy(trials: [2, 2])
-    study.study.experiments[1].arms[1].lastLayerInit = .uniform
-    let text = study.report().methodsParagraphs.joined(separator: " ")
-    #expect(text.contains("Within experiment size, all arms used the same seeds, and so the same initial weights."))
-    #expect(text.contains("Within experiment marker, all arms used the same seeds."))
-    #expect(text.contains("“heatmap” of experiment marker, the initial weights of the last layer were uniform."))
-  }
-
-  @Test func `methods speak of empty maps only for a loss that has such a rule`() {
-    var study = SyntheticStudy(trials: [2])
-    #expect(study.report().methodsParagraphs.joined().contains("maximum loss"))
-    study.study.experiments[0].arms[1].mitigation?.type = MitigationKind(RightReasonsLoss.self)
-    #expect(!study.report().methodsParagraphs.joined().contains("maximum loss"))
-  }
-
-  @Test func `every method cites its source or is called heatsweep's own`() throws {
-    var methods = MitigationKind.allCases.map { ($0.credit.appended(to: $0.name), $0.reference) }
-    methods += AttributionMethodKind.allCases.map { ($0.credit.appended(to: $0.title), Optional($0.reference)) }
-    for (text, source) in methods {
-      let citation = Reference.all.first { $0.text == source }?.citation
-      #expect(text.contains(citation ?? "heatsweep’s own"), "\(text)")
+  @Test func `every method cites its source or is called heatsweep's own`() {
+    var methods = MitigationKind.allCases.map { ($0.reference, $0.origin) }
+    methods += AttributionMethodKind.allCases.map { ($0.reference, $0.type.origin) }
+    for (reference, origin) in methods {
+      let source = reference.map { String($0.prefix { $0 != "," }) } ?? "heatsweep’s own"
+      #expect(origin?.contains(source) ?? (reference != nil), "\(source): \(origin ?? "")")
     }
-    #expect(Set(Reference.all.map(\.citation)).count == Reference.all.count)
-    #expect(try SyntheticStudy(trials: [2]).report().pageText().contains("Callanan, J., Garcia-Cabrera, C."))
   }
 
-  @Test func `every citation has a reference`() throws {
+  @Test func `references credit the methods that the study used, and no others`() throws {
+    var study = SyntheticStudy(trials: [4])
+    let text = try study.report().pageText()
+    for source in ["Callanan, J.", "Kingma, D. P.", "Draelos, R. L.", "Holm, S.", "Alexandari, A.", "statistics.md"] {
+      #expect(text.contains(source), "\(source)")
+    }
+    let others = ["Loshchilov, I.", "Szegedy, C.", "He, K.", "Li, L.", "Ross, A. S."]
+    #expect(others.filter(text.contains) == [])
+    study.study.experiments[0].arms[1].optimizer = .adamw
+    study.study.experiments[0].arms[1].labelSmoothing = 0.1
+    study.study.experiments[0].arms[1].model = .named("resnet18")
+    study.study.experiments[0].arms[1].pruner = .asha
+    study.study.experiments[0].arms[1].mitigation?.type = MitigationKind(RightReasonsLoss.self)
+    #expect(others.filter(try study.report().pageText().contains) == others)
+  }
+
+  @Test func `every mitigation is credited, and variants are marked`() throws {
     var study = SyntheticStudy.evidence(trials: 6)
-    // All losses and metrics occur.
     let arms = study.study.experiments[0].arms
     let guided = try #require(arms.first { $0.mitigation != nil })
     let missing = MitigationKind.allCases.filter { kind in !arms.contains { $0.mitigation?.type == kind } }
@@ -289,28 +280,13 @@ import Testing
       arm.mitigation?.type = kind
       return arm
     }
-    study.study.comparisons += Metric.all.map { PlannedComparison(metric: $0, reference: "mse", arm: "paper") }
     let text = try study.report().pageText()
-    let methods = try #require(text.range(of: "Models were trained in"))
-    let references = try #require(text.range(of: "References"))
-    let citations = Set(
-      text[methods.lowerBound..<references.lowerBound].matches(of: Self.citation).map { String($0.1) })
-    #expect(citations.count > 20)
-    for citation in citations {
-      let reference = try #require(Reference.all.first { $0.citation == citation }, "\(citation)")
-      #expect(text[references.upperBound...].contains(reference.text))
+    for reference in MitigationKind.allCases.compactMap(\.reference) + AttributionMethodKind.allCases.map(\.reference) {
+      #expect(text.contains(reference), "\(reference)")
     }
-    for setting in [
-      "Adam", "batch size 16", "(log-uniform)", "included with validation accuracy of at least 95 %",
-    ] {
+    #expect(text.contains("Used for: right-reasons loss.") && text.contains("Used for: better-reasons loss (adapted)."))
+    for setting in ["Adam", "batch size: 16", "(log-uniform)", "included with validation accuracy of at least 95 %"] {
       #expect(text.contains(setting), "\(setting)")
-    }
-  }
-
-  @Test(arguments: Architecture.all.map(\.summary))
-  func `every citation of an architecture has a reference`(summary: String) {
-    for match in summary.matches(of: Self.citation) {
-      #expect(Reference.all.contains { $0.citation == match.1 }, "\(match.1)")
     }
   }
 }

@@ -60,18 +60,22 @@ import TrialResults
     #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36)
   }
 
-  @Test func `most confident errors of all folds are named in order`() throws {
+  @Test func `most confident errors of all folds are listed in order`() throws {
     let study = PatientStudy(.init(skills: [1.5], foldCount: 3, trials: 3, patientCount: 150))
-    let errors = try study.records.flatMap { record in
-      let files = try #require(study.datasets.testImages(of: record.trial)).files
-      return try #require(record.result).mostConfidentErrors.map { (logOdds: $0.logOdds, file: files[$0.image]) }
+    let logOdds = try study.records.flatMap { try #require($0.result).mostConfidentErrors.map { Double($0.logOdds) } }
+    try #require(logOdds.count > 20)
+    let html = try study.report().html()
+    let expected = logOdds.sorted(by: >).prefix(20).map { NumberText.percent(1 / (1 + exp(-$0))) }
+    #expect(try errorRows(in: html).map { $0[2] } == expected)
+    #expect(!html.contains(/\d+-\d+\.png/))
+  }
+
+  /// Returns the class, the predicted class and the probability of each of the most confident errors.
+  private func errorRows(in html: String) throws -> [[String]] {
+    let table = try #require(html.components(separatedBy: "</b>The most confident errors").dropFirst().first)
+    return table.components(separatedBy: "</table>")[0].components(separatedBy: "<tr").dropFirst(2).map { row in
+      row.matches(of: />([^<]+)<\/t[hd]>/).map { String($0.1) }
     }
-    try #require(errors.count > 20)
-    let report = study.report()
-    let named = try report.names.resolvingReferences(in: report.html()).matches(of: /\d+-\d+\.png/).map {
-      String($0.output)
-    }
-    #expect(named == errors.sorted { $0 > $1 }.prefix(20).map(\.file))
   }
 
   /// The first image has the larger margin over its label, but its prediction is close to a third class.
@@ -86,16 +90,14 @@ import TrialResults
       ClassifierPredictions(
         classCount: 3, trueClasses: result.trueClasses, predictedClasses: result.predictions, logits: logits))
     let audit = Audit(
-      format: format, files: (0..<4).map { "image\($0).png" }, result: result, byImage: predictions, byPatient: nil,
+      format: format, result: result, byImage: predictions, byPatient: nil,
       examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), inference: nil)
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }
     let page = try AuditReport(audit, model: "mine.onnx", testSet: "photos", command: "", notes: []).write(
       to: directory)
     let html = try String(contentsOf: page, encoding: .utf8)
-    #expect(!html.contains("image1.png"))
-    let named = NameTable(in: directory).resolvingReferences(in: html).matches(of: /image\d\.png/).map(\.output)
-    #expect(named == ["image1.png", "image0.png"])
+    #expect(try errorRows(in: html).map { $0[2] } == [0.9523, 0.5243].map(NumberText.percent))
   }
 
   @Test func `results without predictions have no confusion matrix`() throws {

@@ -43,7 +43,7 @@ import Testing
       "Other experiments", "Tests for shortcuts", "Comparisons and the chosen model", "All metrics",
       "Figures: experiment size",
       "Figures: experiment marker", "Study design",
-      "Excluded trials", "Methods and references", "Reproducibility", "Study file",
+      "Excluded trials", "References", "Reproducibility", "Study file",
     ] {
       #expect(page.text.contains(heading), "\(heading)")
     }

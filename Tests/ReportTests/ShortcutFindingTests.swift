@@ -24,7 +24,7 @@ import TrialResults
   static func study(
     _ source: ImageSource, _ arms: [(name: String, models: Models)], validation: Double = 0.99, trials: Int = 10
   ) -> SyntheticStudy {
-    let losses: [MitigationKind] = [.backgroundExchange, .energy, .mask, .l1, .dice, .paper]
+    let losses: [MitigationKind] = [.backgroundExchange, .energy, .contrastive, .l1, .dice, .paper]
     let experiment = Experiment(
       name: "photos", source: source, images: ImageCounts(training: 200, validation: 100, test: 100),
       trialsPerArm: trials, minValidationAccuracy: 0,
@@ -251,7 +251,7 @@ import TrialResults
         == ["4 notes on the dataset are on the page that this writes: heatsweep check 'my photos.yaml'"])
   }
 
-  @Test func `files that were left out are counted before a run, and all listed in the report`() throws {
+  @Test func `files that were left out are named before a run, and counted in the report`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
     let files = try (0..<5).map { number in
       try UnusableFile("\(number).png", DatasetError("a/\(number).png", "the file is empty").caused(by: .damagedFile))
@@ -259,13 +259,12 @@ import TrialResults
     var record = DatasetRecord(experiment: "photos", warnings: [DatasetWarning("One"), DatasetWarning("Two")])
     record.unusableFiles = UnusableFiles(files, usableCount: 95)
     let summary = "Left out 5 of 100 images that cannot be used: 5 with a damaged or unreadable file"
-    #expect(study.study.lines(forNotes: [record].warnings, in: nil).first?.hasPrefix(summary) == true)
+    #expect(study.study.lines(forNotes: [record].warnings, in: nil).first?.hasPrefix("\(summary) (0.png") == true)
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: [record],
       versions: SyntheticStudy.versions)
     let page = try report.html()
-    #expect(page.contains(summary) && !page.contains("4.png"))
-    #expect(report.names.resolvingReferences(in: page).contains("a/4.png: the file is empty"))
+    #expect(page.contains("\(summary).") && !page.contains(/\d\.png/))
   }
 
   @Test func `generated images with a misleading marker show the shortcut without exchanged regions`() throws {

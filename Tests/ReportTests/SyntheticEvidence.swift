@@ -38,7 +38,7 @@ extension SyntheticStudy {
       ("energy", term(.energy, weight: 0.3)), ("dice", term(.dice, weight: 1)),
       ("energy-gradcam", term(.energy, method: .gradcam, weight: 0.3)), ("l1", term(.l1, weight: 0.3)),
       ("right-reasons", term(.rightReasons, weight: 10)), ("random-mask", term(.energy, mask: .permuted, weight: 0.3)),
-      ("mask", term(.mask, weight: 1)),
+      ("contrastive", term(.contrastive, weight: 1)),
       ("shuffled-masks", term(.paper, mask: .otherImage, weight: 1)),
       ("whole-image", term(.paper, mask: .whole, weight: 1)),
       ("shifted-mask", term(.paper, mask: .shifted, weight: 1)),

@@ -291,7 +291,7 @@ extension MitigationKind {
   static let paper = Self(PaperLoss.self)
   static let energy = Self(EnergyLoss.self)
   static let l1 = Self(L1Loss.self)
-  static let mask = Self(MaskLoss.self)
+  static let contrastive = Self(ContrastiveLoss.self)
   static let dice = Self(DiceLoss.self)
   static let rightReasons = Self(RightReasonsLoss.self)
 }

@@ -1,5 +1,7 @@
 import DatasetSources
 import Foundation
+import Mitigations
+import Networks
 import Studies
 import StudyTestKit
 import Testing
@@ -37,9 +39,11 @@ struct TrialValidationTests {
 
   @Test func `trial with a layer that its mitigation does not support is rejected`() throws {
     var trial = try Self.trial()
-    trial.arm.model = .named("efficientnet_b0")
-    trial.arm.mitigation?.type = .cdep
-    #expect(trial.rejectionReason?.hasPrefix("`cdep` does not support layer") == true)
+    let layers = ["global average", "conv 1x1x4", "dense 4"]
+    let withoutMaps = try Network.sequential("flat", inputShape: [128, 128, 1], layers: layers)
+    trial.arm.model = .described(Network.Description(withoutMaps))
+    trial.arm.mitigation?.type = try #require(MitigationKind(rawValue: "region_pooling"))
+    #expect(trial.rejectionReason?.hasPrefix("`region_pooling` does not support layer") == true)
   }
 
   @Test func `integer settings are reported as integers`() throws {

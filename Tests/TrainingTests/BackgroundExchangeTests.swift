@@ -300,7 +300,7 @@ import TrialTestKit
   @Test func `unset fields have the defaults of the literature`() throws {
     #expect(try term("recommended") == MitigationSettings(.backgroundExchange))
     #expect(try term("{type: background_exchange}")?.fill == .exchangeAll)
-    #expect(try term("{type: hint}")?.method == .gradcam)
+    #expect(try term("{type: energy}")?.method == .hirescam)
     #expect(try term("{type: right_reasons}")?.scalesWeight == true)
     #expect(try term("{type: right_reasons, scale: none}")?.scalesWeight == false)
     #expect(try term("{type: energy}")?.scalesWeight == false)
@@ -314,8 +314,8 @@ import TrialTestKit
 
   @Test(arguments: [
     (
-      "{type: cdep, method: gradcam}",
-      "method: does not apply to `cdep`, which takes only `mask`"
+      "{type: adversarial, method: gradcam}",
+      "method: does not apply to `adversarial`, which takes only `mask`"
     ),
     ("{type: energy, fill: noise}", "fill: does not apply to `energy`, which takes only `method`"),
     ("{type: energy, scale: none}", "scale: does not apply to `energy`, which takes only `method`"),

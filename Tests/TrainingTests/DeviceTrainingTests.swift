@@ -27,7 +27,7 @@ struct DeviceTrainingTests {
     let mitigated = MitigationKind.allCases.map { kind in
       var arm = TrainingSamples.arm(kind.rawValue, epochs: 1, batch: 4)
       arm.mitigation = MitigationSettings(
-        type: kind, method: kind.defaultMethod, targetClass: .trueClass, weight: 0.5,
+        type: kind, method: .hirescam, targetClass: .trueClass, weight: 0.5,
         fill: kind == .backgroundExchange ? .noise : nil)
       return arm
     }

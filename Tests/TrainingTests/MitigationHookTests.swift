@@ -45,14 +45,14 @@ import TrialTestKit
   }
 
   @Test func `norm of a gradient that overflows is left out of the result`() throws {
-    var mitigations = try Self.arm("[{type: mask}]").mitigations
+    var mitigations = try Self.arm("[{type: energy}]").mitigations
     mitigations[0].weight = 1e30
     #expect(try Self.train(mitigations).result.epochs[0].gradientNorms == nil)
   }
 
   @Test func `each loss of a list has its own masks`() throws {
     // With masks of the whole image, the gradient of the second loss is 0.
-    let both = try Self.arm("[{type: mask}, {type: right_reasons, mask: whole}]").mitigations
+    let both = try Self.arm("[{type: energy}, {type: right_reasons, mask: whole}]").mitigations
     let norms = try [both, [both[0]]].map { try #require(Self.train($0).result.epochs[0].gradientNorms).heatmap }
     #expect(norms[1] > 0 && abs(norms[0] / norms[1] - 1) < 1e-4, "\(norms)")
   }

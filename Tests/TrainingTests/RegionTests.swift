@@ -223,7 +223,6 @@ import TrialTestKit
     ("{type: region_pooling, mask: other_image}", "mask: does not apply to `region_pooling`"),
     ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which takes only `mask_fraction`"),
     ("[recommended, background_exchange]", "`recommended` means `background_exchange`"),
-    ("[region_pooling, cdep]", "with the region-pooling head, `cdep` does not support"),
   ])
   func `invalid setting is rejected`(mitigation: String, message: String) {
     let failure = StudySamples.failure(StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: mitigation))

@@ -232,9 +232,7 @@ extension MitigationKind {
   package static let paper = Self(PaperLoss.self)
   package static let energy = Self(EnergyLoss.self)
   package static let l1 = Self(L1Loss.self)
-  package static let mask = Self(MaskLoss.self)
   package static let dice = Self(DiceLoss.self)
-  package static let cdep = Self(CDEPLoss.self)
 }
 
 extension [String] {

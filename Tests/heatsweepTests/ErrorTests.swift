@@ -187,7 +187,7 @@ extension EndToEndTests {
       try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = \(version)")
       try expectSingleLineError(
         try sandbox.start(arguments),
-        ["output/study.sqlite: is from a newer heatsweep (storage version \(version))", "upgrade heatsweep"])
+        ["output/study.sqlite: is from a newer heatsweep (storage version \(version))", "upgrade heatsweep"], code: 65)
       try expectResultsUntouched(sandbox)
     }
 

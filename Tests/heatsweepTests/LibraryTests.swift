@@ -74,7 +74,7 @@ extension EndToEndTests {
       let results = try sandbox.results()
       #expect(results["tag-squared-00"]?["mitigation"] == "squared")
       #expect(results["tag-squared-00"]?["hirescam_inside"] != results["tag-baseline-00"]?["hirescam_inside"])
-      #expect(try text(of: sandbox.file("report.html")).contains("Squared contrastive loss: the fraction of the"))
+      #expect(try text(of: sandbox.file("report.html")).contains("squared contrastive loss"))
       // heatsweep itself does not know the loss.
       try expectSingleLineError(
         sandbox.run("report", "output"), ["unknown mitigation squared", "use the executable that created it"])
@@ -106,11 +106,17 @@ extension EndToEndTests {
       #expect(fraction > 0)
       #expect(abs(try number("hirescam_inside", "loss") - fraction) < 1e-6)
       let report = try text(of: sandbox.file("report.html"))
-      for phrase in [
-        "a sum of all operations (Doe and Roe, 2026)", "A loss. Journal of Losses.", "noise outside the mask",
-        "the fraction in the mask", "a network with branches", Self.formula,
-      ] {
+      for phrase in ["A loss. Journal of Losses.", "a network with branches", Self.formula] {
         #expect(report.contains(phrase), "\(phrase)")
+      }
+      let pages = try ["mitigations", "metrics"].map {
+        try run("library-fixture", ["reference", $0], in: sandbox).output
+      }
+      let words = pages.joined().split(whereSeparator: \.isWhitespace).joined(separator: " ")
+      for phrase in [
+        "a sum of all operations (Doe and Roe, 2026)", "noise outside the mask", "the fraction in the mask",
+      ] {
+        #expect(words.contains(phrase), "\(phrase)")
       }
 
       let read = try run("library-fixture", ["results", "output"], in: sandbox)

@@ -201,7 +201,7 @@ extension EndToEndTests {
         #expect(run.errors.contains("patient300.png: the file is empty"), "\(run.errors)")
       }
       #expect(try sandbox.rows("p.csv").count == 5)
-      #expect(sandbox.text("output/names.csv").contains("patient300.png: the file is empty"))
+      #expect(sandbox.text("output/report.html").contains("Left out 1 of 6 images that cannot be used"))
     }
 
     @Test func `external results belong to their weights, and survive damage`() throws {

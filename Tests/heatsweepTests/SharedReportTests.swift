@@ -5,14 +5,12 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-  /// Reports refer to patients and files by rows of `names.csv`, and the terminal names them.
+  /// Reports count patients and files, and the terminal names them.
   @Suite struct SharedReportTests {
     /// Expects that only the files that `SECURITY.md` lists have the name of a patient of `GeneratedScans`.
     private func expectNoNames(in directory: String, of sandbox: StudySandbox) throws {
       let paths = try FileManager.default.subpathsOfDirectory(atPath: sandbox.root.appending(path: directory).path)
-      let confidential = [
-        "names.csv", "images.csv", "datasets.json", "external.json", "study.sqlite", "logs/", "splits/",
-      ]
+      let confidential = ["images.csv", "datasets.json", "external.json", "study.sqlite", "logs/", "splits/"]
       for path in paths where !confidential.contains(where: path.hasPrefix) {
         let text = sandbox.text("\(directory)/\(path)")
         #expect((0...9).filter { strstr(text, "patient\($0)") != nil } == [], "\(path)")
@@ -43,19 +41,17 @@ extension EndToEndTests {
       let check = try sandbox.succeed("check", "small.yaml", "--skip-damaged")
       #expect(check.output.contains(#"patient50\u001b[2J\ncopy.png"#), "\(check.output)")
       let run = try sandbox.succeed(SmallStudy.run + ["--skip-damaged"])
-      #expect(run.errors.contains(/They are patient2\d/) && !run.errors.contains("names.csv"), "\(run.errors)")
-      let status = try sandbox.succeed("status", "output").output
-      #expect(status.contains("patient38.png") && !status.contains("names.csv"), "\(status)")
+      #expect(run.errors.contains(/They are patient2\d/) && run.errors.contains("patient38.png"), "\(run.errors)")
       try expectNoNames(in: "output", of: sandbox)
-      let reference = try #require(
-        sandbox.text("output/summary.json").firstMatch(of: /They are \[names.csv, row (\d+)\]/))
-      let names = try #require(try sandbox.rows("output/names.csv").first { $0["row"] == String(reference.1) }?["name"])
-      #expect(run.errors.contains("They are \(names)."))
+      let count = "Left out 1 of 16 images that cannot be used: 1 with a damaged or unreadable file."
+      #expect(sandbox.text("output/report.html").contains(count))
 
       try sandbox.succeed("export", "output", "--output", "model.heatsweep")
-      try sandbox.succeed("test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--swap-test", "never")
+      let test = try sandbox.succeed(
+        "test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--swap-test", "never")
       try expectNoNames(in: "heatsweep-audit-model-images", of: sandbox)
-      #expect(sandbox.text("heatsweep-audit-model-images/names.csv").contains("patient38.png"))
+      #expect(test.errors.contains("patient38.png"), "\(test.errors)")
+      #expect(sandbox.text("heatsweep-audit-model-images/report.html").contains(count))
     }
 
     @Test func `study file loses its comments, and nothing else`() {
@@ -63,9 +59,14 @@ extension EndToEndTests {
       #expect(YAMLText.removingComments(from: text) == "a: ['x # y', \"#f00\"]\nb: it's c#\nf: |\n  # g\n\n")
     }
 
-    @Test func `name is replaced only where it is marked`() {
-      let warning = DatasetWarning("1 of 1 résumé, such as \(names: "1").", details: "They are \(names: "é, 1").")
-      #expect(warning.replacingNames { "<\($0)>" }.text == "1 of 1 résumé, such as <1>. They are <é, 1>.")
+    @Test func `warning of version 3 loses the names at its stored positions`() throws {
+      let stored = """
+        {"problem": "1 of 1 résumé, such as 1.", "problemNames": [[25, 26]], "details": "They are é, 1.",
+         "detailNames": [[9, 14]], "canOverturnConclusion": true, "isRemediedByClassWeights": false}
+        """
+      let warning = try JSONDecoder().decode(DatasetWarning.self, from: Data(stored.utf8))
+      #expect(warning.text == "1 of 1 résumé, such as 1. They are é, 1.")
+      #expect(warning.withoutNames.text == "1 of 1 résumé, such as [name withheld]. They are [name withheld].")
     }
   }
 }

@@ -25,10 +25,7 @@ experiments:
       - {name: recommended, mitigation: recommended}
       - {name: contrastive, last_layer_init: uniform, mitigation: {type: contrastive}}
       - {name: right_reasons, mitigation: {type: right_reasons}}
-      - {name: right_reasons_map, mitigation: {type: right_reasons_map}}
       - {name: better_reasons, mitigation: {type: better_reasons}}
-      - {name: cdep, mitigation: {type: cdep}}
-      - {name: hint, mitigation: {type: hint, mask: object}}
       - {name: adversarial, mitigation: {type: adversarial}}
       - {name: energy, last_layer_init: uniform, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.

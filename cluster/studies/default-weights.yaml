@@ -28,15 +28,6 @@ arms:
   - {name: dice-1, last_layer_init: uniform, mitigation: {type: dice, weight: 1}}
   - {name: dice-10, last_layer_init: uniform, mitigation: {type: dice, weight: 10}}
   - {name: dice-100, last_layer_init: uniform, mitigation: {type: dice, weight: 100}}
-  - {name: mask-1, mitigation: {type: mask, weight: 1}}
-  - {name: mask-10, mitigation: {type: mask, weight: 10}}
-  - {name: mask-100, mitigation: {type: mask, weight: 100}}
-  - {name: right_reasons_map-0_1, mitigation: {type: right_reasons_map, weight: 0.1}}
-  - {name: right_reasons_map-1, mitigation: {type: right_reasons_map, weight: 1}}
-  - {name: right_reasons_map-10, mitigation: {type: right_reasons_map, weight: 10}}
-  - {name: hint-0_1, mitigation: {type: hint, weight: 0.1}}
-  - {name: hint-1, mitigation: {type: hint, weight: 1}}
-  - {name: hint-10, mitigation: {type: hint, weight: 10}}
   - {name: right_reasons-0_1, mitigation: {type: right_reasons, weight: 0.1}}
   - {name: right_reasons-1, mitigation: {type: right_reasons, weight: 1}}
   - {name: right_reasons-10, mitigation: {type: right_reasons, weight: 10}}
@@ -49,9 +40,6 @@ arms:
   - {name: better_reasons-0_1, mitigation: {type: better_reasons, weight: 0.1}}
   - {name: better_reasons-1, mitigation: {type: better_reasons, weight: 1}}
   - {name: better_reasons-10, mitigation: {type: better_reasons, weight: 10}}
-  - {name: cdep-1, mitigation: {type: cdep, weight: 1}}
-  - {name: cdep-10, mitigation: {type: cdep, weight: 10}}
-  - {name: cdep-100, mitigation: {type: cdep, weight: 100}}
 
 experiments:
   # A large box, far from the object.

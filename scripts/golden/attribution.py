@@ -36,6 +36,7 @@ def l1(maps, outside):
 
 
 def mask_loss(maps, outside):
+    """The manual gives this loss as a formula."""
     maps, outside = maps.flatten(1), outside.flatten(1)
     return (F.softplus(maps, threshold=1e3) * outside).sum(1) / outside.sum(1)
 

@@ -163,10 +163,10 @@ write(
     [
         case("right_reasons", xil_loss.RRRLoss(1, 1)),
         case("better_reasons", xil_loss.RBRLoss(1, 1)),
-        case("cdep", xil_loss.CDEPLoss(1, 1)),
         adversarial(),
     ],
 )
+# The manual gives these two losses as formulas.
 write(
     "AttributionTests/Golden/shortcut_maps.json",
     [

@@ -76,9 +76,8 @@ package final class TorchDevice: Device {
     fclose(log)
     let reason = String(decoding: text, as: UTF8.self).firstMatch(of: /Exception in aoti_torch: (.+)/)?.1
     guard case .failure(let error) = result, let reason else { return try result.get() }
-    // The rest of the message is kept, since it may name the function that has failed.
-    throw DeviceError.failed(
-      "\(error)".replacing(DeviceError.failed(TorchLibrary.unknownError).description, with: reason))
+    // The error is kept, since it may name the function that has failed.
+    throw DeviceError.failed("\(reason) (\(error))")
   }
 
   package func throwPendingError() throws {

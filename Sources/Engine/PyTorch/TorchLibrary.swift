@@ -128,7 +128,7 @@ final class TorchLibrary: @unchecked Sendable {
   }
 
   /// The message of all errors unless `describesErrors` is true.
-  static let unknownError = "PyTorch reported an error"
+  private static let unknownError = "PyTorch reported an error"
 
   var describesErrors: Bool { lastError != nil }
 

@@ -55,7 +55,7 @@ package struct DatasetManifest {
   var hasLabelColumn: Bool { !rawLabels.isEmpty }
 
   /// Returns the messages of the notes of the given kinds, in their original order.
-  package func notes(ofKinds kinds: ManifestNote.Kind...) -> [SensitiveText] {
+  package func notes(ofKinds kinds: ManifestNote.Kind...) -> [DatasetMessage] {
     notes.filter { kinds.contains($0.kind) }.map(\.message)
   }
 }

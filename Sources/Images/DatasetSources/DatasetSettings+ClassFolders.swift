@@ -76,9 +76,8 @@ extension DatasetSettings {
     guard names.count > 1, candidates.count > 1 else { return [] }
     let outer = names.prefix(2).map(quoted).list("and")
     let inner = candidates.sorted().prefix(2).map(quoted).list("and")
-    return [
-      "The classes are the outer folders, such as \(outer), although they contain the same folders, \(names: inner)."
-    ]
+    let start = "The classes are the outer folders, such as \(outer), although they contain the same folders"
+    return [ManifestNote(DatasetMessage("\(start), \(inner).", withoutNames: "\(start)."))]
   }
 
   /// Returns the names of the direct subfolders of each class folder.

@@ -21,8 +21,8 @@ extension DatasetSettings {
       throw classError("no images of \(ClassName.phrase(missing)); the dataset has \(available.quotedList())")
     }
     guard ClassName.allowedCount.contains(classes.count) else {
-      // Missing images may be the cause, so their notes are appended, without their trailing period.
-      let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.text.dropLast())" }.joined()
+      // Missing images may be the cause, so their notes are appended.
+      let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.text)" }.joined()
       let examples = classes.quotedList(maxCount: 5)
       throw classError("expected \(ClassName.countRequirement), found \(classes.count): \(examples)\(cause)")
     }

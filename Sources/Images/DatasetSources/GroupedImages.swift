@@ -108,8 +108,11 @@ package struct GroupedImages {
   private mutating func recordNonImages(among files: [IndexedFile]) {
     nonImageFiles = files.compactMap { file in file.header?.kind.problem.map { (file.image.path, $0) } }
     for group in Dictionary(grouping: nonImageFiles, by: \.problem).values.sorted(by: { $0[0].path < $1[0].path }) {
-      let example: SensitiveText = "\(names: quoted(group[0].path)): \(group[0].problem)"
-      notes.append(ManifestNote("Left out \(group.count.counted("file")) such as \(example).", kind: .omission))
+      let start = "Left out \(group.count.counted("file"))"
+      let message = DatasetMessage(
+        "\(start) such as \(quoted(group[0].path)): \(group[0].problem).",
+        withoutNames: "\(start): \(group[0].problem).")
+      notes.append(ManifestNote(message, kind: .omission))
     }
   }
 }

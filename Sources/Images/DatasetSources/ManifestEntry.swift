@@ -82,10 +82,11 @@ extension [ManifestEntry] {
     guard let example = renamed.first else { return [] }
     let count = Set(renamed.map(\.canonical)).count
     let names = "\(quoted(example.canonical)) and \(quoted(example.name))"
-    let text: SensitiveText = """
-      Names such as \(names: names) are treated as one patient. This affects \(count.counted("patient")). If they are \
-      different people, give them names that differ in more than letter case or leading zeros.
+    let end = """
+      are treated as one patient. This affects \(count.counted("patient")). If they are different people, give them \
+      names that differ in more than letter case or leading zeros.
       """
+    let text = DatasetMessage("Names such as \(names) \(end)", withoutNames: "Similar names \(end)")
     return [ManifestNote(text, kind: .mergedPatients)]
   }
 }

@@ -32,25 +32,24 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     Double(count) > maxAffectedFraction * Double(total) ? .warning : .unused
   }
 
-  package let message: SensitiveText
+  package let message: DatasetMessage
   package let kind: Kind
 
   /// For each image that is left out or has contradictory labels, its class or its labels; empty if they are unknown.
   package var affectedImages: [[String]] = []
 
+  /// The text of another note that this one repeats; `nil` for none.
+  package var repeatedText: String?
+
   package var text: String { message.text }
 
-  package init(_ message: SensitiveText, kind: Kind = .remark) {
+  package init(_ message: DatasetMessage, kind: Kind = .remark) {
     self.message = message
     self.kind = kind
   }
 
   package init(stringLiteral text: String) {
-    self.init(SensitiveText(text))
-  }
-
-  package init(stringInterpolation: SensitiveText.StringInterpolation) {
-    self.init(SensitiveText(stringInterpolation: stringInterpolation))
+    self.init(DatasetMessage(stringLiteral: text))
   }
 }
 
@@ -61,12 +60,12 @@ extension [ManifestNote] {
     _ kind: ManifestNote.Kind, _ text: String, files names: [String], classes: [[String]]? = nil
   ) {
     guard let first = names.first else { return }
-    var note = ManifestNote("\(text): \(names.count), such as \(names: quoted(first)).", kind: kind)
+    var note = ManifestNote(DatasetMessage("\(text): \(names.count)", suchAs: quoted(first)), kind: kind)
     if kind == .omission { note.affectedImages = classes ?? names.map { _ in [] } }
     append(note)
   }
 
-  package mutating func warn(_ message: SensitiveText) {
+  package mutating func warn(_ message: DatasetMessage) {
     append(ManifestNote(message, kind: .warning))
   }
 }

@@ -45,17 +45,21 @@ struct VolumeAssembler {
   var notes: [ManifestNote] {
     let repeated = "Left out DICOM files that repeat a position of their series:"
     let irregular = "DICOM series are read as single images if their slice positions have different numbers of files."
-    let irregularNote = Self.note("\(irregular) Their first files are", irregularSeries)
-    return [Self.note(repeated, duplicatePositionFiles), irregularNote].compactMap(\.self)
+    return [
+      Self.note(repeated, duplicatePositionFiles, withoutNames: "\(repeated) \(duplicatePositionFiles.count)."),
+      Self.note(
+        "\(irregular) Their first files are", irregularSeries,
+        withoutNames: "\(irregular) This affects \(irregularSeries.count) series."),
+    ].compactMap(\.self)
   }
 
-  private static func note(_ text: String, _ files: [IndexedFile]) -> ManifestNote? {
+  private static func note(_ text: String, _ files: [IndexedFile], withoutNames: String) -> ManifestNote? {
     guard !files.isEmpty else { return nil }
     // `quoted` would cut off the file names, which are at the ends of the paths.
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
     var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
     if files.count > listed.count { items.append("\(files.count - listed.count) more") }
-    return ManifestNote("\(text) \(names: items.list("and")).", kind: .omission)
+    return ManifestNote(DatasetMessage("\(text) \(items.list("and")).", withoutNames: withoutNames), kind: .omission)
   }
 
   private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {

@@ -36,7 +36,7 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
   init(_ dataset: DatasetBuilder, labels: [LabelSummary]) {
     otherUses = dataset.manifest.columnNames.others.filter { name in
       dataset.settings.source.layout?.pathFields.contains(name) == true || dataset.settings.folds == .column(name)
-        || dataset.related.patientSources.contains { $0.hasSuffix(quoted(name)) }
+        || dataset.related.patientSources.contains { $0.column == name }
     }
     let samples = dataset.images.samples
     let hasPatients = dataset.manifest.patients != nil || !dataset.related.patientSources.isEmpty
@@ -84,7 +84,8 @@ extension DatasetBuilder {
     }
     var row = Row(
       "patient",
-      related.patientSources.isEmpty ? "none: each file counts as one patient" : related.patientSources.list("and"))
+      related.patientSources.isEmpty
+        ? "none: each file counts as one patient" : related.patientSources.map(\.name).list("and"))
     row.isGuess = !related.patientSources.isEmpty
     return row
   }

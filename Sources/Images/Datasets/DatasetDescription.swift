@@ -8,9 +8,6 @@ package struct DatasetDescription: Sendable, Equatable {
   /// A description of the dataset in a few sentences.
   package var explanation: String
 
-  /// Sentences that cite the source of the images; `nil` if it is unknown.
-  package var origin: String?
-
   /// The irrelevant region, which may still predict the class, such as `the marker`.
   package var shortcut: String
 

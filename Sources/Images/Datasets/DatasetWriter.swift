@@ -150,7 +150,8 @@ struct DatasetWriter {
       $0.canBeSplit(classes: classes)
     }.map(\.name)
     return manifest.columnNames.others.enumerated().filter { names.contains($1) }.map { index, name in
-      Identifier(name: "the column \(quoted(name))", cells: samples.map { $0.cells.dropFirst(index).first ?? "" })
+      let cells = samples.map { $0.cells.dropFirst(index).first ?? "" }
+      return Identifier(name: "the column \(quoted(name))", column: name, cells: cells)
     }
   }
 

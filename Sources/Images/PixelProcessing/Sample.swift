@@ -46,6 +46,9 @@ package struct Sample {
   /// The file and, for volumes, the slice.
   package var name: String
 
+  /// The name of the file, without the slice.
+  package let fileName: String
+
   /// The digests by which duplicates are found; see `StoredPixels.duplicateDigests`.
   package var digests: [Int]
 
@@ -66,8 +69,7 @@ extension Sample {
       maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, labels: entry.labels,
       patient: entry.patient,
       split: entry.split, fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: name,
-      digests: digests, hashes: hashes, file: file)
+      name: name, fileName: entry.name, digests: digests, hashes: hashes, file: file)
   }
 
   /// Takes the mask of another version of the image.
@@ -83,12 +85,6 @@ extension Sample {
     maskContent = .missing
     maskLoss = nil
     insideFraction = 0
-  }
-
-  /// The name of the file, without the slice.
-  package var fileName: String {
-    guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }
-    return String(name[..<ending.lowerBound])
   }
 }
 

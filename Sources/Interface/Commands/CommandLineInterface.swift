@@ -62,7 +62,7 @@ package enum CommandLineInterface {
     if code.isSuccess { RootCommand.exit(withError: error) }
     let message = RootCommand.fullMessage(for: error)
     if !message.isEmpty { writeToStandardError(message.safeForTerminal + "\n") }
-    Foundation.exit(code.rawValue)
+    Foundation.exit((error as? HeatsweepError)?.kind == .newerVersion ? EX_DATAERR : code.rawValue)
   }
 }
 

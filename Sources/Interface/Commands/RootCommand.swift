@@ -16,6 +16,7 @@ struct RootCommand: ParsableCommand {
         1    error; the study or some of its trials failed
         3    a study is incomplete: trials were cancelled, for example by max_time
         64   invalid command line
+        65   the output directory is from a newer heatsweep
         75   a worker lost contact with its coordinator; restart the worker
         130  stopped by Ctrl-C or 'heatsweep stop'; 'heatsweep run DIRECTORY' resumes
       """,

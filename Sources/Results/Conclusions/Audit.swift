@@ -25,9 +25,6 @@ package struct Audit: Sendable {
 
   package let format: ImageFormat
 
-  /// The name of each image.
-  package let files: [String]
-
   /// The predictions for the images, and the swap test if it was tried.
   package let result: TrialResult
 
@@ -40,12 +37,10 @@ package struct Audit: Sendable {
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
-    format: ImageFormat, files: [String], result: TrialResult, byImage: ClassifierPredictions,
-    byPatient: ClassifierPredictions?,
+    format: ImageFormat, result: TrialResult, byImage: ClassifierPredictions, byPatient: ClassifierPredictions?,
     examples: TrialExamples, inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
-    self.files = files
     self.result = result
     self.byImage = byImage
     self.byPatient = byPatient

@@ -48,11 +48,10 @@ extension StudyReport {
     let notes: [Section?] = [
       list("all-warnings", "All warnings", allWarnings),
       list("notes", "Notes", remarks + datasetNotes + omissionNotes(selection)),
-      list("unusable-files", "Files that were left out", unusableFiles),
       try regionSection(showingImagesOf: selection.experiments),
     ]
     let methods =
-      [designSection, analysis.exclusionSection] + (isInterim ? [] : [methodsSection, reproducibilitySection])
+      [designSection, analysis.exclusionSection] + (isInterim ? [] : [referenceSection, reproducibilitySection])
     return Document(
       title: firstScreen.finding[0], lead: firstScreen.finding.dropFirst().joined(separator: " "), overline: overline,
       subtitle: study.question.map { "Question: \($0)" } ?? "",

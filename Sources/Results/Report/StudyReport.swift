@@ -1,4 +1,5 @@
 import Conclusions
+import Datasets
 import Files
 import Foundation
 import Images
@@ -49,12 +50,6 @@ package struct StudyReport: Sendable {
   let dataWarnings: [DataWarning]
   let testSets: TestSets
 
-  /// The patients and files that the report refers to.
-  package let names: NameTable
-
-  /// A reference to each file of a dataset or an external test set that `--skip-damaged` has left out.
-  let unusableFiles: [String]
-
   let versions: SoftwareVersions
 
   /// A digest of the results from which the report was made, used to check whether `summary.json` is up to date.
@@ -101,8 +96,9 @@ package struct StudyReport: Sendable {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
-    var names = NameTable()
-    testSets = names.add(datasets, externalTests)
+    // Warnings enter the report only here and in `dataWarnings`, both times without names.
+    testSets = TestSets(
+      datasets: datasets.map(\.withoutNamesInWarnings), external: externalTests.map(\.withoutNamesInWarnings))
     analysis = Analysis(
       study: study, records: records, testSets: testSets, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
@@ -111,14 +107,9 @@ package struct StudyReport: Sendable {
     self.examples = examples
     self.regions = regions
     self.swaps = swaps
-    dataWarnings = datasets.warnings.map { original in
-      var note = original
-      note.warning = original.warning.replacingNames { names.add($0) }
-      return note
+    dataWarnings = datasets.warnings.map {
+      DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
     }
-    let unusableLines = datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)
-    unusableFiles = unusableLines.uniqued().map { names.add($0) }
-    self.names = names
     self.versions = versions
     self.resultsDigest = resultsDigest
     isInterim = expectsMoreResults && analysis.counts.pending > 0
@@ -149,7 +140,6 @@ package struct StudyReport: Sendable {
   private func writeTables(to directory: URL) throws {
     let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
     try directory.writeFile("results.csv", text: results.csv)
-    try names.write(to: directory)
     let classes = ResultsTable.byClass(analysis.records)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     try ResultsTable.writeCurves(of: analysis.records, to: directory)
@@ -182,6 +172,23 @@ package struct StudyReport: Sendable {
       html = HTMLWriter.page(try document(showing: selection))
     }
     return html
+  }
+}
+
+extension DatasetRecord {
+  fileprivate var withoutNamesInWarnings: DatasetRecord {
+    var record = self
+    record.warnings = warnings.map(\.withoutNames)
+    record.setupWarnings = setupWarnings.map(\.withoutNames)
+    return record
+  }
+}
+
+extension ExternalTest {
+  fileprivate var withoutNamesInWarnings: ExternalTest {
+    var test = self
+    test.warnings = warnings.map(\.withoutNames)
+    return test
   }
 }
 

@@ -5,6 +5,10 @@ package struct HeatsweepError: Error, Equatable, CustomStringConvertible {
   /// The problems on which code acts.
   package enum Kind: Sendable {
     case diskFull
+
+    /// A newer version of heatsweep has written the output directory.
+    case newerVersion
+
     case other
   }
 

@@ -118,9 +118,15 @@ package enum ChildProcess {
 
 /// The last lines of a log file.
 package enum LogTail {
-  package static func lines(of path: String, count: Int = 30) -> [String] {
+  /// Returns the size of a log in bytes; 0 if it does not exist.
+  package static func size(of path: String) -> UInt64 {
+    (try? FileHandle(forReadingAtPath: path)?.seekToEnd()) ?? 0
+  }
+
+  /// - Parameter start: the offset in bytes before which nothing is read.
+  package static func lines(of path: String, from start: UInt64 = 0, count: Int = 30) -> [String] {
     guard let file = FileHandle(forReadingAtPath: path), let size = try? file.seekToEnd() else { return [] }
-    try? file.seek(toOffset: size > 8192 ? size - 8192 : 0)
+    try? file.seek(toOffset: max(start, size > 8192 ? size - 8192 : 0))
     let bytes = (try? file.readToEnd()) ?? Data()
     let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
     return lines.suffix(count).map { line in
@@ -130,7 +136,7 @@ package enum LogTail {
 
   /// The message of the Swift runtime before the backtrace of the last crash, such as `failed to allocate 1024 bytes`.
   package static func fatalError(in lines: [String]) -> String? {
-    let last = lines.last { $0.contains("Fatal error: ") || $0.hasSuffix(" started") } ?? ""
+    let last = lines.last { $0.contains("Fatal error: ") } ?? ""
     return last.firstRange(of: "Fatal error: ").map { String(last[$0.upperBound...]) }
   }
 }

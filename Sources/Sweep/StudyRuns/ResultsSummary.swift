@@ -18,7 +18,6 @@ struct ResultsSummary {
   private static let maxLiveResultCount = 200
 
   let contents: StoredSummary
-  let names: NameTable
   let reportFile: URL?
   let origin: Origin
 
@@ -30,21 +29,13 @@ struct ResultsSummary {
     let isTooLargeToAnalyze = status.isRunning && status.trials.finished > Self.maxLiveResultCount
     if let summary, isCurrent || isTooLargeToAnalyze {
       contents = summary
-      names = NameTable(in: url)
       origin = isCurrent ? .currentReport : .earlierReport
     } else {
       let directory = try StudyDirectory(url)
       // The directory may be read-only. The status then says that the report is outdated.
       try? directory.updateReport()
       let reported = directory.currentSummary
-      if let reported {
-        contents = reported
-        names = NameTable(in: url)
-      } else {
-        let report = directory.report()
-        contents = StoredSummary(report)
-        names = report.names
-      }
+      contents = reported ?? StoredSummary(directory.report())
       origin = reported == nil ? .liveAnalysis : .currentReport
     }
     let file = OutputEntry.report.url(in: url)

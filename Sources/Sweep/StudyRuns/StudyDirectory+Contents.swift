@@ -15,7 +15,6 @@ extension StudyDirectory {
     FieldDefinition(
       .images,
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition(.names, "The patients and files that the report and `summary.json` refer to by row."),
     FieldDefinition(.summary, "The conclusions and all statistics."),
     FieldDefinition(.figures, "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(

@@ -46,8 +46,8 @@ extension MitigationKind {
       predictions get none, and need no group
       """,
     reference: """
-      Liu, S., Zhang, X., Sekhar, N., Wu, Y., Singhal, P., Fernandez-Granda, C. (2023). Avoiding spurious \
-      correlations via logit correction. ICLR.
+      Menon, A. K., Jayasumana, S., Rawat, A. S., Jain, H., Veit, A., Kumar, S. (2021). Long-tail learning via logit \
+      adjustment. ICLR.
       """,
     origin: """
       It is logit adjustment (Menon et al., 2021) for known groups. Logit correction (Liu et al., 2023) has the same \

@@ -12,10 +12,6 @@ package struct LossMitigation: Mitigation {
     self.settings = settings
   }
 
-  package func unsupportedLayer(of network: Network) -> String? {
-    type.unsupportedLayer(of: network)
-  }
-
   package func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
     var weight = settings.weight
     if settings.scalesWeight {
@@ -46,9 +42,8 @@ extension MitigationKind {
     if penalizesInputGradients { fields.insert(.scale) }
     self.init(
       name: loss.name, title: loss.title, definition: loss.definition, reference: loss.reference, origin: loss.origin,
-      fields: fields, defaultWeight: loss.defaultWeight, defaultMethod: loss.usesGradCAM ? .gradcam : .hirescam,
-      requirement: .masks, input: loss.usesActivationMaps ? .targetLayers : .allLayers,
-      needsUniformLastLayer: loss.needsUniformLastLayer,
+      fields: fields, defaultWeight: loss.defaultWeight, requirement: .masks,
+      input: loss.usesActivationMaps ? .targetLayers : .allLayers, needsUniformLastLayer: loss.needsUniformLastLayer,
       effects: penalizesInputGradients ? [.penalizesInputGradients] : []
     ) {
       LossMitigation(loss, $0)

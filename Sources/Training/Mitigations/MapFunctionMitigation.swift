@@ -33,6 +33,6 @@ extension MitigationKind {
   /// Creates the type of mitigation that adds a formula to the loss. The formula is its name, which identifies it in
   /// stored trials and in tables of results.
   package init(formula: Formula) {
-    self.init(formula, name: formula.text, title: "formula loss", definition: formula.definition)
+    self.init(formula, name: formula.text, title: "formula loss", definition: formula.text)
   }
 }

@@ -25,7 +25,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The title of the mitigation in reports, such as `right-reasons loss`.
   package let title: String
 
-  /// The method in words, for a methods section.
+  /// The method in words, for the manual.
   package let definition: String
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
@@ -40,7 +40,6 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   package var fields: Set<MitigationField> = []
 
   package var defaultWeight = 1.0
-  package var defaultMethod = AttributionMethodKind.hirescam
 
   // MARK: What it needs
 

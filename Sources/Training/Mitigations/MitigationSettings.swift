@@ -46,7 +46,7 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// Creates the default settings of a type.
   package init(_ type: MitigationKind) {
     self.init(
-      type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.defaultWeight,
+      type: type, method: .hirescam, targetClass: .trueClass, weight: type.defaultWeight,
       fill: type.fields.contains(.fill) ? .exchangeAll : nil)
     scalesWeight = type.fields.contains(.scale)
   }

@@ -33,7 +33,7 @@ import Testing
     private func explanationLoss() throws -> any ExplanationLoss {
       if loss == "right_reasons" { return RightReasonsLoss() }
       return MapFunctionLoss(
-        try heatmapLoss(loss), method: try attributionMethod(method),
+        try mapFunction(loss), method: try attributionMethod(method),
         explainsPredictedClass: explained == "predicted", layers: layers)
     }
 
@@ -123,7 +123,7 @@ import Testing
       let network = example.network.network
       let names = example.network.weights.names
       let method = try attributionMethod(example.method)
-      let loss = try heatmapLoss(example.loss)
+      let loss = try mapFunction(example.loss)
       let classification = try classificationLoss(example.classification)
       let found = check.failures(at: example.weights) { tensors in
         let outputs = network(
@@ -133,7 +133,7 @@ import Testing
         let slope = outputs.classGradients(of: classes, wrt: [activations], isDifferentiable: false)[0]
         let map = method.map(activations: activations, gradient: slope)
         return classification(logits: outputs.logits, classes: example.network.labels)
-          + loss.perSample(map: map, outside: example.outside[0].tensor).mean() * Float(example.weight)
+          + loss.losses(map: map, outside: example.outside[0].tensor).mean() * Float(example.weight)
       }
       let after = names.drop { $0 != example.layers[0] + "/bias" }.filter { $0.hasSuffix("/kernel") }
       let foundIn = after.filter { name in

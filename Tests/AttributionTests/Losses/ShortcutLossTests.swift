@@ -21,10 +21,7 @@ import Testing
 
     func explanationLoss() throws -> any ExplanationLoss {
       let loss = try #require(namedLosses.first { $0.name == self.loss }).init()
-      guard var cdep = loss as? CDEPLoss else { return try #require(loss as? any ExplanationLoss) }
-      // The published code uses 0 as the background.
-      cdep.background = 0
-      return cdep
+      return try #require(loss as? any ExplanationLoss)
     }
 
     var isSum: Bool { loss == "right_reasons" || loss == "better_reasons" }
@@ -48,7 +45,7 @@ import Testing
 
   @Test func `values and gradients agree with the published code`() throws {
     let cases = try Golden<Case>.load("shortcuts", from: .module)
-    #expect(cases.map(\.loss) == ["right_reasons", "better_reasons", "cdep", "adversarial"])
+    #expect(cases.map(\.loss) == ["right_reasons", "better_reasons", "adversarial"])
     for example in cases {
       let variables = example.network.weights.names.map { example.network.weights[$0].asVariable }
       let value = try example.function()(variables)
@@ -73,15 +70,15 @@ import Testing
     let value: Double
   }
 
-  @Test func `map losses agree with the published code`() throws {
+  @Test func `formulas of the manual agree with the published code`() throws {
     let cases = try Golden<MapCase>.load("shortcut_maps", from: .module)
     #expect(cases.map(\.loss) == ["right_reasons_map", "hint"])
     for example in cases {
       let isHint = example.loss == "hint"
-      let loss: any HeatmapLoss = isHint ? HINTLoss() : RightReasonsMapLoss()
+      let loss = try manualFormula(example.loss)
       let map = example.maps.tensor.reshaped([3, 4, 5])
       let mask = example.mask.tensor.reshaped([3, 4, 5])
-      let value = loss.perSample(map: map, outside: isHint ? 1 - mask : mask).sum().scalar
+      let value = loss.losses(map: map, outside: isHint ? 1 - mask : mask).sum().scalar
       #expect(abs(Double(value) - example.value) < 1e-4 * example.value, "\(example.loss)")
     }
   }
@@ -107,29 +104,5 @@ import Testing
         #expect(abs(try #require(found) - fraction) < 1e-4)
       }
     }
-  }
-
-  /// For all kinds of layers, the contributions of the region and of the rest add up to the logits.
-  @Test func `contributions add up to the logits`() throws {
-    var network = Network(name: "mixed", inputShape: [8, 8, 2])
-    try network.add("conv", Convolution(filters: 4, window: .same3x3, hasBias: true))
-    try network.add("norm", BatchNormalization())
-    let first = try network.add("relu", Activation.relu)
-    try network.add("conv2", Convolution(filters: 4, window: .same3x3))
-    try network.add("sum", Arithmetic.add, [network.layers.count - 1, first])
-    try network.add("pool", MaxPool(Window(3, stride: 2)))
-    try network.add("average", AveragePool.global)
-    try network.add("flatten", Reshaping([4]))
-    try network.add("dense", Dense(3))
-    #expect(ContextualDecomposition.unsupportedLayer(of: network) == nil)
-    let parameters = network.initialParameters(seed: 4)
-    let images = TensorRecipe([2, 8, 8, 2], seed: 9).tensor
-    let region = Tensor([2, 8, 8, 1], (0..<128).map { $0 % 8 < 3 ? 1 : 0 })
-    let decomposition = ContextualDecomposition(network, parameters)
-    let parts = decomposition.logits(images, region: region)
-    let logits = network(images, parameters).logits
-    #expect(relativeError((parts.region + parts.rest).array, logits.array.map(Double.init)) < 1e-5)
-    try network.add("sigmoid", Activation(.sigmoid))
-    #expect(ContextualDecomposition.unsupportedLayer(of: network) == "`sigmoid` (sigmoid)")
   }
 }

@@ -7,9 +7,7 @@ import Testing
 /// Maps without a positive value, for which the published loss is NaN or zero.
 @Suite(.onAllDevices) struct UndefinedMapTests {
   /// Losses with a maximum, which no defined map can exceed.
-  private let bounded: [any HeatmapLoss] = [PaperLoss(), EnergyLoss(), L1Loss(), DiceLoss()]
-
-  private let losses: [any HeatmapLoss] = [PaperLoss(), EnergyLoss(), L1Loss(), DiceLoss(), MaskLoss()]
+  private let losses: [any HeatmapLoss] = [PaperLoss(), EnergyLoss(), L1Loss(), DiceLoss()]
 
   /// Two of six cells are inside the mask, one of them partially.
   private let outside = Tensor([1, 2, 3], [1, 0, 0.25, 1, 1, 1])
@@ -34,7 +32,7 @@ import Testing
 
   @Test(arguments: maps.prefix(9)) func `undefined map costs at least as much as any defined one`(values: [Float]) {
     var random = RandomGenerator(seed: 1)
-    for loss in bounded {
+    for loss in losses {
       let undefined = loss.perSample(map: Tensor([1, 2, 3], values), outside: outside).scalar
       let worst = loss.perSample(map: Tensor([1, 2, 3], [1, 0, 0, 1, 1, 1]), outside: outside).scalar
       #expect(undefined >= worst)
@@ -71,7 +69,7 @@ import Testing
         let length = (slope * slope).sum().scalar.squareRoot()
         map = map - slope * (0.1 / max(length, 1e-20))
       }
-      if !(loss is MaskLoss) { #expect(costs[0] >= (loss is EnergyLoss || loss is DiceLoss ? 1 : 0.7)) }
+      #expect(costs[0] >= (loss is EnergyLoss || loss is DiceLoss ? 1 : 0.7))
       #expect(costs[199] < 0.5 * costs[0])
       #expect((map.array.max() ?? 0) == max(map.array[1], map.array[2]) && map.array[1] > 0)
     }

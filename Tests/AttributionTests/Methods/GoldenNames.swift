@@ -17,7 +17,6 @@ func heatmapLoss(_ name: String) throws -> any HeatmapLoss {
   case "paper": PaperLoss()
   case "energy": EnergyLoss()
   case "l1": L1Loss()
-  case "mask": MaskLoss()
   case "dice": DiceLoss()
   case "contrastive": ContrastiveLoss()
   default: throw CocoaError(.keyValueValidation)

@@ -131,7 +131,7 @@ extension EndToEndTests {
     @Test func `launch options of a newer version are not taken for damage`() throws {
       try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 999")
       try sandbox.write(#"{"settings": "of a newer kind"}"#, to: "output/launch-options.json")
-      try expectSingleLineError(try sandbox.start(["run", "output"]), ["is from a newer heatsweep"])
+      try expectSingleLineError(try sandbox.start(["run", "output"]), ["is from a newer heatsweep"], code: 65)
     }
 
     @Test func `values of an earlier sampler are reported, and kept when the study grows`() throws {

@@ -2,7 +2,6 @@ import Datasets
 import Documents
 import Foundation
 import Images
-import Report
 import Studies
 import TestKit
 import Testing
@@ -29,44 +28,8 @@ import Testing
     try variants.expectWrittenDefaultsChangeNothing()
     try variants.expectWrittenGuessesChangeNothing()
     try variants.expectArmsAreIndependent()
-    try variants.expectMethodsDescribeTrials()
     try variants.expectFieldsChangeOnlyThemselves()
   }
-
-  /// Random studies have only round numbers, and no network that gains from bfloat16.
-  @Test func `methods state exact numbers, the fixed parts of sampled settings, and the precision`() throws {
-    let text = """
-      name: rare
-      images: {training: 16, validation: 8, test: 8}
-      trials_per_arm: 2
-      precision: bfloat16
-      experiments: [{name: size, scenario: size}]
-      arms:
-        - name: exact
-          learning_rate: 1.25e-4
-          lr_multipliers: {all: 0.125}
-          class_weights: [1, 1, 1, 1.125]
-          augmentation: {flip: vertical, shift: 0.125, rotation: 12.5, noise: 0.004}
-          mitigation: {type: energy, weight: 0.125, mask: shifted, mask_fraction: 0.5}
-        - name: partly
-          augmentation: {flip: horizontal, shift: {low: 0, high: 0.125}, rotation: 20}
-          lr_schedule: {decay: cosine, warmup_ratio: {low: 0, high: 0.5}}
-        - {name: frozen, model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head}
-        - name: either
-          model: dinov2_small
-          weights: facebook/dinov2-small
-          trainable_layers: {choice: [all, head]}
-          sampler: sobol
-      """
-    expectTrueMethods(of: try StudyFile.parse(text: text, name: "study.yaml"))
-  }
-}
-
-private func expectTrueMethods(of study: Study) {
-  let versions = SoftwareVersions(heatsweep: "", swift: "", oneDNN: "", zeroMQ: "", sqlite: "", cpuModel: "")
-  let report = StudyReport(study: study, studyText: "", records: [], images: [], examples: [], versions: versions)
-  let paragraphs = report.methodsParagraphs
-  #expect(MethodsText(paragraphs: paragraphs).errors(about: study.trials()) == [], "\(paragraphs)")
 }
 
 /// A random study, which is resolved with different arms.
@@ -158,11 +121,6 @@ private struct StudyVariants {
         #expect(identities(of: fields, in: trials) == identities(of: fields, in: alone.trials()), "\(fields)")
       }
     }
-  }
-
-  func expectMethodsDescribeTrials() throws {
-    guard !arms.isEmpty else { return }
-    expectTrueMethods(of: try study(with: arms.map(\.fields)))
   }
 
   /// Gives the first arms one field of another arm at a time. That may be refused, but never has a side effect.

@@ -82,8 +82,6 @@ final class RandomStudyRun {
       let text = sandbox.text("output/\(name)")
       try require((0...9).allSatisfy { strstr(text, "patient\($0)") == nil }, "\(name) names a patient")
     }
-    let errors = MethodsText(html: sandbox.text("output/report.html")).errors(about: records.map(\.trial))
-    try require(errors.isEmpty, "the methods of the report are wrong: \(errors)")
     let trained = records.filter { $0.state == .done }
     if !trained.isEmpty {
       let record = draw.one(of: trained)

@@ -140,7 +140,7 @@ class Study:
         except FileNotFoundError:
             pass
         except Error as error:
-            if "is from a newer heatsweep" in str(error):
+            if error.exit_code == os.EX_DATAERR:
                 raise
         if not (self.directory / name).exists():
             raise FileNotFoundError(f"{self.directory}: no {name}; to write it, run: heatsweep report {self.directory}")

@@ -40,16 +40,6 @@ package struct Formula: MapFunction {
     let losses = FormulaEvaluator(inputs).value(of: expression)
     return losses.reshaped([losses.shape[0]])
   }
-
-  /// The formula and the meaning of its names, for a methods section.
-  package var definition: String {
-    var meanings = LossMap.allCases.filter(maps.contains).map { "“\($0.rawValue)” is \($0.definition)" }
-    meanings.append("“outside” and “inside” are the fractions of each element outside and inside the mask")
-    if text.contains("ratio(") {
-      meanings.append("ratio(a, b) is a / b, or about 1 if b vanishes, less if the map grows inside the mask")
-    }
-    return "\(text) for each image, where \(meanings.joined(separator: "; "))"
-  }
 }
 
 extension Formula {

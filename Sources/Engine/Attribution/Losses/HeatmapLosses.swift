@@ -165,115 +165,6 @@ package struct DiceLoss: HeatmapLoss {
   }
 }
 
-/// The mean of softplus(R) = log(1 + exp(R)) outside the mask (Draelos and Carin, 2022, who weight it by 1/3); 0 if
-/// nothing is outside. Since maps far below zero everywhere would minimize it, the loss of maps without a positive
-/// value includes the amount by which the mean inside the mask is below zero.
-package struct MaskLoss: HeatmapLoss {
-  package static let name = "mask"
-  package static let defaultWeight = 10.0
-  package static let title = "mask loss"
-
-  package static let reference: String? = """
-    Draelos, R. L., Carin, L. (2022). Explainable multiple abnormality classification of chest CT volumes. Artificial \
-    Intelligence in Medicine 132, 102372.
-    """
-
-  package static let definition = "the mean of softplus(map) over the area outside the mask"
-
-  package static let origin: String? = """
-    To the published loss (Draelos and Carin, 2022), heatsweep adds a term that raises a map inside the mask if it has \
-    no positive value.
-    """
-
-  package init() {}
-
-  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
-    let (scaled, outside) = flattened(map, outside)
-    let area = outside.sum(axes: [1], keepingAxes: true)
-    // Divides by 1 instead of 0 if nothing is outside.
-    let weights = outside / (area + (1 - area.isBetween(0, .infinity)))
-    let cost = (softplus(map.reshaped(scaled.shape)) * weights).sum(axes: [1])
-    let undefined = SafeRatio.undefinedIndicator(scaled.maximumOfRows())
-    guard !undefined.isKnownToBeZero else { return cost }
-    return cost - undefined * SafeRatio.relativeMeanInsideMask(scaled, outside)
-  }
-
-  /// Returns log(1 + exp(x)). The larger of 1 and exp(x) is factored out to avoid overflow, as a constant, since it
-  /// cancels.
-  private func softplus(_ x: Tensor) -> Tensor {
-    let logFactor = relu(x.detached)
-    return logFactor + log(exp(-logFactor) + exp(x - logFactor))
-  }
-}
-
-/// The sum over cells of (M h)^2, with h the map scaled to 0...1, and M the fraction of a cell outside the mask: right
-/// for the right reasons with Grad-CAM (Schramowski et al., 2020), as implemented by Friedrich et al. (2023).
-package struct RightReasonsMapLoss: HeatmapLoss {
-  package static let name = "right_reasons_map"
-  package static let defaultWeight = 0.1
-  package static let title = "right-reasons heatmap loss"
-
-  package static let reference: String? =
-    "Schramowski, P., Stammer, W., Teso, S., Brugger, A., Herbert, F., Shao, X., Luigs, H.-G., Mahlein, "
-    + "A.-K., Kersting, K. (2020). Making deep neural networks right for the right scientific reasons by "
-    + "interacting with their explanations. Nature Machine Intelligence 2, 476–486."
-
-  package static let usesGradCAM = true
-
-  package static let definition =
-    "the sum of the squares of the map, scaled to values between 0 and 1, over the cells outside the mask"
-
-  package static let origin: String? = """
-    It is a simplified version (Friedrich et al., 2023) of the original loss (Schramowski et al., 2020).
-    """
-
-  package init() {}
-
-  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
-    let (map, outside) = flattened(map, outside)
-    let masked = map.minMaxScaledRows() * outside
-    return (masked * masked).sum(axes: [1])
-  }
-}
-
-/// The sum over cells of (h - M)^2, with h the map scaled to 0...1, and M the fraction of a cell inside the mask: HINT
-/// (Selvaraju et al., 2019), as simplified by Friedrich et al. (2023).
-package struct HINTLoss: HeatmapLoss {
-  package static let name = "hint"
-  package static let defaultWeight = 0.1
-  package static let title = "HINT loss"
-
-  package static let reference: String? =
-    "Selvaraju, R. R., Lee, S., Shen, Y., Jin, H., Ghosh, S., Heck, L., Batra, D., Parikh, D. (2019). Taking "
-    + "a HINT: Leveraging explanations to make vision and language models more grounded. ICCV, 2591–2600."
-
-  package static let usesGradCAM = true
-
-  package static let definition =
-    "the sum over all cells of the squared difference between the map, scaled to values between 0 and 1, and the "
-    + "fraction of the cell inside the mask"
-
-  package static let origin: String? = """
-    It is a simplified version (Friedrich et al., 2023) of HINT, which ranks regions (Selvaraju et al., 2019).
-    """
-
-  package init() {}
-
-  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
-    let (map, outside) = flattened(map, outside)
-    let difference = map.minMaxScaledRows() - (1 - outside)
-    return (difference * difference).sum(axes: [1])
-  }
-}
-
-extension Tensor {
-  /// Scales each row to 0...1. Like the published code, adds 1e-6 to the denominator, so that a constant row becomes 0.
-  fileprivate func minMaxScaledRows() -> Tensor {
-    let shifted = self + (-self).maximumOfRows().reshaped([shape[0], 1])
-    return shifted / (shifted.maximumOfRows().reshaped([shape[0], 1]) + 1e-6)
-  }
-}
-
 /// Ratios whose denominator, the maximum or the sum of a map, can vanish, since a map can have no positive value.
 enum SafeRatio {
   /// The rule in words, since it is an addition to the published losses.
@@ -293,17 +184,12 @@ enum SafeRatio {
 
   /// Returns numerator / denominator where the denominator is above `minDenominator`, otherwise `fallback`.
   static func of(_ numerator: Tensor, over denominator: Tensor, fallback: () -> Tensor) -> Tensor {
-    let undefined = undefinedIndicator(denominator)
+    let undefined = 1 - denominator.isBetween(minDenominator, .infinity)
     guard !undefined.isKnownToBeZero else { return numerator / denominator }
     let defined = 1 - undefined
     // Undefined maps give 0 / 1, since 0 / 0 would make the sum below NaN.
     let ratio = numerator * defined / (denominator * defined + undefined)
     return ratio + undefined * fallback()
-  }
-
-  /// Returns 1 for each sample whose denominator is not above `minDenominator`, and 0 for the others.
-  static func undefinedIndicator(_ denominator: Tensor) -> Tensor {
-    1 - denominator.isBetween(minDenominator, .infinity)
   }
 
   /// The mean of the map inside the mask, relative to the map's mean magnitude, which is a constant.

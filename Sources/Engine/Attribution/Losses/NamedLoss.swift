@@ -1,5 +1,3 @@
-import Networks
-
 /// A loss that studies use by its name. Everything that study files and reports say about it stands beside its code.
 package protocol NamedLoss: Sendable {
   /// The name of the loss in study files, such as `right_reasons`.
@@ -8,7 +6,7 @@ package protocol NamedLoss: Sendable {
   /// The title of the loss in reports, such as `right-reasons loss`.
   static var title: String { get }
 
-  /// The formula in words, for a methods section.
+  /// The formula in words, for the manual.
   static var definition: String { get }
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
@@ -24,9 +22,6 @@ package protocol NamedLoss: Sendable {
   /// Whether these maps explain contrasts between the classes instead of the logit of one class.
   static var explainsContrast: Bool { get }
 
-  /// Whether heatmaps are computed by Grad-CAM instead of HiResCAM by default, as in the publication.
-  static var usesGradCAM: Bool { get }
-
   /// The weight if a study sets none. `cluster/studies/default-weights.yaml` measures which one is best.
   static var defaultWeight: Double { get }
 
@@ -37,9 +32,6 @@ package protocol NamedLoss: Sendable {
   /// The power of the distance between regions by which the weight is scaled. It is 0 except for losses on input
   /// gradients.
   static var weightScaleExponent: Int { get }
-
-  /// The first layer that the loss does not support; `nil` if it supports all.
-  static func unsupportedLayer(of network: Network) -> String?
 
   init()
 }
@@ -53,17 +45,11 @@ extension NamedLoss {
 
   package static var explainsContrast: Bool { false }
 
-  package static var usesGradCAM: Bool { false }
-
   package static var defaultWeight: Double { 1 }
 
   package static var needsUniformLastLayer: Bool { false }
 
   package static var weightScaleExponent: Int { 0 }
-
-  package static func unsupportedLayer(of network: Network) -> String? {
-    nil
-  }
 }
 
 /// The losses that need no other hook of a mitigation, in the order in which they are listed.
@@ -72,13 +58,9 @@ package let namedLosses: [any NamedLoss.Type] = [
   PaperLoss.self,
   EnergyLoss.self,
   L1Loss.self,
-  MaskLoss.self,
   DiceLoss.self,
   RightReasonsLoss.self,
-  RightReasonsMapLoss.self,
-  HINTLoss.self,
   BetterReasonsLoss.self,
-  CDEPLoss.self,
   ActivationDifferenceLoss.self,
   AdversarialLoss.self,
 ]

@@ -13,7 +13,7 @@ package struct Quantity: Sendable, Hashable {
 
   package let axisTitle: String
 
-  /// The formula in words, for a methods section and the manual.
+  /// The formula in words, for the manual.
   package let definition: String
 
   /// The publication that defines the quantity, in the same form as in `NamedLoss`.

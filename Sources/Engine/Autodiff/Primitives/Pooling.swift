@@ -40,13 +40,6 @@ extension Tensor {
   }
 }
 
-/// Max-pools the sum of the tensors, and returns each tensor's own elements at the positions of the maxima.
-package func maxPoolBySum(_ tensors: [Tensor], window: Window) -> [Tensor] {
-  let sum = tensors.dropFirst().reduce(tensors[0].detached) { $0 + $1.detached }
-  let maxima = findMaxima(of: sum, window: window).maxima
-  return tensors.map { pooled($0, at: maxima) }
-}
-
 /// - Parameter countsPadding: whether padding counts as zeros (`count_include_pad` in PyTorch).
 package func averagePool(_ x: Tensor, window: Window, countsPadding: Bool) -> Tensor {
   let channels = x.shape[3]

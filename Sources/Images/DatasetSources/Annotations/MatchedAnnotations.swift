@@ -82,8 +82,9 @@ struct MatchedAnnotations {
       files: (unmatched + files.unrecognizedFiles).filter { unlistedNames.contains(ImageMatchKey($0).name) })
     if let (file, place) = files.annotationsWithoutImage.first {
       let ignored = files.annotationsWithoutImage.count.counted("annotation")
-      manifest.notes.append(
-        "Ignored \(ignored) of images that the file does not list, such as `\(place)` in \(names: quoted(file)).")
+      let message = DatasetMessage(
+        "Ignored \(ignored) of images that the file does not list", suchAs: "`\(place)` in \(quoted(file))")
+      manifest.notes.append(ManifestNote(message))
     }
     let withoutArea = files.images.filter { $0.objects.contains { $0.outline == nil } }.map(\.paths[0])
     manifest.notes.add(.remark, "Images with points, lines or tags, which are in no mask", files: withoutArea)

@@ -55,7 +55,7 @@ extension DatasetManifest {
     let found = Dictionary(uniqueKeysWithValues: all.filter { labels.contains($1) })
     let unmatched = categories.filter { found[$0] == nil && !listed.contains($0) }
     if let first = unmatched.first, !found.isEmpty {
-      let text: SensitiveText = """
+      let text: DatasetMessage = """
         The masks of \(unmatched.quotedList()) are not used, since no label has that name. To give them to a label, \
         set `label_aliases: {\(YAMLText.scalar(first)): LABEL}`.
         """

@@ -24,15 +24,16 @@ struct LabelColumns {
       let unknownRows = table.rows.filter { unknown.contains($0.cells[index]) }
       if let row = unknownRows.first {
         let cell = trimmed(row.cells[index])
-        let fix: SensitiveText = "Correct it, or set `label_values: {\(names: YAMLText.scalar(cell)): MEANING}`"
+        let fix = "Correct it, or set `label_values: {\(YAMLText.scalar(cell).safeForLine): MEANING}`"
         guard !policy.names.contains(name) else {
           throw DatasetError(
             "\(row.location): column \(quoted(table.columns[index]))",
             "\(quoted(cell)) is not known to mean `positive`, `negative`, `uncertain` or `missing`. \(fix)")
         }
         if isFinding, 2 * unknownRows.count <= table.rows.count(where: { !$0.cells[index].isEmpty }) {
-          notes.warn(
-            "\(quoted(name)) is not a label, since its value in line \(row.line) has no known meaning. \(fix).")
+          // The cell may have the name of a patient.
+          let problem = "\(quoted(name)) is not a label, since its value in line \(row.line) has no known meaning."
+          notes.warn(DatasetMessage("\(problem) \(fix).", withoutNames: problem))
         }
         continue
       }

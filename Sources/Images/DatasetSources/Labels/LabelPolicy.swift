@@ -113,7 +113,7 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
   /// - Parameter columns: the columns with such cells, as a phrase.
   func blankCellWarning(for columns: String) -> ManifestNote? {
     guard values[""] == nil else { return nil }
-    let text: SensitiveText = """
+    let text: DatasetMessage = """
       Blank cells of \(columns) count as negative, although the table marks other negative images explicitly. Set \
       `label_values` to `{"": negative}` if that is right, and otherwise to `{"": missing}`. In an external test set, \
       write `n/a` into the cells whose label is unknown.

@@ -134,8 +134,7 @@ extension DatasetSettings {
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
-    let text: SensitiveText =
-      "Left out \(images.count.counted("image")) without a label, such as \(names: quoted(first.name))."
+    let text = DatasetMessage("Left out \(images.count.counted("image")) without a label", suchAs: quoted(first.name))
     var note = ManifestNote(text, kind: .omission)
     note.affectedImages = images.map { _ in [] }
     manifest.notes.append(note)

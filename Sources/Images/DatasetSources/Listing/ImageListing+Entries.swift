@@ -136,9 +136,10 @@ extension ImageListing {
     let rows = found.rowsWithoutImage.filter(namesImage)
     guard let first = rows.first else { return notes }
     let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
-    let example: SensitiveText = "\(names: quoted(table.name(of: first))) in line \(first.line)"
-    var note = ManifestNote(
-      "Left out \(count) of the table, whose images are absent, such as \(example).", kind: .missingImages)
+    let message = DatasetMessage(
+      "Left out \(count) of the table, whose images are absent",
+      suchAs: "\(quoted(table.name(of: first))) in line \(first.line)")
+    var note = ManifestNote(message, kind: .missingImages)
     note.affectedImages = rows.map { row in
       let cells = labelCells(of: [row], or: [])
       guard layout.labelRule.readsLists else {

@@ -105,9 +105,8 @@ struct MaskJoin {
     let patientsWithImages = images.compactMap { $0.values[FieldName.patient] }
     let patients = Set(masks.compactMap { $0.values[FieldName.patient] }).subtracting(patientsWithImages)
     let details = patients.isEmpty ? "" : " There are masks but no images for \(patients.count.counted("patient"))."
-    return [
-      ManifestNote(
-        "Ignored masks that match no image: \(names.count), such as \(names: quoted(first)).\(details)", kind: .unused)
-    ]
+    let message = DatasetMessage(
+      "Ignored masks that match no image: \(names.count)", suchAs: quoted(first), ".\(details)")
+    return [ManifestNote(message, kind: .unused)]
   }
 }

@@ -153,7 +153,9 @@ struct PatternSearch {
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
     let sample = GroupedImages(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
     if let file = sample.nonImageFiles.first {
-      notes.append(ManifestNote("\(names: quoted(file.path)): \(file.problem)."))
+      let message = DatasetMessage(
+        "\(quoted(file.path)): \(file.problem).", withoutNames: "One of the ignored files: \(file.problem).")
+      notes.append(ManifestNote(message))
     }
     return notes
   }

@@ -140,6 +140,8 @@ struct TableJoin {
     guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
     let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")
     let advice = "If they show one patient, call the placeholder `{patient}`; otherwise make `images` more specific."
-    return ["Rows of the table that apply to several files: \(shared.count), for example to \(names: names). \(advice)"]
+    let start = "Rows of the table that apply to several files: \(shared.count)"
+    let message = DatasetMessage("\(start), for example to \(names). \(advice)", withoutNames: "\(start). \(advice)")
+    return [ManifestNote(message)]
   }
 }

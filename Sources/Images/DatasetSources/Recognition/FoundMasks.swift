@@ -35,8 +35,9 @@ struct FoundMasks {
     }
     let names = examples.prefix(3).map(quoted).list("and")
     let merged = Self.mergeNote(for: masksByImage.values).map { " \($0)" } ?? ""
-    manifest.notes.append(
-      ManifestNote("Files such as \(names: names) are read as masks.\(merged)", kind: .recognizedMasks))
+    let end = "are read as masks.\(merged)"
+    let message = DatasetMessage("Files such as \(names) \(end)", withoutNames: "Some files \(end)")
+    manifest.notes.append(ManifestNote(message, kind: .recognizedMasks))
   }
 
   /// Returns a sentence that counts the images with several masks; `nil` if there are none.

@@ -8,12 +8,16 @@ package struct Identifier {
   /// The name of the column.
   package let name: String
 
+  /// The column of the table, if `name` is a phrase for messages; otherwise `nil`.
+  package let column: String?
+
   /// The value of each image; `nil` if it is missing.
   package let values: [String?]
 
-  package init(name: String, cells: [String]) {
+  package init(name: String, column: String? = nil, cells: [String]) {
     let normalized = Dictionary(uniqueKeysWithValues: Set(cells).map { ($0, TextNormalization.normalizedPatient($0)) })
     self.name = name
+    self.column = column
     values = cells.map { normalized[$0] ?? nil }
   }
 

@@ -13,7 +13,7 @@ extension DatasetChecks {
   func checkLosses() {
     let losses = images.remarks.filter(\.isLoss)
     for line in losses.messages {
-      warn(isSerious: areMany(losses.count), "\(line).")
+      warn(isSerious: areMany(losses.count), line + ".")
     }
   }
 
@@ -35,7 +35,8 @@ extension DatasetChecks {
       warn(
         isSerious: areMany(placed.count { $0.file.minIntensity == $0.file.maxIntensity }), placed.count,
         "transparent image is", "transparent images are",
-        "placed on \(backdrop), such as \(names: first.name): models see nothing that is transparent or \(backdrop).",
+        DatasetMessage(
+          "placed on \(backdrop)", suchAs: first.name, ": models see nothing that is transparent or \(backdrop)."),
         details: "If that hides something, save the images without an alpha channel.")
     }
   }

@@ -40,13 +40,12 @@ final class DatasetChecks {
     for check in checks {
       check()
     }
-    return warnings + related.warnings
-      + manifest.notes.map { DatasetWarning($0.message, canOverturnConclusion: $0.kind == .warning) }
+    return warnings + related.warnings + manifest.notes.map(DatasetWarning.init(note:))
   }
 
   /// Adds a warning.
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
-  func warn(isSerious: Bool = false, _ text: SensitiveText, details: SensitiveText? = nil, testSetBias: String? = nil) {
+  func warn(isSerious: Bool = false, _ text: DatasetMessage, details: String? = nil, testSetBias: String? = nil) {
     warn(DatasetWarning(text, details: details, canOverturnConclusion: isSerious, testSetBias: testSetBias))
   }
 
@@ -56,10 +55,11 @@ final class DatasetChecks {
 
   /// Adds a warning that starts with a count, such as `3 images have …`. Does nothing if `count` is 0.
   func warn(
-    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: SensitiveText,
-    details: SensitiveText? = nil
+    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: DatasetMessage,
+    details: String? = nil
   ) {
-    if count > 0 { warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) \(text)", details: details) }
+    guard count > 0 else { return }
+    warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) " + text, details: details)
   }
 }
 
@@ -94,7 +94,7 @@ extension DatasetChecks {
       images.files.count(where: \.stack.reorientation.movesPixels), "image or volume is", "images or volumes are",
       "reoriented as the headers say, to the orientation of most others: \(images.planes.text).")
     for line in images.remarks.filter({ !$0.isLoss }).messages {
-      warn("\(line).")
+      warn(line + ".")
     }
   }
 

@@ -20,13 +20,12 @@ extension DatasetManifest {
       .filter { names($0) != names($1) && !$0.isNeighbor(of: $1) }
     if let (copy, original) = copies.first {
       let examples = [copy, original].map {
-        "\(names: $0.name) (\(names($0).isEmpty ? "no label" : names($0).joined(separator: ", ")))" as SensitiveText
+        "\($0.name) (\(names($0).isEmpty ? "no label" : names($0).joined(separator: ", ")))"
       }
       // Different images can look alike too, as the two breasts of a patient do.
       let subject = copies.count == 1 ? "1 image looks" : "\(copies.count) images look"
-      var note = ManifestNote(
-        "\(subject) like a copy of an image in another class, such as \(examples[0]) and \(examples[1]).",
-        kind: .omission)
+      let message = DatasetMessage("\(subject) like a copy of an image in another class", suchAs: examples.list("and"))
+      var note = ManifestNote(message, kind: .omission)
       note.affectedImages = copies.map { (names($0) + names($1)).uniqued() }
       notes.append(note)
     }
@@ -63,7 +62,9 @@ extension DatasetManifest {
     let portion =
       "\(Int((100 * (worst?.fraction ?? ofAll)).rounded())) % of the images"
       + (worst.map { " of \(quoted($0.name))" } ?? "")
-    notes.warn("\(portion) are left out or have contradictory labels. \(cause.message)")
+    var note = ManifestNote("\(portion) are left out or have contradictory labels. " + cause.message, kind: .warning)
+    note.repeatedText = cause.text
+    notes.append(note)
   }
 
   mutating func noteUnknownLabels(of findings: [String]) {

@@ -25,7 +25,7 @@ extension DatasetSettings {
     }
     let marksAnything = images.samples.contains { (maskValues.markedFraction(of: $0) ?? 0) > 0 }
     if !marksAnything, let loss = maskLosses(images.samples).first {
-      throw DatasetError(source.path, "\(loss.problem). \(loss.advice)")
+      throw DatasetError(source.path, "\(loss.problem), such as \(loss.example): \(loss.consequence). \(loss.advice)")
     }
     try rejectMissingValues(images.masks)
     guard !marksAnything else { return }
@@ -43,19 +43,16 @@ extension DatasetSettings {
     samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
   }
 
-  /// Returns a message and a suggested fix for each preparation step that has left some masks empty. The message says
-  /// how many masks are affected.
-  func maskLosses(_ samples: [Sample]) -> [(problem: SensitiveText, advice: String)] {
+  /// Returns the clauses of a message for each preparation step that has left some masks empty. `problem` says how many
+  /// masks are affected, and `example` names one.
+  func maskLosses(_ samples: [Sample]) -> [(problem: String, example: String, consequence: String, advice: String)] {
     MaskLoss.allCases.compactMap { loss in
       let lost = samples.filter { $0.maskLoss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
         maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
-      let problem: SensitiveText = """
-        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as the mask of \
-        \(names: first.name): \(consequence)
-        """
-      return (problem, loss.advice(self))
+      let problem = "\(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask"))"
+      return (problem, "the mask of \(first.name)", consequence, loss.advice(self))
     }
   }
 

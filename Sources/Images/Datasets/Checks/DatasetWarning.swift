@@ -1,18 +1,24 @@
-import Documents
+import DatasetSources
 import PixelProcessing
 
 /// A problem with a dataset that does not prevent training.
 package struct DatasetWarning: Codable, Sendable, Hashable {
   /// The description of the problem. For warnings that can overturn a conclusion, the terminal shows this text without
-  /// `details`.
+  /// `details`. It may name files and patients.
   package private(set) var problem: String
 
-  /// Further sentences after `problem`, such as how to fix it, or `nil` if there are none.
+  /// Further sentences after `problem`, such as how to fix it, or `nil` if there are none. They name no file.
   package private(set) var details: String?
 
-  /// The positions of patient and file names in `problem` and in `details`; see `SensitiveText.nameRanges`.
-  private var problemNames: [Range<Int>]
-  private var detailNames: [Range<Int>]
+  /// `problem` as a report states it; `nil` if `problem` names no file and no patient.
+  private var problemWithoutNames: String?
+
+  /// The positions of names in the UTF-8 of `problem` and `details`. Only warnings that version 3.0 stored have them.
+  private var problemNames: [Range<Int>]?
+  private var detailNames: [Range<Int>]?
+
+  /// The text of another warning that this one repeats; `nil` for none.
+  package var repeatedText: String?
 
   package var text: String { details.map { "\(problem) \($0)" } ?? problem }
 
@@ -33,31 +39,40 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   package var column: String?
 
   package init(
-    _ problem: SensitiveText, details: SensitiveText? = nil, canOverturnConclusion: Bool = false,
-    testSetBias: String? = nil
+    _ problem: DatasetMessage, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
   ) {
     self.problem = problem.text
-    self.details = details?.text
-    problemNames = problem.nameRanges
-    detailNames = details?.nameRanges ?? []
+    problemWithoutNames = problem.withoutNames == problem.text ? nil : problem.withoutNames
+    self.details = details
     self.canOverturnConclusion = canOverturnConclusion
     self.testSetBias = testSetBias
   }
 
-  /// `text`, with the names of patients and files marked as sensitive.
-  package var message: SensitiveText {
-    let start = SensitiveText(problem, nameRanges: problemNames)
-    return details.map { "\(start) \(SensitiveText($0, nameRanges: detailNames))" } ?? start
+  init(note: ManifestNote) {
+    self.init(note.message, canOverturnConclusion: note.kind == .warning)
+    repeatedText = note.repeatedText
   }
 
-  /// Returns a copy of the warning in which `replacement` has been applied to each name, or list of names, of patients
-  /// and files.
-  package func replacingNames(with replacement: (String) -> String) -> DatasetWarning {
+  /// The warning as a report gets it: no property names a file or a patient.
+  package var withoutNames: DatasetWarning {
     var warning = self
-    warning.problem = SensitiveText(problem, nameRanges: problemNames).replacingNames(with: replacement)
-    warning.details = details.map { SensitiveText($0, nameRanges: detailNames).replacingNames(with: replacement) }
-    warning.problemNames = []
-    warning.detailNames = []
+    warning.problem = problemWithoutNames ?? problem.withholding(problemNames ?? [])
+    warning.details = details?.withholding(detailNames ?? [])
+    warning.problemWithoutNames = nil
+    warning.problemNames = nil
+    warning.detailNames = nil
+    warning.repeatedText = nil
     return warning
+  }
+}
+
+extension String {
+  /// - Parameter names: ascending ranges of the UTF-8. They are limited to the text, since they come from a file.
+  fileprivate func withholding(_ names: [Range<Int>]) -> String {
+    var bytes = Array(utf8)
+    for range in names.reversed() {
+      bytes.replaceSubrange(range.clamped(to: bytes.indices), with: "[name withheld]".utf8)
+    }
+    return String(decoding: bytes, as: UTF8.self)
   }
 }

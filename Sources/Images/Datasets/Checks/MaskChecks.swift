@@ -25,9 +25,10 @@ extension DatasetChecks {
   }
 
   func checkMaskLosses() {
-    for (problem, advice) in settings.maskLosses(samples) {
-      let sentence = "\(problem.text.prefix(1).uppercased())\(problem.text.dropFirst())."
-      warn(isSerious: areManyMasksLost, SensitiveText(sentence, nameRanges: problem.nameRanges), details: "\(advice).")
+    for (problem, example, consequence, advice) in settings.maskLosses(samples) {
+      let start = problem.prefix(1).uppercased() + problem.dropFirst()
+      let message = DatasetMessage(start, suchAs: example, ": \(consequence).")
+      warn(isSerious: areManyMasksLost, message, details: "\(advice).")
     }
   }
 
@@ -95,7 +96,7 @@ extension DatasetChecks {
       unmarked.filter { classIndex in fits(samples.filter { $0.classIndex == classIndex }) }.map { summary.classes[$0] }
     }
 
-    let consequence: SensitiveText = """
+    let consequence = """
       Arms with a heatmap loss or background exchange apply it only to the other classes. Arms that locate the region, \
       as `recommended` does on a frozen network, learn to locate it from the other classes, and classify all images. \
       The accuracy with exchanged backgrounds cannot be measured.
@@ -120,7 +121,7 @@ extension DatasetChecks {
     guard let first = masks.first else { return }
     warn(
       isSerious: isSerious, masks.count, "mask \(singular)", "masks \(plural)",
-      "\(problem), such as the mask of \(names: first.name)\(consequence).")
+      DatasetMessage(problem, suchAs: "the mask of \(first.name)", "\(consequence)."))
   }
 
   /// Warns if a box of `irrelevant_boxes` lies outside some images. Otherwise, warns if the images differ in size,
@@ -156,7 +157,7 @@ extension DatasetChecks {
     guard let (image, other) = pairs.first else { return }
     warn(
       isSerious: true, pairs.count, "image has", "images have",
-      "the name and the mask of another image, such as \(names: image.name) and \(names: other.name).",
+      DatasetMessage("the name and the mask of another image", suchAs: "\(image.name) and \(other.name)"),
       details: """
         If they show the same patient, name the `patient` in a pattern. If each folder has masks of its own, add its \
         field, such as `{label}`, to the pattern in `masks`.
@@ -176,7 +177,7 @@ extension DatasetChecks {
       images.masks.remarkCounts[remark] ?? 0
     }
 
-    let advice: SensitiveText = "Check in the figures of the report that masks are at the right place."
+    let advice = "Check in the figures of the report that masks are at the right place."
     warn(
       count(.resized), "mask has", "masks have", "a different size than the image: resized by nearest neighbor.")
     warn(

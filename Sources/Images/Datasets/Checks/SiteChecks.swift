@@ -12,7 +12,7 @@ extension DatasetChecks {
     guard let first = named.first(where: { sites[$0.patient, default: []].count > 1 }) else { return }
     warn(
       isSerious: true, sites.values.count { $0.count > 1 }, "name of a patient occurs", "names of patients occur",
-      "at several sites, such as \(names: quoted(first.patient.name ?? "")).",
+      DatasetMessage("at several sites", suchAs: quoted(first.patient.name ?? "")),
       details: """
         Images with the same patient name are treated as one person. If the sites number their own patients, put the \
         site before each name, in the table or in the paths.

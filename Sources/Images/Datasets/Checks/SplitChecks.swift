@@ -43,9 +43,8 @@ extension DatasetChecks {
   func checkDuplicates() {
     guard let first = summary.duplicates.first else { return }
     // In a cross-validation, the split of an image depends on the model.
-    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map {
-      name, split -> SensitiveText in
-      summary.foldCount == nil ? "\(names: name) (\(split.rawValue))" : "\(names: name)"
+    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split in
+      summary.foldCount == nil ? "\(name) (\(split.rawValue))" : name
     }
     // Most datasets have a few duplicates, which hardly change a result unless the test set is small.
     let divided = Set(related.dividedPairs(among: samples).flatMap { [$0.original, $0.copy] })
@@ -54,7 +53,7 @@ extension DatasetChecks {
     warn(
       isSerious: affectsTest || 100 * summary.duplicateCount > samples.count, summary.duplicateCount, "image has",
       "images have",
-      "a duplicate in another split, such as \(examples[0]) and \(examples[1]): the splits are not independent.")
+      DatasetMessage("a duplicate in another split", suchAs: examples.list("and"), ": the splits are not independent."))
   }
 
   func checkPatients() {
@@ -109,20 +108,21 @@ extension DatasetChecks {
     let parts = parts(of: entries)
     let findings = PatientFinder.all(in: entries).filter { $0.identifier.values != slices?.values }
       .compactMap { finding(of: $0, dividedBy: parts) }
-    guard let first = findings.first else { return }
-    let list = findings.dropFirst().reduce(first) { "\($0) \($1)" }
+    guard !findings.isEmpty else { return }
+    let start: DatasetMessage = "A part of the paths may be the patient. "
     let steps = [
       "put that `patients` line into `data`",
       hasPlaceholder ? "rename `patient` to `case_id` in the other fields" : nil,
       entries.contains { $0.split != nil } ? "describe the images without their splits" : nil,
     ]
-    warn(
-      isSerious: true,
-      """
-      A part of the paths may be the patient. \(list) If these values are patients, accuracy on new patients may be \
-      far lower: \(steps.compactMap(\.self).list("and")). \
+    let end: DatasetMessage = """
+      If these values are patients, accuracy on new patients may be far lower: \
+      \(steps.compactMap(\.self).list("and")). \
       Otherwise, \(hasPattern ? "ignore this warning" : "set `patients: none`").
-      """, testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
+      """
+    warn(
+      isSerious: true, findings.reduce(start) { $0 + $1 + " " } + end,
+      testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
   }
 
   /// Returns the values of `{slice}` if the average patient has at least half of all slice numbers. Returns `nil`
@@ -141,14 +141,14 @@ extension DatasetChecks {
   /// Returns a sentence with the line for `patients` that a finder proposes, or `nil` if each of its values is in one
   /// split.
   /// - Parameter parts: the fold or split of each image.
-  private func finding(of finder: PatientFinder, dividedBy parts: [Int?]) -> SensitiveText? {
+  private func finding(of finder: PatientFinder, dividedBy parts: [Int?]) -> DatasetMessage? {
     let count = finder.identifier.dividedCount(parts)
     guard count > 0 else { return nil }
     let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
     let unmatched = finder.unmatchedCount.counted("file")
     let gap = finder.unmatchedCount == 0 ? "" : " It does not match \(unmatched); each such file is one patient."
     let verb = count == 1 ? "is" : "are"
-    return "`\(line)` would find \(finder.description), and \(count) of them \(verb) in several splits.\(gap)"
+    return "`\(line)` would find " + finder.description + ", and \(count) of them \(verb) in several splits.\(gap)"
   }
 
   /// Returns the number of the fold or split of each entry.

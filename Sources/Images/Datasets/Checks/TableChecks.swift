@@ -64,10 +64,9 @@ extension DatasetChecks {
         else { continue }
         warn(
           isSerious: true,
-          """
-          Names of \(subject) are \(damage), such as \(names: quoted(example)): a spreadsheet may have made different \
-          names equal.
-          """,
+          DatasetMessage(
+            "Names of \(subject) are \(damage)", suchAs: quoted(example),
+            ": a spreadsheet may have made different names equal."),
           details: "Export the table again from its source, with this column as text.")
       }
     }

@@ -78,7 +78,7 @@ struct PatientFinder: Sendable {
   }
 
   /// A description of the finding, such as ``38 values such as `ALWI`, whose images look alike``.
-  var description: SensitiveText {
+  var description: DatasetMessage {
     let names = Set(patients.compactMap(\.self))
     let reason =
       switch evidence {
@@ -87,7 +87,9 @@ struct PatientFinder: Sendable {
       case .counter: "whose images are numbered from the start"
       case .word: "which the paths call patients or series"
       }
-    return "\(names.count) values such as \(names: quoted(names.min() ?? "")), \(reason)"
+    return DatasetMessage(
+      "\(names.count) values such as \(quoted(names.min() ?? "")), \(reason)",
+      withoutNames: "\(names.count) values, \(reason)")
   }
 
   /// The number of images that no pattern matches.

@@ -8,7 +8,7 @@ package struct ImageList {
   private(set) var entries: [ManifestEntry] = []
 
   /// Messages that say how many images were left out and why, and which different names were treated as one patient.
-  package private(set) var omissions: [SensitiveText] = []
+  package private(set) var omissions: [DatasetMessage] = []
 
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
   package private(set) var unusableFiles: [UnusableFile] = []
@@ -64,11 +64,15 @@ package struct ImageList {
       entries[$0].label
     }
     for (label, indices) in unknown.sorted(by: { $0.key < $1.key }) {
-      // A folder that is no class may be named after a patient.
-      let images: SensitiveText = "\(indices.count.counted("image")) of the class \(names: quoted(label))"
+      let count = indices.count.counted("image")
+      let images = "\(count) of the class \(quoted(label))"
       guard let name = ClassName.matching(label, among: classes) else {
         let nearest = SpellingSuggestion.nearest(to: label, among: classes).map { " (it knows \(quoted($0)))" }
-        omissions.append("Left out \(images), which the model does not know\(nearest ?? "").")
+        // A folder that is no class may be named after a patient.
+        omissions.append(
+          DatasetMessage(
+            "Left out \(images), which the model does not know\(nearest ?? "").",
+            withoutNames: "Left out \(count) of a class that the model does not know."))
         continue
       }
       warn("\(dataset.path): \(images) are treated as \(quoted(name))")
@@ -207,6 +211,6 @@ package struct ImageList {
     }
     entries.removeAll { !$0.patient.isNamed }
     omissions.append(
-      "Left out \(unnamed.count.counted("file")) without a patient, such as \(names: quoted(example.name)).")
+      DatasetMessage("Left out \(unnamed.count.counted("file")) without a patient", suchAs: quoted(example.name)))
   }
 }

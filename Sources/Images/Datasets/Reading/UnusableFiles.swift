@@ -37,14 +37,15 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   }
 
   /// A sentence with the number of left-out images per kind of defect, or `nil` if no image was left out.
-  package var summary: SensitiveText? {
+  package var summary: DatasetMessage? {
     guard !files.isEmpty else { return nil }
-    let counts = groups.map { defect, files -> SensitiveText in
-      let names = files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)
-      return "\(files.count) \(defect.text.phrase) (\(names: names))"
+    let counts = groups.map { "\($0.files.count) \($0.defect.text.phrase)" }
+    let named = zip(counts, groups).map { count, group in
+      "\(count) (\(group.files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples).safeForLine))"
     }
-    let list: SensitiveText = counts.dropFirst().reduce(counts[0]) { "\($0); \($1)" }
-    return "Left out \(fraction) that cannot be used: \(list)."
+    let start = "Left out \(fraction) that cannot be used: "
+    return DatasetMessage(
+      "\(start)\(named.joined(separator: "; ")).", withoutNames: "\(start)\(counts.joined(separator: "; ")).")
   }
 
   /// One line per image with its problem, ordered by defect. Slices of a volume with the same problem share a line.

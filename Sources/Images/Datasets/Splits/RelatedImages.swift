@@ -11,9 +11,8 @@ struct RelatedImages {
   /// The columns and DICOM attributes that may identify patients. Their values must not be displayed.
   private let identifiers: [Identifier]
 
-  /// The names of the `identifiers` that are used to group the samples into patients. Empty if the study file names the
-  /// patients.
-  private(set) var patientSources: [String] = []
+  /// The `identifiers` that are used to group the samples into patients. Empty if the study file names the patients.
+  private(set) var patientSources: [Identifier] = []
 
   /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
@@ -57,7 +56,7 @@ struct RelatedImages {
         settings.folds != .sites || identifier.dividedCount(samples.map(\.site)) == 0
       else { continue }
       ofPatients = joined
-      patientSources.append(identifier.name)
+      patientSources.append(identifier)
     }
     groups = connectedComponents(count: samples.count, pairs: ofPatients + pairs(originals) + similarPairs)
   }
@@ -158,8 +157,8 @@ struct RelatedImages {
     if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.splitOrFold)) == 0 }) {
       grouping = """
         heatsweep guesses that there are \(Set(samples.map(\.patient)).count) patients, by \
-        \(patientSources.list("and")). If that is wrong, the images of a real patient may be in several splits. \
-        \(Self.remedy)
+        \(patientSources.map(\.name).list("and")). If that is wrong, the images of a real patient may be in several \
+        splits. \(Self.remedy)
         """
       return
     }

@@ -78,10 +78,6 @@ package struct CardiacImages: Codable, Sendable, Equatable {
       explanation: "Synthetic cardiac images\(explanation)",
       shortcut: dataset.hasMarkers ? "the marker" : "the body around the heart",
       shortcutRegion: dataset.hasMarkers ? .marker : nil, isShortcutMarked: false)
-    description.origin = """
-      The synthetic hearts follow a published generator (Callanan et al., 2022). Scenarios other than “size” and “tag” \
-      are heatsweep’s own.
-      """
     description.outlinedRegion = "the heart"
     description.targetLocation = "in the heart"
     description.classTitles = [

@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Images
 
@@ -43,16 +44,18 @@ package struct FileRemark: Sendable, Equatable {
 }
 
 extension [FileRemark] {
-  /// A line per topic, with the remark about the first file and the names of some others.
-  package var messages: [SensitiveText] {
+  /// A line per topic, with the remark about the first file, and the names or the number of the files.
+  package var messages: [DatasetMessage] {
     map(\.topic).uniqued().map { topic in
       let remarks = filter { $0.topic == topic }
       let files = remarks.map(\.file).uniqued().map { DocumentField.sanitized($0.unicodeScalars) }
       let named = files.dropFirst().prefix(3)
       let unnamedCount = files.count - 1 - named.count
       let others = [String](named) + (unnamedCount > 0 ? [unnamedCount.counted("more file")] : [])
-      let similar: SensitiveText = others.isEmpty ? "" : " (similarly \(names: others.list("and")))"
-      return "\(names: files[0]): \(remarks[0].text)\(similar)"
+      let similar = others.isEmpty ? "" : " (similarly \(others.list("and")))"
+      let count = others.isEmpty ? "" : " (similarly \((files.count - 1).counted("more file")))"
+      return DatasetMessage(
+        "\(files[0]): \(remarks[0].text)\(similar)", withoutNames: "One file: \(remarks[0].text)\(count)")
     }
   }
 

@@ -25,8 +25,8 @@ package struct ModelAudit {
   private let images: ImageDataset
   private let choices: DataChoices
 
-  /// The warnings about the model, and about excluded images.
-  private let warnings: [SensitiveText]
+  /// The warnings about the model, and about excluded images, without the names of files and patients.
+  private let warnings: [String]
 
   /// Reads the images, except those on which the model was trained.
   /// - Parameters:
@@ -40,12 +40,13 @@ package struct ModelAudit {
     var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     external.exclude(pipeline.trainingImages)
-    let omissions: [SensitiveText] = external.omissions.map { "\(dataset.path): \($0.message)" }
-    let unusableFiles: [SensitiveText] = external.unusableFiles.lines.map { "left out \(names: $0)" }
     let unusedFiles = [UnusedLabelFiles(of: dataset, images: external).noteForTest].compactMap(\.self)
     let ofModel = pipeline.warnings + [pipeline.models.missingViewsWarning(for: external.images)].compactMap(\.self)
-    warnings = ofModel.map { SensitiveText($0) } + omissions + unusableFiles + unusedFiles
-    Logger.console.log(level: .warning, lines: warnings.map(\.text))
+    let omissions = external.omissions.map { "\(dataset.path): \($0.text)" }
+    let unusableFiles = external.unusableFiles.lines.map { "left out \($0)" }
+    Logger.console.log(level: .warning, lines: ofModel + omissions + unusableFiles + unusedFiles.map(\.text))
+    let counts = external.omissions.map { "\(dataset.path): \($0.withoutNames.text)" }
+    warnings = ofModel + counts + unusedFiles.map(\.withoutNames)
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }
@@ -75,12 +76,12 @@ package struct ModelAudit {
     let (audit, oodLevels) = try measure(swapObstacle: swapObstacle(swapPolicy, for: subject))
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
-    var notes = [SensitiveText(reading)] + warnings + details.map { SensitiveText($0) }
-    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(SensitiveText(assumptions), at: 0) }
+    var notes = [reading] + warnings + details
+    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(assumptions, at: 0) }
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
       Logger.console.warning("\(warning)")
-      notes.append(SensitiveText(warning))
+      notes.append(warning)
     }
     let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
     return (report, report.summary(details: details))
@@ -111,8 +112,8 @@ package struct ModelAudit {
       try testBackground(result: &result, examples: &examples, progress: progress)
     }
     let audit = Audit(
-      format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
-      examples: examples, inference: inferenceFinding)
+      format: images.format, result: result, byImage: byImage, byPatient: byPatient, examples: examples,
+      inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
 

@@ -101,9 +101,9 @@ struct FolderStudy {
 extension Error {
   /// Returns an error about a dataset together with the guessed lines of its study file, which may be the cause.
   func namingGuesses(in text: String, file: String) -> any Error {
-    let guesses = StudyFile.guesses(in: text).filter { !$0.hasPrefix("positive:") }
+    let guesses = GuessedField.all(in: text).filter { $0.name != "positive" }.map(\.line)
     let ofLabels = (self as? DocumentError).flatMap {
-      "\($0)".contains("data.labels") ? DatasetError(file, reading: $0) : nil
+      $0.concerns(["data", "labels"]) ? DatasetError(file, reading: $0) : nil
     }
     guard let error = self as? DatasetError ?? ofLabels, !error.hasNoLabels, !guesses.isEmpty else { return self }
     return error.adding(details: ["The cause may be one of these guesses in \(file):"] + guesses.map { "  \($0)" })

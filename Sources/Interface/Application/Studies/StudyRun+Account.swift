@@ -9,11 +9,10 @@ import TrialResults
 
 /// The text with which `heatsweep check` and `heatsweep run` begin.
 extension StudyRun {
-  /// The words in a guessed line of the study file that make a row of the account a guess.
-  private static let guessedWords = [
-    "patient": ["patient:", "patients:", "{patient"], "classes": ["label:", "{label"], "labels": ["labels:"],
-    "values": ["label_values:"], "positive": ["positive:"], "masks": ["masks:", "mask:", "annotations:"],
-    "split": ["split:", "{split"],
+  /// The topic of the row that is a guess if the study file guesses a subject; see `GuessedField.subjects`.
+  private static let topicsBySubject = [
+    "patient": "patient", "patients": "patient", "label": "classes", "labels": "labels", "label_values": "values",
+    "positive": "positive", "masks": "masks", "mask": "masks", "annotations": "masks", "split": "split",
   ]
 
   /// The account of one dataset.
@@ -30,9 +29,10 @@ extension StudyRun {
   /// - Parameter records: the datasets of the study.
   func accountLines(_ records: [DatasetRecord]) -> [String] {
     let serious = records.warnings.filter(\.warning.canOverturnConclusion)
-    let accounts = study.experimentsByBaseName.map { account(of: $0, besides: serious.map(\.warning.text)) }
-    let said = accounts.flatMap(\.omissions) + serious.map(\.warning.text)
-    let notes = records.warnings.filter { note in !said.contains { $0.hasSuffix(note.warning.text) } }
+    let saidByWarnings = serious.map(\.warning.text) + serious.compactMap(\.warning.repeatedText)
+    let accounts = study.experimentsByBaseName.map { account(of: $0, besides: saidByWarnings) }
+    let said = Set(accounts.flatMap(\.omissions) + saidByWarnings)
+    let notes = records.warnings.filter { !said.contains($0.warning.text) }
     let warnings = accounts.flatMap(\.warnings) + serious.map(study.text)
     return accounts.flatMap(\.lines) + study.lines(forNotes: notes, in: file).map { "  \($0)" }
       + warnings.map { "warning: \($0)" }
@@ -40,23 +40,22 @@ extension StudyRun {
 
   /// - Parameters:
   ///   - experiments: the experiment of a dataset, or those of its labels.
-  ///   - serious: the warnings that follow. One about many lost images quotes their omission, which is not repeated.
+  ///   - serious: the texts of the warnings that follow, and of the omissions that they quote.
   private func account(of experiments: [Experiment], besides serious: [String]) -> Account {
     guard let dataset = experiments[0].source.customDataset,
       let images = try?
         (file == nil ? dataset.load(from: datasets) : datasets.dataset(dataset.settings, seed: dataset.seed) { _ in })
     else { return Account() }
     let unused = folders(of: dataset).map { UnusedLabelFiles(in: $0, study: study) }
-    let guesses = StudyFile.guesses(in: sweep.studyText)
+    let guesses = GuessedField.all(in: sweep.studyText).flatMap(\.subjects).compactMap { Self.topicsBySubject[$0] }
     var rows =
       images.account.rows + columnRows(of: images, unusedFiles: unused.flatMap(\.files)) + experiments[0].choiceRows
-    for (index, row) in rows.enumerated() {
-      let words = Self.guessedWords[row.topic, default: []]
-      if guesses.contains(where: { words.contains(where: $0.contains) }) { rows[index].isGuess = true }
+    for (index, row) in rows.enumerated() where guesses.contains(row.topic) {
+      rows[index].isGuess = true
     }
     let table = TextTable(rows.map { ["  \($0.topic)", $0.text + ($0.isGuess ? "  (a guess)" : "")] }, textColumns: 2)
     let hint = rows.contains(where: \.isGuess) ? ["To change a guess, edit \(file ?? "the study file")."] : []
-    let omissions = images.account.omissions.filter { omission in !serious.contains { $0.hasSuffix(omission) } }
+    let omissions = images.account.omissions.filter { !serious.contains($0) }
     let sentences =
       omissions + images.labelSummaries.filter(\.isFinding).compactMap(\.omissionSentence) + hint
     let title = "Dataset \(experiments[0].baseName): \(images.account.size)"
@@ -123,7 +122,7 @@ extension Experiment {
       },
       "patient_input": format.patients.isRequired
         ? alternatives.map(\.patientInput.rawValue).uniqued().list("or") : nil,
-      "recommended": alternatives.recommendations(by: \.name).list("or"),
+      "recommended": alternatives.recommendations.list("or"),
     ]
     return texts.compactMap { topic, text in text.flatMap { $0.isEmpty ? nil : DatasetAccount.Row(topic, $0) } }
   }

@@ -60,14 +60,15 @@ struct UnusedLabelFiles {
   }
 
   /// The sentence that names the files; `nil` if there are none.
-  private var finding: SensitiveText? {
+  private var finding: DatasetMessage? {
     guard !files.isEmpty else { return nil }
     let otherCount = files.count - Self.maxNamedFiles
     let names =
       files.prefix(Self.maxNamedFiles).map { "`\(DocumentField.sanitized($0.unicodeScalars))`" }
       + (otherCount > 0 ? ["\(otherCount) more"] : [])
     let verb = files.count == 1 ? "is" : "are"
-    return "\(names: names.list("and")) in \(folder.path) may hold labels, but \(verb) not used."
+    let end = "in \(folder.path) may hold labels, but \(verb) not used."
+    return DatasetMessage("\(names.list("and")) \(end)", withoutNames: "\(files.count.counted("file")) \(end)")
   }
 
   /// The line that names the files, and the way to use them in a study; `nil` if there are none.
@@ -77,15 +78,15 @@ struct UnusedLabelFiles {
       ColumnDetector.isTable(first)
       ? "set `table: \(YAMLText.scalar(folder.appending(path: first).path))`" : "save them as CSV, and set `table`"
     return """
-      \(finding) To use the labels, \(table) and `columns: {label: COLUMN}` in `data`, in place of `folder` or \
+      \(finding.text) To use the labels, \(table) and `columns: {label: COLUMN}` in `data`, in place of `folder` or \
       `{label}`. Rows are joined by a column `image`, or by fields in `images` that are named like columns, such as \
       "*/{id}.png"
       """
   }
 
   /// The same for `heatsweep test`.
-  var noteForTest: SensitiveText? {
-    finding.map { "\($0) To use the labels, test on a CSV table with the columns `image` and `label`" }
+  var noteForTest: DatasetMessage? {
+    finding.map { $0 + " To use the labels, test on a CSV table with the columns `image` and `label`" }
   }
 }
 

@@ -57,7 +57,7 @@ enum ReferencePage: String, CaseIterable {
   private func addMitigations(to page: inout MarkdownPage) {
     func definition(of kind: MitigationKind) -> FieldDefinition {
       let weight = kind.addsLossTerm ? " The default `weight` is \(String(format: "%g", kind.defaultWeight))." : ""
-      return FieldDefinition(kind.name, kind.credit.appended(to: kind.definition) + weight)
+      return FieldDefinition(kind.name, kind.definition.crediting(kind.reference, origin: kind.origin) + weight)
     }
 
     page.addParagraph(
@@ -71,7 +71,7 @@ enum ReferencePage: String, CaseIterable {
 
   private func addMetrics(to page: inout MarkdownPage) {
     func definition(of quantity: Quantity) -> FieldDefinition {
-      FieldDefinition(quantity.rawValue, quantity.credit.appended(to: quantity.definition))
+      FieldDefinition(quantity.rawValue, quantity.definition.crediting(quantity.reference, origin: quantity.origin))
     }
 
     page.addParagraph(
@@ -94,7 +94,8 @@ enum ReferencePage: String, CaseIterable {
     page.addList(
       AttributionMethodKind.allCases.map { method in
         let requirement = method.type.requirement.map { " Needs \($0)." } ?? ""
-        return FieldDefinition(method.rawValue, method.credit.appended(to: method.definition) + requirement)
+        let definition = method.definition.crediting(method.reference, origin: method.type.origin)
+        return FieldDefinition(method.rawValue, definition + requirement)
       })
   }
 

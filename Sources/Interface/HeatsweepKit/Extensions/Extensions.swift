@@ -10,7 +10,7 @@ import Studies
 ///
 /// A name has up to 40 lowercase letters, digits and single underscores, starts with a letter, and differs from all
 /// others of its kind. Losses and mitigations are one kind. A reference has the form `Doe, J., Roe, R. (2026). Title.
-/// Journal.`, and is cited in the report's methods.
+/// Journal.`, and is listed in the report's references.
 public struct Extensions: Sendable {
   private let mitigations: [MitigationKind]
   private let quantities: [Quantity]

@@ -11,7 +11,7 @@ public struct HeatmapMetric: Sendable {
   /// - Parameters:
   ///   - name: see `Extensions`.
   ///   - title: the name in reports, such as `peak outside the mask`.
-  ///   - definition: the metric in words, for the report's methods.
+  ///   - definition: the metric in words, for the command `reference`.
   ///   - reference: the publication, if there is one; see `Extensions`.
   ///   - higherIsBetter: whether 1 is the best value. Heatmaps without a positive value get the worst one, since
   ///     leaving them out would favor models that have many.

@@ -13,7 +13,7 @@ public struct ImageMitigation: Sendable {
   /// - Parameters:
   ///   - name: see `Extensions`.
   ///   - title: the name in reports, such as `gray background`.
-  ///   - definition: the method in words, for the report's methods.
+  ///   - definition: the method in words, for the command `reference`.
   ///   - reference: the publication, if there is one; see `Extensions`.
   ///   - needsMasks: whether datasets without masks are rejected, and images without one are left unchanged.
   ///   - change: changes the pixels of an image. It is called on several threads, and must have no state and use only

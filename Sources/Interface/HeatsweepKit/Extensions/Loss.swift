@@ -14,7 +14,7 @@ public struct Loss: Sendable {
   /// - Parameters:
   ///   - name: see `Extensions`.
   ///   - title: the name in reports, such as `squared loss`.
-  ///   - definition: the loss in words, for the report's methods.
+  ///   - definition: the loss in words, for the command `reference`.
   ///   - reference: the publication, if there is one; see `Extensions`.
   ///   - maps: the maps to compute; at least one.
   ///   - perImage: computes a tensor with one element per image. It is called on the workers in every training step,

@@ -3,7 +3,7 @@ import Statistics
 
 /// A statistical comparison of the included models of two arms by one metric.
 ///
-/// The report's methods name the test, which depends on the design. `summary.json` has further statistics.
+/// The test depends on the design; see the manual's `statistics.md`. `summary.json` has further statistics.
 public struct Comparison: Sendable {
   /// The name of the experiment.
   public let experiment: String

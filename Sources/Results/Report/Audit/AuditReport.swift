@@ -18,20 +18,15 @@ package struct AuditReport {
   /// The command that has run the audit.
   let command: String
 
-  /// Notes about the assumptions made for the model, and about images that were left out.
+  /// Notes about the assumptions made for the model, and about images that were left out. They name no file.
   private let notes: [String]
 
-  private let names: NameTable
-
-  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [SensitiveText]) {
+  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [String]) {
     self.audit = audit
     self.model = model
     self.testSet = testSet
     self.command = command
-    var names = NameTable()
-    self.notes = notes.map { $0.replacingNames { names.add($0) } }
-    names.add(contentsOf: audit.files)
-    self.names = names
+    self.notes = notes
   }
 
   /// The findings, the metrics and the next command, as lines of a terminal.
@@ -52,12 +47,10 @@ package struct AuditReport {
     return Array(blocks.joined(separator: [""]))
   }
 
-  /// Writes `report.html`, its figures and `names.csv` into a directory, which is created if necessary, and
-  /// returns the page's path.
+  /// Writes `report.html` and its figures into a directory, which is created if necessary, and returns the page's path.
   package func write(to directory: URL) throws -> URL {
     let document = try document()
     try directory.makeDirectory()
-    try names.write(to: directory)
     try document.writeFigures(to: directory)
     return try directory.writeFile("report.html", text: HTMLWriter.page(document))
   }
@@ -119,9 +112,10 @@ package struct AuditReport {
   }
 
   private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
-    let errors = audit.files.enumerated().compactMap { Misclassification(image: $0, file: $1, in: [audit.byImage]) }
+    let errors = audit.byImage.trueClasses.indices.compactMap { Misclassification(image: $0, in: [audit.byImage]) }
     let table = errors.table(
-      names: names, className: className(at:), caption: "The most confident errors on \(testSet.inQuotes).")
+      className: className(at:),
+      caption: "The most confident errors on \(testSet.inQuotes). “heatsweep predict” names the files.")
     let figure = try Figure(errors: maps, className: className).map(introduced)
     return [figure.map(Block.figure), .table(table)].compactMap(\.self)
   }
@@ -139,8 +133,7 @@ package struct AuditReport {
         that the prediction depends on most.\(maps.occlusionSuffix)
         """,
       panels: panels,
-      data: DataTable(
-        columns: ["file", "class"], rows: maps.map { [names.reference(to: audit.files[$0.image]), $0.className] }))
+      data: DataTable(columns: ["image", "class"], rows: maps.map { ["\($0.image)", $0.className] }))
     return [.figure(introduced(figure))]
   }
 

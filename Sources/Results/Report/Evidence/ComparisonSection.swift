@@ -42,7 +42,7 @@ extension StudyReport {
           RichText(comparison.reference.name).noting(text(comparison.referenceMean, of: comparison.reference)),
           RichText(comparison.differenceText.value).noting(comparison.differenceText.interval),
           RichText(comparison.adjustedP.map(NumberText.probability) ?? "–"),
-          RichText.markingVerdict(comparison.verdict.word).noting(comparison.doubt),
+          RichText.verdict(comparison.verdict).noting(comparison.doubt),
         ]
       })
   }

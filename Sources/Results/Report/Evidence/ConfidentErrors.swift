@@ -5,7 +5,6 @@ import TrialResults
 
 /// A test image that is misclassified by more than half of the models that were tested on it.
 struct Misclassification {
-  let file: String
   let trueClass: Int
   let predictedClass: Int
 
@@ -14,13 +13,12 @@ struct Misclassification {
 
   /// Returns `nil` unless more than half of the models misclassify the image.
   /// - Parameter sets: the predictions of one or more models for the same images.
-  init?(image: Int, file: String, in sets: [ClassifierPredictions]) {
+  init?(image: Int, in sets: [ClassifierPredictions]) {
     let trueClass = sets[0].trueClasses[image]
     let wrong = sets.map { $0.predictedClasses[image] }.filter { $0 != trueClass }
     guard 2 * wrong.count > sets.count else { return nil }
     let rows = sets.map { Array($0.logits(of: image)) }
     let logits = rows[0].indices.map { index in rows.reduce(0) { $0 + $1[index] / Float(rows.count) } }
-    self.file = file
     predictedClass = wrong.max { logits[$0] < logits[$1] } ?? wrong[0]
     self.trueClass = trueClass
     self.logits = logits
@@ -32,34 +30,34 @@ struct Misclassification {
 
 extension [Misclassification] {
   /// Returns the table of the most confident errors.
-  func table(maxCount: Int = 20, names: NameTable, className: (Int) -> String, caption: String) -> Table {
-    let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(maxCount)
-    let rows = named.map { error -> [RichText] in
+  func table(maxCount: Int = 20, className: (Int) -> String, caption: String) -> Table {
+    let ranked = sorted {
+      ($1.confidence, $0.trueClass, $0.predictedClass) < ($0.confidence, $1.trueClass, $1.predictedClass)
+    }
+    let rows = ranked.prefix(maxCount).map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
       let classes = [error.trueClass, error.predictedClass].map(className)
-      return ([names.reference(to: error.file)] + classes + [NumberText.percent(probability)]).map { RichText($0) }
+      return (classes + [NumberText.percent(probability)]).map { RichText($0) }
     }
     return Table(
-      caption: "\(caption) Check the labels of these files.",
-      columns: [.text("file"), .text("class"), .text("predicted"), .number("probability")], rows: rows)
+      caption: "\(caption) Check the labels of these images.",
+      columns: [.text("class"), .text("predicted"), .number("probability")], rows: rows)
   }
 }
 
 extension ExperimentAnalysis {
-  /// Returns a table of the test files that an arm misclassifies with the highest confidence. The table is empty for
+  /// Returns a table of the test images that an arm misclassifies with the highest confidence. The table is empty for
   /// demos.
-  func confidentErrors(of arm: ArmAnalysis, names: NameTable) -> Table {
+  func confidentErrors(of arm: ArmAnalysis) -> Table {
     // The models of all folds have classified all images of an external test set.
     let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
     let errors = folds.flatMap { records -> [Misclassification] in
       let sets = records.compactMap { arm.tested($0) }
-      return (sets.first?.files ?? []).enumerated().compactMap {
-        Misclassification(image: $0, file: $1, in: sets.map(\.predictions))
-      }
+      return (sets.first?.files ?? []).indices.compactMap { Misclassification(image: $0, in: sets.map(\.predictions)) }
     }
     return errors.table(
-      maxCount: max(20 / source.labelCount, 3), names: names, className: source.className(at:),
-      caption: "The most confident errors of the chosen arm on the \(arm.testSetTitle). images.csv has all predictions."
+      maxCount: max(20 / source.labelCount, 3), className: source.className(at:),
+      caption: "The most confident errors of the chosen arm on the \(arm.testSetTitle). images.csv names the files."
     )
   }
 }

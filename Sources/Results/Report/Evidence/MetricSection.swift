@@ -9,7 +9,7 @@ extension StudyReport {
   /// All metrics of each arm, and the errors of the chosen arm.
   var metricSection: Section {
     let errors = stacked { experiment in
-      experiment.chosenResults.map { experiment.confidentErrors(of: $0, names: names) }
+      experiment.chosenResults.map { experiment.confidentErrors(of: $0) }
     }
     let classes =
       stacked { $0.testSets.map($0.classTable) } + stacked { $0.chosenResults.compactMap($0.confusionTable) }

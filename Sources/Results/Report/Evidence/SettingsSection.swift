@@ -149,7 +149,7 @@ private struct SweepAnalysis {
 
   private var meanColumns: [Table.Column] {
     [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
-      + testMetrics.map { .number("test " + $0.phrase(in: experiment.source).trimmingPrefix("test ")) }
+      + testMetrics.map { .number(($0 == .testAccuracy ? "" : "test ") + $0.phrase(in: experiment.source)) }
   }
 
   /// Returns the cells with a group's mean validation and test metrics.

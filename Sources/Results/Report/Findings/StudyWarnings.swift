@@ -25,7 +25,7 @@ extension [DatasetRecord] {
   package var warnings: [DataWarning] {
     var all: [DataWarning] = []
     for dataset in self {
-      let notices = [dataset.unusableFiles.summary, dataset.grouping.map { SensitiveText($0) }].compactMap(\.self).map {
+      let notices = [dataset.unusableFiles.summary, dataset.grouping.map { "\($0)" }].compactMap(\.self).map {
         DatasetWarning($0)
       }
       for warning in dataset.setupWarnings + notices + dataset.warnings {

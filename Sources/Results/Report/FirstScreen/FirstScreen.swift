@@ -43,11 +43,8 @@ package struct FirstScreen: Codable, Sendable, Equatable {
 
   /// Returns the screen for a terminal. Only the command can make a line longer than 100 characters, since it has to be
   /// copied whole.
-  /// - Parameter names: the patients and files that the warnings refer to.
-  package func lines(directory: String?, studyFile: String?, names: NameTable) -> [String] {
-    let labeled = warnings.enumerated().map {
-      ($0 < Self.maxWarningCount ? "warning: " : "") + names.resolvingReferences(in: $1)
-    }
+  package func lines(directory: String?, studyFile: String?) -> [String] {
+    let labeled = warnings.enumerated().map { ($0 < Self.maxWarningCount ? "warning: " : "") + $1 }
     return TerminalText.joined([
       TerminalText.lines([text], indentation: ""), table.lines, TerminalText.lines(labeled),
       TerminalText.lines(ofStep: nextStep, command: command(directory: directory, studyFile: studyFile)),
@@ -80,6 +77,6 @@ extension StudyReport {
   package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
     guard !isInterim else { return TerminalText.lines([finding]) }
     let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]
-    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile, names: names)])
+    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile)])
   }
 }

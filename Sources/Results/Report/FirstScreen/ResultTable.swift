@@ -13,6 +13,13 @@ package struct ResultTable: Codable, Sendable, Equatable {
   /// The sentences below the table.
   package let caption: String
 
+  /// The verdicts among the cells, by row and column. Only the report needs them, so they are not stored.
+  private var verdicts: [[Int]: Verdict] = [:]
+
+  private enum CodingKeys: CodingKey {
+    case rows, caption
+  }
+
   init(of task: TaskAnalysis, finding: Finding, in study: Study) {
     let isFinished = if case .incomplete = finding { false } else { true }
     rows =
@@ -22,6 +29,7 @@ package struct ResultTable: Codable, Sendable, Equatable {
     let notes =
       [task.choiceNote(isFinished: isFinished), experiment] + (isFinished ? [task.sampleNote] + task.verdictNotes : [])
     caption = notes.compactMap(\.self).joined(separator: " ")
+    if isFinished { verdicts = task.verdictCells(rowCount: rows.count) }
   }
 
   package var lines: [String] {
@@ -33,7 +41,9 @@ package struct ResultTable: Codable, Sendable, Equatable {
   var table: Table {
     Table(
       caption: RichText(markingCodeIn: caption), columns: rows[0].map { .text($0) },
-      rows: rows.dropFirst().map { $0.map(RichText.markingVerdict) })
+      rows: rows.indices.dropFirst().map { row in
+        rows[row].enumerated().map { column, text in verdicts[[row, column]].map(RichText.verdict) ?? RichText(text) }
+      })
   }
 }
 
@@ -117,6 +127,16 @@ extension TaskAnalysis {
       ["difference", ""] + means.map { $0?.differenceText.withoutUnit ?? "" },
       ["verdict", ""] + means.map { $0?.verdict.word ?? "" },
     ]
+  }
+
+  /// Returns the verdicts in `labelRows` or `armRows`, by row and column.
+  fileprivate func verdictCells(rowCount: Int) -> [[Int]: Verdict] {
+    let arms = hasLabels ? armNames : armNames.filter { testSet.arms[named: $0] != nil }
+    var cells: [[Int]: Verdict] = [:]
+    for (index, arm) in arms.enumerated() {
+      cells[hasLabels ? [rowCount - 1, index + 2] : [index + 1, 3]] = verdicts.first { $0.arm.name == arm }?.verdict
+    }
+    return cells
   }
 
   /// Returns the meaning of the asterisk; `nil` if the table has none.

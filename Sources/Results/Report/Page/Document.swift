@@ -171,9 +171,10 @@ extension RichText: ExpressibleByStringInterpolation {
     return RichText(plain: label == name ? name : "\(name) (\(label))", markup: markup)
   }
 
-  /// Returns the cell of a table, in color if it is the verdict "better" or "worse".
-  static func markingVerdict(_ text: String) -> RichText {
-    guard [Verdict.better.word, Verdict.worse.word].contains(text) else { return RichText(text) }
+  /// Returns the word for a verdict, in color if it is "better" or "worse".
+  static func verdict(_ verdict: Verdict) -> RichText {
+    let text = verdict.word
+    guard verdict == .better || verdict == .worse else { return RichText(text) }
     return RichText(plain: text, markup: element("strong", ["class": "outcome \(text)"]) { text })
   }
 

@@ -24,7 +24,7 @@ enum ArmLabel {
   private static func title(_ term: MitigationSettings, among terms: [MitigationSettings]) -> String {
     let sameType = terms.filter { $0.type == term.type }
     var details: [String] = []
-    if term.method != term.type.defaultMethod { details.append(term.method.title) }
+    if term.method != .hirescam { details.append(term.method.title) }
     if let fill = term.fill, Set(sameType.map(\.fill)).count > 1 { details.append(fill.title) }
     if term.mask != .inside { details.append(term.mask.title) }
     if term.maskFraction < 1 { details.append("\(NumberText.shortPercent(term.maskFraction)) of the masks") }

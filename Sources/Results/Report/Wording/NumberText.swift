@@ -31,14 +31,18 @@ package enum NumberText {
   /// Formats a percentage with one decimal, or with more for small values.
   package static func percent(_ value: Double?) -> String {
     guard let value else { return "–" }
+    return percentWithoutUnit(value) + (value.isFinite ? "\u{A0}%" : "")
+  }
+
+  fileprivate static func percentWithoutUnit(_ value: Double) -> String {
     guard value.isFinite else { return nonFinite(value) }
     let percent = value * 100
-    if percent > 0 && percent < 0.001 { return "<\u{A0}0.001\u{A0}%" }
-    if percent != 0 && abs(percent) < 0.95 { return significant(percent) + "\u{A0}%" }
+    if percent > 0 && percent < 0.001 { return "<\u{A0}0.001" }
+    if percent != 0 && abs(percent) < 0.95 { return significant(percent) }
     // Never rounds up to 100 %.
-    if percent < 100 && percent >= 99.95 { return "99.9\u{A0}%" }
+    if percent < 100 && percent >= 99.95 { return "99.9" }
     let isExtreme = percent == 100 || percent == 0
-    return fixed(percent, isExtreme ? 0 : 1) + "\u{A0}%"
+    return fixed(percent, isExtreme ? 0 : 1)
   }
 
   /// Percentage with at most two decimals, without trailing zeros, for settings: "95 %".
@@ -142,7 +146,11 @@ package enum MetricUnit: Sendable {
 
   /// Formats a value with its interval, such as "77.5 % (71.2 to 84.0)".
   func text(withInterval estimate: Estimate?) -> String {
-    text(estimate?.value) + (text(estimate?.interval).map { " (\($0.replacing("\u{A0}%", with: "")))" } ?? "")
+    text(estimate?.value) + (estimate?.interval.map { " (\(number($0.lower)) to \(number($0.upper)))" } ?? "")
+  }
+
+  private func number(_ value: Double) -> String {
+    self == .fraction ? NumberText.percentWithoutUnit(value) : NumberText.significant(value)
   }
 
   /// Two values with just enough digits to distinguish them: "37 %" and "83 %", "99.3 %" and "99.0 %".
@@ -167,23 +175,30 @@ package enum MetricUnit: Sendable {
 extension NumberText {
   /// A difference in a metric's unit with its 95 % interval.
   package struct Difference {
-    /// The difference as a text, such as "+45.8 points".
-    package let value: String
+    fileprivate let number: String
+
+    /// What follows the number, with its space; empty for a plain number.
+    fileprivate let unit: String
 
     /// The interval as text, such as "+44.1 to +47.3"; `nil` if there is none.
     package let interval: String?
 
+    /// The difference as a text, such as "+45.8 points".
+    package var value: String { number + unit }
+
     /// The difference with its interval, such as "+45.8 points (+44.1 to +47.3)".
-    package var text: String { value + (interval.map { " (\($0))" } ?? "") }
+    package var text: String { value + intervalSuffix }
 
     /// The difference with its interval but without the unit, for a narrow table: "+45.8 (+44.1 to +47.3)".
-    var withoutUnit: String { text.replacing("\u{A0}points", with: "") }
+    var withoutUnit: String { number + intervalSuffix }
+
+    private var intervalSuffix: String { interval.map { " (\($0))" } ?? "" }
   }
 
   /// Uses enough decimals to show the signs of the difference and its interval, so that rounding can't contradict the
   /// p-value.
   package static func difference(_ value: Double?, _ interval: ConfidenceInterval?, _ unit: MetricUnit) -> Difference {
-    guard let value else { return Difference(value: "–", interval: nil) }
+    guard let value else { return Difference(number: "–", unit: "", interval: nil) }
     let factor = unit == .fraction ? 100.0 : 1
     let ends = interval.map { [$0.lower, $0.upper] } ?? []
     let numbers = ([value] + ends).map { $0 * factor }
@@ -206,6 +221,6 @@ extension NumberText {
       let halfWidth = (interval.upper - interval.lower) / 2
       return interval.hasWidth ? "±\(significant(halfWidth * factor))" : "same for all seeds"
     }
-    return Difference(value: text(numbers[0]) + (unit == .fraction ? "\u{A0}points" : ""), interval: intervalText)
+    return Difference(number: text(numbers[0]), unit: unit == .fraction ? "\u{A0}points" : "", interval: intervalText)
   }
 }

@@ -94,7 +94,7 @@ extension Arm {
   }
 
   /// Returns the value of the setting with this property as text; `nil` if it is switched off or does not apply.
-  func text(of property: PartialKeyPath<Arm>) -> String? {
+  private func text(of property: PartialKeyPath<Arm>) -> String? {
     ArmSetting.all.first { $0.property == property }.flatMap(text(of:))
   }
 
@@ -188,18 +188,18 @@ extension MitigationSettings {
     return targetLayers.isEmpty ? "the arm’s heatmap layers" : targetLayers.joined(separator: ", ")
   }
 
-  var targetClassTitle: String? {
+  fileprivate var targetClassTitle: String? {
     guard type.usesActivationMaps else { return nil }
     if type.explainsContrast { return "contrast of all classes" }
     return targetClass == .trueClass ? "true class" : "predicted class"
   }
 
-  var maskTitle: String? {
+  fileprivate var maskTitle: String? {
     guard requirement != .groups else { return nil }
     return mask.title + (maskFraction < 1 ? ", for \(NumberText.shortPercent(maskFraction)) of the images" : "")
   }
 
-  var weightTitle: String {
+  fileprivate var weightTitle: String {
     SettingValue.number(weight).description + (scalesWeight ? ", scaled" : "")
   }
 }

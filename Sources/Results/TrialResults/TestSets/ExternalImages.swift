@@ -64,9 +64,7 @@ package struct ExternalImages {
       format: preprocessing.format)
     unusableFiles = new.unusableFiles
     // The report must mention files that were tested although they do not match the model's preprocessing.
-    let mismatches: [SensitiveText] = new.remarks.filter(\.isMismatch).messages.map {
-      "Tested despite a mismatch: \($0)."
-    }
+    let mismatches = new.remarks.filter(\.isMismatch).messages.map { "Tested despite a mismatch: " + $0 + "." }
     omissions = (list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches).map {
       DatasetWarning($0)
     }
@@ -160,9 +158,7 @@ package struct ExternalImages {
         ? images.names[image] : images.patientNames[image]
     }.uniqued()
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
-    omissions.append(
-      DatasetWarning(
-        "\(new.count) of \(images.count.counted("image")) do not count: \(reason).",
-        details: "They are \(names: examples)."))
+    let count = "\(new.count) of \(images.count.counted("image")) do not count: \(reason)."
+    omissions.append(DatasetWarning(DatasetMessage("\(count) They are \(examples.safeForLine).", withoutNames: count)))
   }
 }

@@ -62,10 +62,9 @@ extension MitigationSettings {
 }
 
 extension [Arm] {
-  /// Returns the distinct mitigations that `mitigation: recommended` resolves to in these arms, as phrases such as
+  /// The distinct mitigations that `mitigation: recommended` resolves to in these arms, as phrases such as
   /// `second_pass with cam_variance`.
-  /// - Parameter name: returns the name or the title of a mitigation.
-  package func recommendations(by name: (MitigationKind) -> String) -> [String] {
-    filter { !$0.recommendation.isEmpty }.map { $0.recommendation.map(name).joined(separator: " with ") }.uniqued()
+  package var recommendations: [String] {
+    filter { !$0.recommendation.isEmpty }.map { $0.recommendation.map(\.name).joined(separator: " with ") }.uniqued()
   }
 }

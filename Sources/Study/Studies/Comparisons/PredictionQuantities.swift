@@ -30,8 +30,11 @@ extension Quantity {
 
   package static let calibrationError = Quantity(
     "ece", title: "Calibration error", axisTitle: "calibration error",
-    definition: "the expected calibration error, the mean difference between confidence and accuracy in 15 bins "
-      + "(Guo et al., 2017)", higherIsBetter: false)
+    definition: "the expected calibration error, the mean difference between confidence and accuracy in 15 bins",
+    reference: """
+      Guo, C., Pleiss, G., Sun, Y., Weinberger, K. Q. (2017). On calibration of modern neural networks. ICML, \
+      1321–1330.
+      """, higherIsBetter: false)
 
   package static let brierScore = Quantity(
     "brier_score", title: "Brier score", axisTitle: "Brier score",
@@ -57,6 +60,10 @@ extension Quantity {
     definition: """
       accuracy on a sample of the test images whose objects are pasted into the background of a test image of \
       another class, from which its own object is removed
+      """,
+    reference: """
+      Xiao, K., Engstrom, L., Ilyas, A., Madry, A. (2021). Noise or signal: The role of image backgrounds in object \
+      recognition. ICLR.
       """,
     origin: """
       The swap test follows the backgrounds challenge (Xiao et al., 2021), which takes the background of a random \

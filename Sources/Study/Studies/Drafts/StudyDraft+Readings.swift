@@ -87,12 +87,3 @@ extension YAMLEntry {
     if case .field(let name, let value, _) = self { .field(name, value, comment: comment) } else { self }
   }
 }
-
-extension StudyFile {
-  /// Returns the lines of a study file that heatsweep has guessed, without their comments.
-  package static func guesses(in text: String) -> [String] {
-    text.split(separator: "\n").compactMap { line in
-      line.wholeMatch(of: /\s*([a-z_]+: .*?)\s+# (.*)/).flatMap { $0.2 == StudyDraft.guessComment ? String($0.1) : nil }
-    }
-  }
-}

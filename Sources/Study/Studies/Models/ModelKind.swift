@@ -23,9 +23,8 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// blocks of VGG16.
   package static let compact = ModelKind.named("compact")
 
-  /// The citations of the papers that introduced the built-in architectures.
-  package static let references =
-    Architecture.all.compactMap(\.reference) + TransformerConfiguration.Kind.allCases.map(\.reference)
+  /// The publication that introduced the architecture; `nil` if there is none.
+  package var reference: String? { architecture?.reference }
 
   package var name: String {
     switch self {

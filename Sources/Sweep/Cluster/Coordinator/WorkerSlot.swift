@@ -37,12 +37,16 @@ package final class WorkerSlot {
   /// The value of `OutOfMemoryKiller.killCount` at the start of the process.
   private var earlierKills = 0
 
+  /// The size of the log before the current process, whose crash must not be explained by that of an earlier one.
+  private var logStart: UInt64
+
   /// The worker's part of the machine, which it keeps between its processes; `nil` until it has one.
   private var shareLocks: [FileLock]?
 
   package init(name: String, in logs: URL) {
     self.name = name
     logPath = logs.appending(path: "\(name).log").path
+    logStart = LogTail.size(of: logPath)
   }
 
   package func isStartDue(at now: Duration) -> Bool {
@@ -85,7 +89,8 @@ package final class WorkerSlot {
     }
     let tail = LogTail.lines(of: logPath)
     let isOutOfMemory = status == .signalled(SIGKILL) && OutOfMemoryKiller.killCount > earlierKills
-    let fatalError = status?.isCrash == true ? LogTail.fatalError(in: tail) : nil
+    let fatalError = status?.isCrash == true ? LogTail.fatalError(in: LogTail.lines(of: logPath, from: logStart)) : nil
+    logStart = LogTail.size(of: logPath)
     var description = "\(name) ended with \(status?.description ?? "unknown status")"
     if isOutOfMemory { description += " for lack of memory" }
     if let fatalError { description += ": \(fatalError)" }

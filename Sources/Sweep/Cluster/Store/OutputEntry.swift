@@ -28,7 +28,6 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   case classes = "classes.csv"
   case curves = "curves.csv"
   case images = "images.csv"
-  case names = "names.csv"
 
   package func url(in directory: URL) -> URL {
     directory.appending(path: rawValue)

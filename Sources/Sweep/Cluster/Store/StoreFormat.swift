@@ -92,7 +92,7 @@ package struct StoreFormat: Sendable {
         """
         \(path): is from a newer heatsweep (storage version \(found)), and heatsweep \(CurrentExecutable.version) \
         reads up to version \(version); upgrade heatsweep
-        """)
+        """, kind: .newerVersion)
     }
     let model = try Database()
     try createTables(ofVersion: found, in: model)

@@ -13,13 +13,4 @@ package enum LossMap: String, CaseIterable, Sendable {
 
   /// Whether the map has the cells of a target layer instead of the pixels of the images.
   package var isActivationMap: Bool { self != .gradient }
-
-  /// The map in words, for a methods section.
-  var definition: String {
-    switch self {
-    case .classMap: "the class activation map of the target class"
-    case .contrast: "the class activation map of a sum of the logits with random weights that add up to 0"
-    case .gradient: "the gradient of the sum of all log probabilities with respect to the pixels"
-    }
-  }
 }
