@@ -121,7 +121,6 @@ extension EndToEndTests {
       let sandbox = try Fixture.interface.sandbox(of: release)
       let folder = sandbox.root.appending(path: "reference")
       let manual = repositoryRoot.appending(path: "Sources/Interface/HeatsweepKit/Manual.docc")
-      let removedNames = ["heatsweep bench", "heatsweep bench --help", "dataset"]
       var count = 0
       for page in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
         let promised = try names(in: folder.appending(path: page))
@@ -214,6 +213,8 @@ extension EndToEndTests {
         (replacement(of: #"{"comparison":"#, by: #"{"lateAddition":1,"comparison":"#, in: "study", "plan"), "added"),
         (replacement(of: #""arm":"contrastive""#, by: #""arm":"gone""#, in: "study", "plan"), "removed after"),
         (replacement(of: #"ValidationAccuracy":0"#, by: #"ValidationAccuracy":0.5"#, in: "study", "plan"), "minimum"),
+        (replacement(of: #""type":"contrastive""#, by: #""type":"hint""#, in: "study", "resolved"), "the loss `hint`"),
+        (replacement(of: #"{"cardiac":"#, by: #"{"decoys":"#, in: "study", "resolved"), "the demo with decoys"),
         ("UPDATE result SET is_outdated = 2 WHERE trial = 0", "an edit of `evaluation`"),
         (
           replacement(of: #""metric":"score""#, by: #""metric":"auroc""#, in: "result", "payload").dropLast()

@@ -4,7 +4,13 @@ extension StoreFormat {
   /// The features of heatsweep 3.0 that were removed, each with the rows that a store has if it uses the feature.
   private static let removedFeatures: KeyValuePairs<String, String> = [
     "`--shard`": "trial WHERE state = 'other_shard'",
-    "a search that was refined in place": #"study WHERE instr(CAST(resolved AS TEXT), '"earlierStages":[{')"#,
+    "a search that was refined in place": study(with: #""earlierStages":[{"#),
+    "the loss `hint`": study(with: #""type":"hint""#),
+    "the loss `mask`": study(with: #""type":"mask""#),
+    "the loss `right_reasons_map`": study(with: #""type":"right_reasons_map""#),
+    "the loss `cdep`": study(with: #""type":"cdep""#),
+    "the demo with decoys": study(with: #""generated":{"_0":{"decoys":"#),
+    "the demo with solar cells": study(with: #""generated":{"_0":{"solarCells":"#),
     "comparisons that were added after their results": #"study WHERE instr(CAST(plan AS TEXT), '"lateAddition":')"#,
     "an edit of `evaluation` or `data` that is still being applied": "result WHERE is_outdated = 2",
     "an edit of the metric by which its trials are ranked": """
@@ -23,6 +29,10 @@ extension StoreFormat {
     #"]}]},"sweep":"#: #"]}]},"startFrom":[],"sweep":"#,
     #"]}]},"targetLayers":"#: #"]}]},"startFrom":[],"targetLayers":"#,
   ]
+
+  private static func study(with json: String) -> String {
+    "study WHERE instr(CAST(resolved AS TEXT), '\(json)')"
+  }
 
   /// Migrates a store of heatsweep 3.0.
   /// - Throws: `RemovedFeature`.
