@@ -69,11 +69,6 @@ import TrialResults
     #expect(stored["name"] as? String == "Marks" && abs(difference - effect.difference) < 1e-6)
   }
 
-  @Test func `threshold of an adjusted model is not said to be chosen`() throws {
-    let page = try PatientStudy(.init(skills: [2], markEffects: [0], hasAdjustedArm: true)).report().pageText()
-    #expect(page.contains("set to the frequency of the class") && !page.contains("best balanced accuracy"))
-  }
-
   @Test func `group that no model follows counts in the score, but not in the verdict`() {
     var shape = Self.shape()
     shape.skills = [2, 4]

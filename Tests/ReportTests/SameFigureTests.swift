@@ -86,7 +86,7 @@ import TrialResults
     let result = try #require(MetricComparisons(study.report(), by: [.gradcamInside]).results.first)
     let p = try #require(result.p)
     // The study has three default comparisons.
-    #expect(result.role == .secondary && result.pHolm == min(4 * p, 1))
+    #expect(result.role == .exploratory && result.pHolm == min(4 * p, 1))
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "cce", arm: "heatmap")]
     let planned = study.report().differences[0]
     #expect(planned.p == p && planned.difference == result.difference)

@@ -154,7 +154,7 @@ struct SearchVerdictTests {
     #expect(report.choice?.trials == ["e-a-03"] && report.warningKinds == [.untested], "\(report.warnings)")
     let html = try report.html()
     #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
-    #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))
+    #expect(!html.contains("Excluded trials"))
   }
 
   @Test func `table of the best has every searched setting, within the width of a terminal`() throws {

@@ -41,7 +41,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       target_layers, weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, \
       mitigation, trainable_layers, global_pool, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
       lr_multipliers, lr_schedule, max_grad_norm, ema_decay, epochs, patience, keep, batch_size, refit, \
-      patient_input, sampler, pruner, grace_period
+      patient_input, sampler, start_from, pruner, grace_period
       """
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),

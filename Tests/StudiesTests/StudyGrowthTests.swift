@@ -82,7 +82,7 @@ import TrialTestKit
     ("seed: 7", "seed: 7\nstart_from: [{learning_rate: 1e-3}]", "start_from (not set, now [{learning_rate: 1e-3}])"),
     // The defaults of other settings change with the optimizer, and the number of alternatives with a choice.
     ("seed: 7", "seed: 7\noptimizer: {choice: [adamw, sgd]}", "optimizer.choice (not set, now [adamw, sgd])"),
-    ("      - name: a", "      - name: first\n      - name: a", "arms: `a` is the reference, and must stay the first"),
+    ("      - name: a", "      - name: first\n      - name: a", "arms: the arms would no longer be compared with `a`"),
     ("      - name: a\n", "", "arms: `a` is missing"),
   ])
   func `edit is named as it is written`(old: String, new: String, expected: String) throws {
@@ -118,7 +118,16 @@ import TrialTestKit
     #expect(fields == (isAllowed ? [] : ["comparisons"]))
   }
 
-  @Test(arguments: ["group: side", "group: marks, not_shortcuts: [dx]", "group: marks, size: [24, 24]"])
+  @Test(arguments: [("[4, 8, 16]}", true), ("[2, 4, 8]}", false), ("[4, 8]}, {name: b}", false)])
+  func `first point of the only grid stays the reference`(ending: String, isAllowed: Bool) throws {
+    let start = "name: s\nimages: {training: 16, validation: 8, test: 8}"
+    let texts = ["[4, 8]}", ending].map {
+      "\(start)\nexperiments: [{name: e, scenario: size, arms: [{name: a, batch_size: \($0)]}]"
+    }
+    #expect(try violations(from: texts[0], to: texts[1]).map(\.field) == (isAllowed ? [] : ["arms"]))
+  }
+
+  @Test(arguments: ["group: side", "group: marks, not_shortcuts: [dx]", "group: marks, size: [40, 40]"])
   func `edit of the data is no growth`(data: String) throws {
     let folder = try NoiseFolder()
     let old = try folder.study(data: "group: marks")

@@ -214,11 +214,9 @@ extension EndToEndTests {
       }
       #expect(sandbox.text("output/external.json").contains("Tested despite a mismatch"))
 
-      // The trials are finished, so that only the test set of the study file is classified.
-      try FileManager.default.removeItem(at: sandbox.file("external.json"))
       let study = sandbox.text("folder.yaml") + "\nexternal: {table: deep.csv, allow_mismatch: true}\n"
       try sandbox.write(study, to: "folder.yaml")
-      let run = try sandbox.succeed("run", "folder.yaml", "--workers", "1", "--output", "output")
+      let run = try sandbox.succeed("run", "folder.yaml", "--workers", "1", "--trials", "1", "--output", "tested")
       #expect(run.errors.contains("Tested despite a mismatch"), "\(run.errors)")
     }
 

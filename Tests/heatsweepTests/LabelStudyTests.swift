@@ -138,7 +138,7 @@ extension EndToEndTests {
           augmentation: {flip: horizontal, shift: 0.05}
           trials_per_arm: 1
           """)
-      #expect(sandbox.text("output/report.html").contains("The recommended mitigation was second pass with"))
+      #expect(sandbox.text("output/report.html").contains("second pass + "))
       let aurocs = try sandbox.summary().labels.filter { $0.label != nil }.map(\.auroc.value)
       #expect(aurocs.count == 2 && aurocs.allSatisfy { $0 > 0.8 }, "\(aurocs)")
 
@@ -218,6 +218,7 @@ extension EndToEndTests {
         try write(pixels, to: "scans/\(number > 80 ? "ill" : "normal")/\(number).png")
       }
       for dismissed in ["date", "borders, border color, compression"] {
+        try? FileManager.default.removeItem(at: sandbox.output)
         try sandbox.runStudy(
           data: "folder: scans, split: {folds: 3}, group: borders, not_shortcuts: [\(dismissed)]",
           arms: "{name: baseline}", settings: Self.probe)

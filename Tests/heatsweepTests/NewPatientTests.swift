@@ -304,10 +304,11 @@ extension EndToEndTests {
       #expect(
         try StudyDirectory(sandbox.output).externalTests.map(\.name) == ["archive/images.csv", "ward/images.csv"])
 
+      // The test sets of a study file do not replace each other.
       try sandbox.runStudy(
         data: "table: scans/images.csv", arms: "{name: plain}",
-        settings: "\(Self.frozen)\nexternal: [hospital/images.csv, archive/images.csv]")
-      #expect(try StudyDirectory(sandbox.output).externalTests.count == 3)
+        settings: "\(Self.frozen)\nexternal: [hospital/images.csv, archive/images.csv]", into: "both")
+      #expect(try StudyDirectory(sandbox.root.appending(path: "both")).externalTests.count == 2)
     }
 
     @Test func `folder names its study by its path`() throws {

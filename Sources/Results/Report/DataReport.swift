@@ -13,7 +13,7 @@ package struct DataReport: Sendable {
     package var source: ImageSource
     package var sets: ImageSets
 
-    /// The results of the dataset's checks; `nil` for synthetic images and built-in datasets.
+    /// The results of the dataset's checks; `nil` for synthetic images.
     package var summary: DatasetSummary?
 
     /// The summaries of all labels of a multi-label dataset. Set only on the item for the dataset's first label, and

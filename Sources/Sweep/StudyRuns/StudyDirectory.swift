@@ -61,10 +61,6 @@ package struct StudyDirectory: Sendable {
     }
     if let reason = study.storedValueError { throw HeatsweepError.invalidStoredValue(reason, in: directory) }
     if let reason = study.searchSpaceError { throw unreadableStudy(in: directory, reason: reason) }
-    let earlierPlan = try? JSONDecoder().decode(Version3Plan.self, from: header.analysisPlan)
-    if let feature = earlierPlan?.removedFeature(in: study) {
-      throw feature.error(at: OutputEntry.store.url(in: directory).path)
-    }
     return study
   }
 

@@ -136,7 +136,7 @@ extension EndToEndTests {
       let changelog = try? String(contentsOf: repositoryRoot.appending(path: ".github/CHANGELOG.md"), encoding: .utf8)
       let removed = (changelog ?? "").matches(of: /\n\| ([^|]*)/).map(\.1).joined()
       let parts = name.replacing(" --", with: "\n--").split(separator: "\n")
-      return parts.contains { removed.contains("`\($0)`") }
+      return parts.contains { removed.contains("`\($0.trimmingPrefix("heatsweep "))`") }
     }
 
     /// Returns the names that a page of the reference defines. An option has its command in front.

@@ -38,8 +38,10 @@ extension StudySandbox {
   /// Brings the store of `output` to a format and changes it by SQL statements, as if it were written that way.
   func rewriteStore(_ sql: String, in format: StoreFormat = .current) throws {
     let next = StoreFormat(firstVersion: format.firstVersion, migrations: format.migrations + [{ try $0.execute(sql) }])
-    _ = try StudyStore(StoredStudy(directory: output, format: next))
-    try Database(path: file(StudyStore.fileName).path).execute("PRAGMA user_version = \(format.version)")
+    let path = file(StudyStore.fileName).path
+    let database = try Database(path: path)
+    try next.migrate(database, at: path)
+    try database.execute("PRAGMA user_version = \(format.version)")
   }
 }
 

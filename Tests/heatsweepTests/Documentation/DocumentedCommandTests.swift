@@ -147,8 +147,8 @@ extension EndToEndTests {
         files=$(grep -lzFx "HOME=$HOME" /proc/[0-9]*/environ 2>/dev/null | sed s/environ/comm/)
         kill "$1" $(grep -lx "$2" $files 2>/dev/null | cut -d / -f 3)
         """, as: "pkill")
-      // Too many trials to be finished before the study is stopped.
-      let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 90")
+      // This arm is too long to be finished before the study is stopped.
+      let long = TinyStudy.text.replacing("\nexperiments:", with: "\n  - {name: long, epochs: 1000}\nexperiments:")
       try sandbox.write(long, to: "study.yaml")
       defer { _ = try? sandbox.run("stop", "results") }
 
@@ -162,10 +162,11 @@ extension EndToEndTests {
       #expect(sandbox.text("results/logs/study.log").contains("lab2: running 1 worker"))
       try run(lines[2])
       try run(lines[3])
-      try sandbox.write(TinyStudy.text, to: "study.yaml")
-      try run(lines[4])
+      try sandbox.succeed("cancel", "results", "--arm", "long")
+      // A study with cancelled trials is incomplete.
+      try run("\(lines[4])\ntest $? = 3")
       try FileManager.default.moveItem(at: sandbox.root.appending(path: "results"), to: sandbox.output)
-      let results = try sandbox.results()
+      let results = try sandbox.results().filter { $0.value["arm"] != "long" }
       #expect(Set(results.keys) == Set(TinyStudy.keys) && results.values.allSatisfy { $0["state"] == "done" })
       for key in TinyStudy.keys {
         let path = "models/\(key)/weights.safetensors"

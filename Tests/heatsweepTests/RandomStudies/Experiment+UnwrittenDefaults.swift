@@ -27,7 +27,7 @@ extension Arm {
     case "preprocessing": "{mean: [\(values[0])], std: [\(values[1])]}"
     case "augmentation": "{rotation: 0}"
     case "lr_schedule": "{warmup_ratio: \(values[0]), decay: \(values[1])}"
-    case "lr_multipliers": nil
+    case "lr_multipliers", "start_from": nil
     case "patience": "none"
     default: values[0]
     }

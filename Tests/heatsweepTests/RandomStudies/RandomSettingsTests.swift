@@ -127,13 +127,15 @@ private struct StudyVariants {
   func expectFieldsChangeOnlyThemselves() throws {
     let edits = arms.flatMap { arm in arm.fields.names.filter { $0 != "name" }.map { [$0, arm.fields[$0] ?? ""] } }
     for (fields, alone) in arms.prefix(2) {
-      let original = alone.experiments[0].arms[0]
+      // A list at the level of the study makes a grid of each arm.
+      let originals = alone.experiments[0].arms
       for edit in edits.uniqued() {
         let name = edit[0]
         guard let edited = try? study(with: [fields.setting(name, to: edit[1])]) else { continue }
         let others = ArmSetting.all.filter { $0.name != name && !Self.followers[name, default: []].contains($0.name) }
         for arm in edited.experiments[0].alternatives {
-          #expect(others.filter { !arm.hasSame($0, as: original) }.map(\.name) == [], "\(edit) in \(fields)")
+          let changed = originals.map { original in others.filter { !arm.hasSame($0, as: original) }.map(\.name) }
+          #expect(changed.contains([]), "\(edit) in \(fields)")
         }
       }
     }

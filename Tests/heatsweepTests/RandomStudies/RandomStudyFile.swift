@@ -162,6 +162,7 @@ struct RandomStudyFile {
     draw.some(
       of: ["learning_rate": ["{low: 1e-4, high: 1e-2}", "{low: 1e-5, high: 0.1}", "{choice: [1e-3, 1e-2]}"]], 0.7,
       into: &arm)
+    if arm["learning_rate"] == "{low: 1e-4, high: 1e-2}" { arm["start_from"] = "[{learning_rate: 2e-3}]" }
     let values: KeyValuePairs = [
       "epochs": ["{low: 2, high: 6}", "{choice: [2, 6]}"], "batch_size": ["{low: 4, high: 12}"],
       "ema_decay": ["{low: 0, high: 0.9}", "{choice: [0, 0.5]}"],

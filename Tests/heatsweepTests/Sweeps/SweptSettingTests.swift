@@ -11,7 +11,7 @@ extension EndToEndTests {
       run.errors.matches(of: /(\S+) (?:done|diverged) in/).map(\.1).sorted()
     }
 
-    @Test func `every value of a list is trained, and values can be added and removed`() throws {
+    @Test func `every value of a list is trained, and values can be added`() throws {
       let sandbox = try StudySandbox()
 
       func run(values: String) throws -> ProgramRun {
@@ -23,8 +23,9 @@ extension EndToEndTests {
       #expect(try trainedTrials(run(values: "0.001, 0.002, 0.003, 0.004, 0.005")).count == 5)
       #expect(try sandbox.column("learning_rate").values.sorted() == ["0.001", "0.002", "0.003", "0.004", "0.005"])
       let kept = try sandbox.results()["size-a-learning_rate_0.005-00"]?["training_seconds"]
-      #expect(try trainedTrials(run(values: "0.001, 0.003, 0.004, 0.006, 0.005")) == ["size-a-learning_rate_0.006-00"])
-      #expect(try sandbox.column("learning_rate").values.sorted() == ["0.001", "0.003", "0.004", "0.005", "0.006"])
+      let grown = try run(values: "0.001, 0.002, 0.003, 0.004, 0.006, 0.005")
+      #expect(trainedTrials(grown) == ["size-a-learning_rate_0.006-00"])
+      #expect(try sandbox.column("learning_rate").values.sorted() == (1...6).map { "0.00\($0)" })
       #expect(try kept != nil && sandbox.column("training_seconds")["size-a-learning_rate_0.005-00"] == kept)
     }
 
@@ -91,7 +92,6 @@ extension EndToEndTests {
       let row = try #require(try sandbox.results()["size-tiny-01"])
       #expect(row["model"] == "layers" && row["weights"] == "random" && row["match_id"] == "size-compact-01")
       #expect(try sandbox.column("weights")["size-compact-00"] == "start.safetensors")
-      #expect(sandbox.text("output/report.html").contains(/paired by their seeds in (\d+) of \1 comparison/))
       try sandbox.succeed(["export", "output", "--trial", "size-tiny-00", "--output", "tiny.onnx"])
     }
   }

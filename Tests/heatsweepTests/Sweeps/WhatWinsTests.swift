@@ -57,7 +57,7 @@ extension EndToEndTests {
       #expect(values.count == 4 && values.max() == best.value)
 
       let status = try sandbox.succeed(["status", "output"]).output
-      let winner = "winner of \(best.arm): {optimizer: "
+      let winner = "winner of \(best.arm): {learning_rate: "
       #expect(status.contains("\n* \(best.arm) ") && status.contains(winner), "\(status)")
       #expect(status.contains(/\nconfiguration +optimizer +learning_rate +weight_decay +models/), "\(status)")
       #expect(status.contains("\nNext, ") && status.hasSuffix("\nreport: \(findings.report ?? "?")\n"), "\(status)")

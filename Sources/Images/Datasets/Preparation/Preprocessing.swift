@@ -7,7 +7,7 @@ package struct Preprocessing: Codable, Sendable, Equatable {
   private(set) var settings: DatasetSettings
   package let format: ImageFormat
 
-  /// Statistics of the training files, like nnU-Net's dataset fingerprint; `nil` for built-in datasets and for the
+  /// Statistics of the training files, like nnU-Net's dataset fingerprint; `nil` for synthetic images and for the
   /// networks of other programs.
   package let fingerprint: DatasetFingerprint?
 
@@ -57,10 +57,10 @@ package struct Preprocessing: Codable, Sendable, Equatable {
     return preprocessing
   }
 
-  /// - Parameter settings: the settings of the training images; `nil` if these were from a built-in dataset.
+  /// - Parameter settings: the settings of the training images; `nil` if these were synthetic.
   package init(_ settings: DatasetSettings?, format: ImageFormat, fingerprint: DatasetFingerprint? = nil) {
     var fileSettings = settings ?? DatasetSettings(source: .files(.folder("")))
-    // As in built-in datasets, the file type determines which values are shown as black and as white.
+    // As in synthetic images, the file type determines which values are shown as black and as white.
     if settings == nil { fileSettings.intensities = .full }
     fileSettings.size = PixelSize(rows: format.height, columns: format.width)
     if format.channels == 1 { fileSettings.color = .gray }

@@ -56,7 +56,7 @@ package enum StudyCheck {
     return item
   }
 
-  /// Returns the number of images per class and split, for synthetic and built-in datasets.
+  /// Returns the number of images per class and split, for synthetic images.
   private static func imageCounts(of item: DataReport.Item) -> TextTable {
     let classes = item.source.format.classes
     let rows = DatasetSplit.allCases.map { split in

@@ -120,7 +120,7 @@ extension StudyReport {
     let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
     return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
-      + "`irrelevant_boxes: [left, top, right, bottom]` in `data`."
+      + "`irrelevant_boxes: [left, top, right, bottom]` in `data`, and run the study with another `--output`."
   }
 
   /// The limitations of all experiments' designs. A text that applies to several experiments appears once, with their

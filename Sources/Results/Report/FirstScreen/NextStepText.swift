@@ -28,7 +28,11 @@ extension NextStep {
       let command = task.experiments[0].source.label == nil ? "heatsweep run FOLDER --counterexamples IMAGES" : runAgain
       return ("train with some images from that source, ten or more per class", command)
     case .trainMoreModels(let field, let count):
-      guard study.subset?.trialsPerArm == nil else { return ("run the full study, without --trials or `subset`", run) }
+      guard study.subset?.trialsPerArm == nil else {
+        return (
+          "run the full study, without --trials or `subset`", study.subset?.imagesPerSplit == nil ? run : runAgain
+        )
+      }
       return ("set `\(field): \(count)`, and train the new models", run)
     case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
     case .testExternally: return ("test on images from another source", "heatsweep test DIRECTORY FOLDER")

@@ -113,10 +113,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       + regionOverlaps.values.flatMap { [$0.dice, $0.missingFraction] }.compactMap(\.self)
     return imageCounts.values.allSatisfy((0...Int(Int32.max)).contains)
       && fractions.allSatisfy { fractionError($0) == nil }
-      && study.experiments.allSatisfy { experiment in
-        guard let stored = predictions[experiment.name] else { return true }
-        let format = experiment.source.format
-        return stored.isValid(classCount: format.classes.count) && stored.positiveClass == format.positiveClass
+      && study.experiments.allSatisfy {
+        predictions[$0.name]?.isValid(classCount: $0.source.format.classes.count) ?? true
       }
   }
 
@@ -135,6 +133,15 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     predictions[experiment.name]?.positiveClass = format.positiveClass
     let countsByClass = Dictionary(grouping: evidence) { format.classes[stored.trueClasses[$0]] }.mapValues(\.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
+  }
+
+  /// Computes the metrics again from the stored logits if they are for another positive class. Version 3.0 allowed to
+  /// edit that class, and left the stored metrics as they were.
+  package mutating func updateMetrics(of experiment: Experiment, records: [TrialRecord]) {
+    guard let stored = predictions[experiment.name],
+      stored.positiveClass != experiment.source.format.positiveClass
+    else { return }
+    add(stored, of: experiment, records: records)
   }
 
   /// Returns whether the model of a trial was tested.

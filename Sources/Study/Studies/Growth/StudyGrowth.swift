@@ -105,13 +105,7 @@ package struct StudyGrowth {
     require(
       "published",
       published[0] == published[1].filter { names[$0.reference.arm] != nil && names[$0.treatment.arm] != nil })
-    guard old.experiment.arms.count > 1 else { return }
-    guard !old.study.comparisons.isEmpty || !new.study.comparisons.isEmpty else {
-      let reference = old.experiment.arms[0].baseName
-      let isReference = new.experiment.arms[0].baseName == reference
-      let remains = new.experiment.arms.contains { $0.baseName == reference }
-      require(
-        "arms", isReference || !remains, else: .described("`\(reference)` is the reference, and must stay the first"))
+    guard old.experiment.arms.count > 1, names.values.allSatisfy(new.experiment.arms.map(\.name).contains) else {
       return
     }
     let before = old.study.plannedComparisons.filter { $0.experiment == old.experiment.name }.map {
@@ -124,10 +118,15 @@ package struct StudyGrowth {
     let references = [before, after].map { planned in
       new.experiment.arms.first { $0.name == planned.first?.reference }?.baseName
     }
-    require(
-      "comparisons",
-      old.study.comparisons.isEmpty == new.study.comparisons.isEmpty && ofOldArms == before
-        && after.map(\.metric).uniqued() == before.map(\.metric).uniqued() && references[0] == references[1])
+    let remain =
+      ofOldArms == before && after.map(\.metric).uniqued() == before.map(\.metric).uniqued()
+      && references[0] == references[1]
+    guard old.study.comparisons.isEmpty, new.study.comparisons.isEmpty else {
+      // Default comparisons are also made on further test sets, so that no list of comparisons can replace them.
+      return require("comparisons", remain && old.study.comparisons.isEmpty == new.study.comparisons.isEmpty)
+    }
+    let reference = old.experiment.arms[0].name
+    require("arms", remain, else: .described("the arms would no longer be compared with `\(reference)`"))
   }
 
   private mutating func compare(_ old: Arm, _ new: Arm) {

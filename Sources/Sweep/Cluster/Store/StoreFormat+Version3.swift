@@ -12,6 +12,16 @@ extension StoreFormat {
     "the demo with decoys": study(with: #""generated":{"_0":{"decoys":"#),
     "the demo with solar cells": study(with: #""generated":{"_0":{"solarCells":"#),
     "comparisons that were added after their results": #"study WHERE instr(CAST(plan AS TEXT), '"lateAddition":')"#,
+    "an arm that was removed after its results": """
+    study, json_tree(CAST(plan AS TEXT), '$.entries') AS name
+    WHERE name.key IN ('arm', 'reference') AND NOT instr(CAST(resolved AS TEXT), '"name":' || json_quote(name.atom))
+    """,
+    "a minimum accuracy that was changed after the results": """
+    study, json_each(CAST(plan AS TEXT), '$.criteria') AS old, json_each(CAST(resolved AS TEXT), '$.experiments') AS new
+    WHERE old.key = json_extract(new.value, '$.name')
+    AND json_extract(old.value, '$.minValidationAccuracy', '$.minSelectionAccuracy')
+    != json_extract(new.value, '$.minValidationAccuracy', '$.minSelectionAccuracy')
+    """,
     "an edit of `evaluation` or `data` that is still being applied": "result WHERE is_outdated = 2",
     "an edit of the metric by which its trials are ranked": """
     trial JOIN result ON result.trial = number, json_each(CAST(result.payload AS TEXT), '$.epochs')

@@ -7,8 +7,8 @@ enum StoreSchema {
   /// The tables of `StoreFormat.firstVersion`, which only the migrations of `StoreFormat` change.
   ///
   /// The first `study.planned` trials are those of the `Sweep`. The next ones were added while it ran, and those from
-  /// number `study.trials` on were left out of the edited study. `study.upcoming` is `TrialAddition.upcomingCount`.
-  /// `is_outdated` is 1 for the result of a retried trial.
+  /// number `study.trials` on are no longer part of it, like the final trials of a former winner. `study.upcoming` is
+  /// `TrialAddition.upcomingCount`. `is_outdated` is 1 for the result of a retried trial.
   static let tables = """
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,

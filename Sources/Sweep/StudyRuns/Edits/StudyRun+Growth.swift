@@ -21,7 +21,8 @@ extension StudyRun {
       guard case .described(let text) = violation.kind else { return new.edits(of: violation, since: old) }
       return ["\(violation.field) (\(text))"]
     }
-    var advice = ""
+    let isExternal = violations.contains { $0.field == "external" }
+    var advice = isExternal ? ". To add a test set, run: heatsweep test \(directory.relativePath.shellWord) FOLDER" : ""
     if changes.isEmpty, let (before, after) = violations.lazy.compactMap(\.changedDataset).first {
       changes = ["data (\(imageChanges(from: before, to: after)))"]
       advice = splitAdvice(for: before)

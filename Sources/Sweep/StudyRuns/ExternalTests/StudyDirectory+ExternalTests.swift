@@ -18,6 +18,9 @@ extension StudyDirectory {
     try readAllExternalTests().map { stored in
       var test = stored
       test.removeOutdatedResults(records)
+      for experiment in study.experiments {
+        test.updateMetrics(of: experiment, records: records)
+      }
       return test
     }
   }
