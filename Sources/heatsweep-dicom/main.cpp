@@ -337,7 +337,6 @@ int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep
   const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
   elements = elements_as_json(dataset);
   read_text(dataset, 0x0010, 0x0020, result->patient);
-  read_text(dataset, 0x0020, 0x000D, result->study);
   for (uint16_t element : {0x0070, 0x1090}) read_text(dataset, 0x0008, element, result->device);
   read_text(dataset, 0x0008, 0x0020, result->date);
   for (uint16_t element : {0x0008, 0x0009}) {

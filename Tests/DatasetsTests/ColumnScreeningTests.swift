@@ -74,7 +74,7 @@ import Testing
       #expect(summary.text.contains(expected), "\(summary.text)")
       #expect(summary.screening.columns.map(\.name) == ["dx", "Marks", "side"])
       #expect(summary.screening.proposedGroup?.name == "Marks" && summary.screening.group == nil)
-      #expect(try DatasetSurvey(folder: folder.url.path).hasColumns)
+      #expect(try DatasetSurvey(settings(Self.table, in: folder.url)).hasColumns)
     }
   }
 

@@ -138,18 +138,17 @@ import Testing
 
   @Test func `folder of series with segmentations needs no study file`() throws {
     try withSeries(["binary.dcm"]) { folder in
-      var settings = try DatasetSurvey(folder: folder.url.path).settings
+      var settings = try #require(try folder.conventionalSettings())
       settings.slices = .all
       try expectVolumes(settings.prepare(seed: 1), hasMasks: true)
     }
   }
 
-  @Test func `folder of one patient is rejected, and its series is no class`() throws {
+  @Test func `folder of one series is too small for a class`() throws {
     try withSeries { folder in
-      try FileManager.default.copyItem(at: folder.url.appending(path: "a/p0"), to: folder.url.appending(path: "scan"))
-      let problem = "the folder `scan` is a single DICOM series, not a class"
-      #expect(folder.message("folder: .")?.contains(problem) == true)
-      #expect(message { _ = try DatasetSurvey(folder: folder.url.path) }?.contains(problem) == true)
+      try FileManager.default.moveItem(at: folder.url.appending(path: "a/p0"), to: folder.url.appending(path: "scan"))
+      let problem = try #require(folder.message("folder: ."))
+      #expect(problem.contains("too few") && problem.contains("`scan` (1)"), "\(problem)")
     }
   }
 

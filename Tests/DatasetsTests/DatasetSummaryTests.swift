@@ -147,9 +147,6 @@ import Testing
       rare           25.0 %  25.0 %   25.0 %
       usual          25.0 %  25.0 %  100.0 %
 
-      Duplicates in two splits
-      i11.npy  test  i0.npy  training
-
       Fingerprint of the files
       orientation  not stated
       channels     gray

@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -16,18 +17,6 @@ import Testing
 
   private func prepare(_ folder: ImageFolder, _ yaml: String = "") throws -> PreparedDataset {
     try folder.prepare("folder: .\n\(yaml)")
-  }
-
-  @Test func `arrays of colors are recognized as masks`() throws {
-    let stems = (0..<12).map { "\($0.isMultiple(of: 2) ? "cat" : "dog")/\($0)" }
-    let colors = (0..<32 * 32).flatMap { pixel -> [UInt8] in pixel < 320 ? [255, 100, 0] : [0, 100, 200] }
-    try inTemporaryDirectory { url in
-      let folder = try ImageFolder(url, stems.map { "\($0).png" })
-      for stem in stems {
-        try folder.write(NumPyWriter.npy(shape: [32, 32, 3], uint8: colors), to: "\(stem)_mask.npy")
-      }
-      #expect(try prepare(folder, "masks: none").labels.count == 12)
-    }
   }
 
   @Test func `folders are classes, and other files are ignored`() throws {
@@ -69,9 +58,9 @@ import Testing
       #expect(prepared.names[.test]?.count == 6)
       #expect(prepared.names[.test]?.allSatisfy { $0.contains("/Test/") } == true)
     }
-    // Not all images are in folders of splits, so that these have no meaning.
+    // Not all images are in folders of splits, so that the description ignores these.
     try inFolder(images(["cat/train", "dog/train", "cat/test", "dog"])) { folder in
-      let prepared = try folder.survey()
+      let prepared = try folder.prepare("images: '{label}/*'")
       #expect(prepared.byName.count == 12)
       #expect(prepared.names[.test]?.allSatisfy { $0.hasPrefix("cat/test") } == false)
     }
@@ -106,9 +95,6 @@ import Testing
       #expect(prepared.byName["train/3.jpg"]?.mask?.count { $0 != 0 } == 32)
       let notes = prepared.summary.warnings.map(\.text)
       #expect(notes.contains("Ignored images without annotated objects: 3, such as `test/5.jpg`."), "\(notes)")
-      // The few numbers that name the files could be classes too.
-      let proposal = try #require(try DatasetSurvey(folder: folder.url.path).proposals.last)
-      #expect(proposal.classes == ["fertile", "infertile"] && proposal.settings.annotations != nil)
 
       // Irrelevant objects do not define classes.
       try annotate(folder, splits, objects + [(0, 3), (2, 3), (5, 3)])
@@ -138,7 +124,7 @@ import Testing
 
   /// The layouts of Ultralytics and of Roboflow.
   @Test(arguments: [("images/SPLIT", "labels/SPLIT"), ("SPLIT/images", "SPLIT/labels")])
-  func `datasets of YOLO are read without a study file`(images: String, labels: String) throws {
+  func `datasets of YOLO are read with their splits, classes and boxes`(images: String, labels: String) throws {
     let paths = ["train", "val", "test"].flatMap { split in
       (0..<4).map { "\(images.replacing("SPLIT", with: split))/\(split.count)\($0).jpg" }
     }
@@ -150,9 +136,10 @@ import Testing
         }
       }
       try folder.write("train: images/train\nval: images/val\nnc: 2\nnames: ['cat', 'dog']\n", to: "data.yaml")
-      let survey = try DatasetSurvey(folder: folder.url.path)
+      let yaml = "root: .\nimages: '\(images.replacing("SPLIT", with: "{split}"))/*'\nannotations: ."
+      let survey = try DatasetSurvey(settings(yaml, in: folder.url))
       #expect(survey.classes == ["cat", "dog"] && survey.hasMasks && survey.definesSplits)
-      let prepared = try folder.survey()
+      let prepared = try folder.prepare(yaml)
       #expect(prepared.names[.test]?.count == 4 && prepared.labels[paths[1]] == "dog")
       #expect(prepared.byName[paths[1]]?.mask?.count { $0 != 0 } == 32)
       #expect(!prepared.summary.warnings.contains { $0.text.contains(".txt") })
@@ -183,35 +170,22 @@ import Testing
     }
   }
 
-  @Test func `tables that disagree are both offered`() throws {
-    let paths = (0..<40).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
-    try inFolder(paths) { folder in
-      for (name, count) in [("first.csv", 10), ("second.csv", 20)] {
-        try folder.write("image,label", paths.enumerated().map { "\($1),\($0 < count ? "old" : "new")" }, to: name)
-      }
-      let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(
-        survey.needsChoice && survey.proposals.map(\.classes) == [["new", "old"], ["new", "old"], ["cat", "dog"]])
-    }
-  }
-
   @Test func `augmented copies of a photograph are in one split`() throws {
+    let patients = "patients: '{patient}_jpg.rf.*.jpg'"
     let copies = ["cat", "dog"].flatMap { name in
       (0..<8).flatMap { photograph in ["a1", "b2", "c3"].map { "\(name)/\(name)\(photograph)_jpg.rf.\($0).jpg" } }
     }
     try inFolder(copies) { folder in
-      let prepared = try prepare(folder)
+      let prepared = try prepare(folder, patients)
       let photographs = prepared.names.values.map { names in Set(names.map { $0.split(separator: ".")[0] }) }
       #expect(photographs.map(\.count).reduce(0, +) == 16)
     }
-    // The dataset's own splits stay as they are.
     let splits = ["train", "val", "test"].flatMap { split in
-      ["cat", "dog"].map { "\(split)/\($0)/1_jpg.rf.\(split).jpg" }
+      ["cat", "dog"].map { "\(split)/\($0)/\($0)1_jpg.rf.\(split).jpg" }
     }
     try inFolder(splits) { folder in
-      let warnings = try prepare(folder).summary.warnings.map(\.text)
-      #expect(
-        warnings.contains { $0.hasPrefix("Augmented copies of 2 images are in several splits") }, "\(warnings)")
+      let problem = message { _ = try prepare(folder, patients) }
+      #expect(problem?.contains("images of patient `cat1` are in several splits") == true, "\(problem ?? "")")
     }
   }
 
@@ -265,14 +239,13 @@ import Testing
           try folder.write(mask, to: "\(name)/\(number)_mask.png")
         }
       }
-      let prepared = try prepare(folder)
+      let prepared = try prepare(folder, "masks: .")
       #expect(prepared.byName.count == 6)
       #expect(prepared.byName["benign/1.jpg"]?.mask?.count { $0 == 255 } == 200)
     }
-    // Folders with the same names as those of the classes contain masks; others are classes.
+    // Only the folder `masks` contains masks; others are classes.
     try inFolder(images(["cat", "dog", "masks/cat", "masks/dog"])) { folder in
-      #expect(folder.message("folder: .")?.contains("the folder `masks` holds images or masks") == true)
-      let classes = try DatasetSurvey(folder: folder.url.path).classes
+      let classes = try DatasetSurvey(settings("folder: .", in: folder.url)).classes
       #expect(classes == ["cat", "dog"])
     }
     try inFolder(images(["mask", "no mask"])) { folder in
@@ -308,7 +281,7 @@ import Testing
         try folder.write("no image", to: "notes.txt")
         let path = folder.url.standardizedFileURL.path
         let message = message { _ = try prepare(folder) }?.replacingOccurrences(of: path, with: "PHOTOS")
-        #expect(message?.hasPrefix("PHOTOS: \(expected)\(found). For other layouts") == true, "\(message ?? "")")
+        #expect(message?.hasPrefix("PHOTOS: \(expected)\(found). `heatsweep check FOLDER`") == true, "\(message ?? "")")
       }
     }
   }

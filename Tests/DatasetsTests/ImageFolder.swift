@@ -1,6 +1,9 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Randomness
+import Testing
 
 /// A folder of different images of 32 x 32 pixels. PNG files may have other extensions, since formats are detected by
 /// the contents.
@@ -38,15 +41,38 @@ struct ImageFolder {
     try settings(yaml, in: url).prepare(seed: 1)
   }
 
-  /// The images as `heatsweep check FOLDER` reads them.
-  func survey() throws -> PreparedDataset {
-    try DatasetSurvey(folder: url.path).settings.prepare(seed: 1)
+  /// Returns the settings of `heatsweep check FOLDER`; `nil` if the user has to describe the folder.
+  func conventionalSettings() throws -> DatasetSettings? {
+    DatasetSettings(conventionalFolder: url.path, files: try FileTree(below: url).inputFiles)
+  }
+
+  /// Returns the images as `heatsweep check FOLDER` reads them.
+  func prepareByConvention() throws -> PreparedDataset {
+    try #require(try conventionalSettings()).prepare(seed: 1)
   }
 
   /// The error of preparing the images, without the folder.
   func message(_ yaml: String) -> String? {
     DatasetsTests.message { _ = try prepare(yaml) }?
       .replacingOccurrences(of: url.standardizedFileURL.path + "/", with: "")
+  }
+}
+
+extension ImageFolder {
+  /// Runs a test on images of independent noise.
+  static func withNoise(_ paths: [String], _ body: (ImageFolder) throws -> Void) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      var random = RandomGenerator(seed: 1)
+      for path in paths {
+        try folder.write((0..<1024).map { _ in UInt8(40 + random.uniform(below: 170)) }, to: path)
+      }
+      try body(folder)
+    }
+  }
+
+  func write(_ header: String, _ rows: [String], to path: String) throws {
+    try write(([header] + rows).joined(separator: "\n"), to: path)
   }
 }
 
@@ -58,4 +84,16 @@ extension PreparedDataset {
 
   /// The label of each image.
   var labels: [String: String] { byName.mapValues(\.label) }
+
+  /// The labels of a multi-label dataset, without those such as `No Finding`.
+  var findings: [String] { labelSummaries.filter(\.isFinding).map(\.name) }
+
+  /// The warnings that `run` and the report show, as one text.
+  var seriousWarnings: String { summary.warnings.filter(\.canOverturnConclusion).map(\.text).joined(separator: "\n") }
+
+  /// Returns the number of patients whose images are in several splits.
+  /// - Parameter patient: returns the patient of an image, given its name.
+  func dividedCount(patient: (String) -> some Hashable) -> Int {
+    Dictionary(grouping: byName) { patient($0.key) }.values.count { Set($0.map(\.value.split)).count > 1 }
+  }
 }

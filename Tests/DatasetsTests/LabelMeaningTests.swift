@@ -40,8 +40,7 @@ import Testing
       #expect(unstated.seriousWarnings.contains(#"set `label_separator: " "`"#))
       let stated = try dataset(of: "scab", "table: t.csv\nlabels: [scab, spot]\nlabel_separator: ' '", in: folder)
       #expect(stated.sets.all.classIndices.reduce(0, +) == 60 && stated.seriousWarnings == "")
-      let proposed = try DatasetSurvey(folder: folder.url.path).proposals.compactMap(\.settings.labelPolicy)
-      #expect(proposed.map(\.separators) == [" "] && !stated.labelSummaries.map(\.name).contains("Finding"))
+      #expect(!stated.labelSummaries.map(\.name).contains("Finding"))
     }
   }
 

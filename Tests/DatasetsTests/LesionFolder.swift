@@ -2,6 +2,7 @@ import Datasets
 import Foundation
 import Images
 import Randomness
+import Testing
 
 /// A folder to which a test adds noisy images of a round lesion and their masks, in the layout of a public dataset.
 struct LesionFolder {
@@ -76,14 +77,20 @@ struct LesionFolder {
     template.replacing("N", with: "\(100 + number)").replacing("D", with: "\(number % 2)")
       .replacing("C", with: label(number))
   }
+}
 
-  /// The images as `heatsweep check FOLDER` reads them.
-  func survey() throws -> PreparedDataset {
-    try folder.survey()
-  }
-
-  /// The lines of the error of `heatsweep check FOLDER`.
-  func surveyError() -> [String] {
-    message { _ = try survey() }?.replacing(url.path, with: "set").split(separator: "\n").map(String.init) ?? []
+/// Expects that a dataset has the images of a `LesionFolder`, each with its own mask and class.
+/// - Parameter count: the number of all its images.
+func expectLesions(
+  _ prepared: PreparedDataset, images: String, label: String = "C", count: Int = LesionFolder.numbers.count,
+  sourceLocation: SourceLocation = #_sourceLocation
+) {
+  let found = prepared.byName
+  #expect(found.count == count, "\(found.keys.sorted())", sourceLocation: sourceLocation)
+  for number in LesionFolder.numbers {
+    let image = found[LesionFolder.path(images, number)]
+    let hasOwnMask = image?.mask == LesionFolder.mask(number)
+    #expect(hasOwnMask, "\(number)", sourceLocation: sourceLocation)
+    #expect(image?.label == LesionFolder.path(label, number), sourceLocation: sourceLocation)
   }
 }

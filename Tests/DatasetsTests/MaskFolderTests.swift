@@ -131,11 +131,12 @@ import Testing
         try folder.write((0..<32 * 32).map { $0 < 100 ? 255 : 0 }, to: "tiles/\(name).png")
       }
       try FileManager.default.removeItem(at: url.appending(path: "tiles/\(names[11]).png"))
-      let prepared = try folder.prepare("folder: tiles")
+      let yaml = "images: tiles/{label}/{id}.jpg\nmasks: tiles/{label}/{id}.png"
+      let prepared = try folder.prepare(yaml)
       #expect(prepared.byName.count == 12)
       #expect(prepared.byName["a/0.jpg"]?.mask?.count { $0 != 0 } == 100)
       #expect(prepared.byName["b/11.jpg"]?.mask == nil)
-      #expect(try DatasetSurvey(folder: url.appending(path: "tiles").path).hasMasks)
+      #expect(try DatasetSurvey(settings(yaml, in: url)).hasMasks)
     }
   }
 
@@ -161,7 +162,8 @@ import Testing
       try folder.writeMask(box, to: "masks/x_mask.npy")
       #expect(
         folder.message("masks: masks")
-          == "masks: no mask has the name of an image: the folder has `x_mask.npy`, but the dataset has `image0.npy`")
+          == "masks: no mask has the name of an image: the folder has `x_mask.npy`, but the dataset has `image0.npy`"
+          + ". Describe both by patterns in `images` and `masks`")
       try folder.writeMask(box, to: "masks/image1.npy")
       let prepared = try folder.prepare("masks: masks")
       #expect(prepared.hasWarning("masks without an image in the dataset: 1, such as `x_mask.npy`."))
@@ -261,7 +263,8 @@ import Testing
       category, found `lesion`
       """
     ),
-    ("masks: auto\nrelevant: [lesion]", "data.relevant[0]: expected a mask value from 1 to 255"),
+    ("masks: auto", "study.yaml:3: data.masks: heatsweep no longer searches for masks; name their folder"),
+    ("masks: none\nrelevant: [lesion]", "data.relevant[0]: expected a mask value from 1 to 255"),
     ("annotations: table\nrelevant: [a, a]", "study.yaml:4: data.relevant[1]: duplicate name"),
     ("annotations: table\nrelevant: [a]\nregions: {marker: [a]}", "data.regions: `a` is in two regions"),
   ])

@@ -53,24 +53,29 @@ import Testing
     }
   }
 
-  @Test func `stray file is named, and the others keep their patients`() throws {
+  @Test func `stray file is named and classified on its own, and the others keep their patients`() throws {
     try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
       try set.write(images: "first/kN_a.png")
       try set.write(images: "second/kN_b.png")
       try set.writeImage(0, to: "first/overview.png")
       let (images, omissions) = try read(["first", "second"], in: set, model)
-      expectViews(images)
-      #expect(omissions.count == 1 && omissions[0].hasPrefix("Left out 1 file without a patient, such as `"))
+      let stray = try #require(images.names.firstIndex { $0.hasSuffix("overview.png") })
+      expectViews(images.subset(images.names.indices.filter { $0 != stray }))
+      #expect(images.imagesByPatient.count == 13)
+      let note = "Files without a stated patient are classified one by one: 1, such as `"
+      #expect(omissions.count == 1 && omissions[0].hasPrefix(note), "\(omissions)")
     }
   }
 
-  @Test func `model that cannot get its patients or views refuses the files, and says how to name them`() throws {
+  @Test func `files without patients are classified one by one, and patients without views are refused`() throws {
     try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
       try writeViews(to: "new/C/V-kN.png", in: set)
       let external = ExternalDataset(path: set.url.path + "/new")
-      let unnamed = message { _ = try read(["new"], in: set, model) } ?? ""
-      #expect(unnamed.contains("`benign/a-k100.png` has no patient") && unnamed.contains("--patients"), "\(unnamed)")
-      #expect(message { _ = try ImageList(external, for: model) }?.contains("--patients") == true)
+      let unnamed = try read(["new"], in: set, model)
+      #expect(unnamed.images.imagesByPatient.count == 24)
+      for notes in [unnamed.omissions, try ImageList(external, for: model).omissions.map(\.text)] {
+        #expect(notes.count == 1 && notes[0].contains("one by one: 24") && notes[0].contains("--patients"), "\(notes)")
+      }
       let noViews = message { _ = try read(["new"], in: set, model, PatientRule("*-{patient}.*")) }
       #expect(noViews?.contains("the model needs the views `a` and `b`") == true, "\(noViews ?? "")")
 

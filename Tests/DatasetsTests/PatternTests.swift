@@ -80,6 +80,33 @@ import Testing
     }
   }
 
+  @Test func `views of a patient can be volumes`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        let mask = LesionFolder.mask(number, value: 1).map(Int16.init)
+        for (shift, view) in ["rest", "stress"].enumerated() {
+          let values = speckles(1024 + 2 * number + shift).suffix(1024).map(Int16.init)
+          for (suffix, values) in [("", values), ("_seg", mask)] {
+            let volume = SmallVolume(extents: [32, 32, 3], values: values + values + values)
+            try set.folder.write(volume.file, to: LesionFolder.path("N/N_\(view)\(suffix).nii", number))
+          }
+        }
+      }
+      try set.writeTable(header: "Id,Category,Weight", row: "N,C,N", to: "patients.csv")
+      let prepared = try set.folder.prepare(
+        """
+        images: "{patient}/{patient}_{view}.nii"
+        masks: "{patient}/{patient}_{view}_seg.nii"
+        table: patients.csv
+        columns: {patient: Id, label: Category}
+        """)
+      #expect(prepared.account.size == "72 images of 12 patients")
+      #expect(Set(prepared.sets.all.viewNames) == ["rest", "stress"])
+      let slice = prepared.byName["101/101_stress.nii slice 2"]
+      #expect(slice?.label == "malignant" && slice?.mask == LesionFolder.mask(1, value: 1))
+    }
+  }
+
   @Test func `files and rows that do not fit are counted or rejected`() throws {
     try withClinic { set in
       try set.writeImage(0, to: "Train/0200/0200_rest.png")
@@ -122,6 +149,11 @@ import Testing
       }
       // A file that is taken for a mask gets no prediction, which must not go unnoticed.
       #expect(lists[0].omissions.contains { $0.text.contains("`100/100_seg.png`") }, "\(lists[0].omissions)")
+      // The table is still joined on the names if an option states other patients.
+      var separate = ExternalDataset(path: path)
+      separate.patients = .eachFile
+      let files = try preprocessing.labeledImages(of: separate)
+      #expect(files.patientNames == [] && files.classIndices == LesionFolder.numbers.map { $0 % 2 })
       let pattern = try WildcardPattern("{patient}.png")
       let error = message {
         _ = try ImageList(paths: [path + "/a.jpg"], patients: .patterns([pattern]), for: preprocessing)
@@ -160,11 +192,12 @@ import Testing
     }
   }
 
-  @Test func `folder of masks is no class unless it is listed`() throws {
+  @Test func `folder of masks is a class only if it is not described as masks`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png", masks: "masks/N.png")
       let line = "images: '{label}/*.png'"
-      #expect(try set.folder.prepare(line).training.format.classes == ["benign", "malignant"])
+      #expect(try set.folder.prepare(line + "\nmasks: masks").training.format.classes == ["benign", "malignant"])
+      #expect(try set.folder.prepare(line).seriousWarnings.contains("12 images have at most 8 pixel values"))
       #expect(try set.folder.prepare(line + "\nclasses: [benign, masks]").byName.count == 18)
     }
   }
@@ -186,10 +219,9 @@ import Testing
     }
   }
 
-  @Test func `equal names are one patient in any folder, but a whole name is not proposed as one`() throws {
+  @Test func `equal names are one patient in any folder`() throws {
     try LesionFolder.with { set in
-      try set.write(images: "a/patientN.png", masks: "a/patientN_mask.png")
-      #expect(try DatasetSurvey(folder: set.url.path).settings.source.layout?.images[0].text == "a/{id}.png")
+      try set.write(images: "a/patientN.png")
       try set.write(images: "b/patientN.png")
       let summary = try set.folder.prepare("images: '{label}/{patient}.png'").summary
       #expect(summary.splits.reduce(0) { $0 + $1.patientCount } == 12)
@@ -220,18 +252,8 @@ import Testing
   }
 }
 
-/// What `heatsweep check FOLDER` proposes.
-@Suite struct PatternProposalTests {
-  private func source(_ set: LesionFolder) throws -> DatasetLayout? {
-    try DatasetSurvey(folder: set.url.path).settings.source.layout
-  }
-
-  /// Returns the line that names the label in each alternative; empty if the user need not choose.
-  private func choices(_ set: LesionFolder) -> [String] {
-    guard let survey = try? DatasetSurvey(folder: set.url.path), survey.needsChoice else { return [] }
-    return survey.proposals.compactMap { $0.settings.source.layout?.summaryLines.first { $0.contains(/\blabel\b/) } }
-  }
-
+/// Layouts of public datasets whose paths have several fields.
+@Suite struct PathFieldTests {
   @Test func `folders of patients with views get the class from a table`() throws {
     try LesionFolder.with { set in
       for view in ["rest", "stress"] {
@@ -239,74 +261,90 @@ import Testing
         try set.writeImage(0, to: "Test/200/200_\(view).png")
       }
       try set.writeTable(header: "Id,Category,Sex", row: "N,C,D", to: "patients.csv")
-      let source = try #require(try source(set))
-      #expect(source.images[0].text == "Train/{patient}/{patient}_{view}.png")
-      #expect(source.masks?.text == "Train/{patient}/{patient}_{view}_seg.png")
-      #expect(source.table?.columns == ["patient": "Id", "label": "Category"])
+      let prepared = try set.folder.prepare(
+        """
+        images: Train/{patient}/{patient}_{view}.png
+        masks: Train/{patient}/{patient}_{view}_seg.png
+        table: patients.csv
+        columns: {patient: Id, label: Category}
+        """)
+      #expect(prepared.account.size == "24 images of 12 patients")
+      for view in ["rest", "stress"] {
+        expectLesions(prepared, images: "N/N_\(view).png", count: 24)
+      }
     }
   }
 
-  @Test func `visits are never classes, and the columns of their table are offered`() throws {
+  @Test func `visits are joined to a table of their patients`() throws {
     try LesionFolder.with { set in
       for slice in 1...3 {
         try set.write(images: "AB_N_2010N/AB_N_2010N_\(slice).png", masks: "AB_N_2010N/AB_N_2010N_\(slice)_mask.png")
       }
-      #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
-      #expect(choices(set) == [])
-      #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
       let rows = LesionFolder.numbers.map { LesionFolder.path("AB_N,D,\($0 < 6 ? "old" : "new"),N", $0) }
       try set.folder.write("Patient,grade,kind,age", rows, to: "data.csv")
-      #expect(choices(set) == ["columns: {patient: Patient, label: kind}"])
-      #expect(try DatasetSurvey(folder: set.url.path).labels == ["grade"])
-      #expect(try source(set)?.images[0].text == "{patient}_{id}/{patient}_{id}_{slice}.png")
+      let prepared = try set.folder.prepare(
+        """
+        images: "{patient}_{id}/{patient}_{id}_{slice}.png"
+        masks: "{patient}_{id}/{patient}_{id}_{slice}_mask.png"
+        table: data.csv
+        columns: {label: grade}
+        """)
+      #expect(prepared.account.size == "36 images of 12 patients")
+      expectLesions(prepared, images: "AB_N_2010N/AB_N_2010N_2.png", label: "D", count: 36)
     }
   }
 
-  @Test func `folders of patients with folders of views are never taken for classes unasked`() throws {
+  @Test func `folders of classes can be in those of the patients`() throws {
     try LesionFolder.with { set in
       for view in ["ct", "mr"] {
         try set.write(images: "STS_N/\(view)/scan.png", masks: "STS_N/\(view)/scan_mask.png")
       }
-      #expect(try source(set)?.images[0].text == "{patient}/{label}/scan.png")
-      #expect(try DatasetSurvey(folder: set.url.path).needsChoice)
+      let yaml = "images: '{patient}/{label}/scan.png'\nmasks: '{patient}/{label}/scan_mask.png'"
+      let prepared = try set.folder.prepare(yaml)
+      #expect(prepared.account.size == "24 images of 12 patients")
+      expectLesions(prepared, images: "STS_N/mr/scan.png", label: "mr", count: 24)
     }
   }
 
-  @Test func `all fields that can be the class are offered, and none is chosen`() throws {
+  @Test func `any field can be the class`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         let name = LesionFolder.path("set_N_C_\(["ax", "co", "sa"][number % 3])_t1.png", number)
         try set.writeImage(number, to: "images/\(name)")
         try set.writeMask(number, to: "masks/\(name)")
       }
-      #expect(try DatasetSurvey(folder: set.url.path).proposals.last?.classes == ["ax", "co", "sa"])
-      let lines = choices(set)
-      try #require(lines.first == #"images: "images/set_{id}_{label}_{field2}_t1.png""# && lines.count == 2)
-      let masks = try #require(try source(set)?.masks?.text)
-      let image = try set.folder.prepare("\(lines[0])\nmasks: '\(masks)'").byName["images/set_101_malignant_co_t1.png"]
-      #expect(image?.label == "malignant" && image?.mask == LesionFolder.mask(1))
+      for (fields, label) in [("{label}_{plane}", "malignant"), ("{kind}_{label}", "co")] {
+        let yaml = "images: images/set_{id}_\(fields)_t1.png\nmasks: masks/set_{id}_*.png"
+        let image = try set.folder.prepare(yaml).byName["images/set_101_malignant_co_t1.png"]
+        #expect(image?.label == label && image?.mask == LesionFolder.mask(1))
+      }
     }
   }
 
-  @Test func `folder of the mask is offered beside that of the release`() throws {
+  @Test func `folder of the mask can be the class`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         try set.writeImage(number, to: LesionFolder.path("images/r\(number / 4)/N.png", number))
         try set.writeMask(
           number, to: LesionFolder.path("outlines/C/N-1-disc.png", number))
       }
-      #expect(choices(set) == [#"images: "images/{label}/{id}.png""#, #"masks: "outlines/{label}/{id}-1-disc.png""#])
+      let images = try set.folder.prepare("images: images/*/{id}.png\nmasks: outlines/{label}/{id}-1-disc.png").byName
+      for number in LesionFolder.numbers {
+        let image = images[LesionFolder.path("images/r\(number / 4)/N.png", number)]
+        #expect(image?.label == LesionFolder.label(number) && image?.mask == LesionFolder.mask(number))
+      }
     }
   }
 
-  @Test func `slices are no classes, but the letter before a patient's number can be`() throws {
+  @Test func `letter before a patient's number can be the class`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         for slice in 0..<3 {
           try set.writeImage(number, to: "Case_\(number < 6 ? "N" : "P")0\(10 + number)_slice00\(slice).png")
         }
       }
-      #expect(try source(set)?.images[0].text == "Case_{label,[^0-9/]+}{patient}_slice{slice}.png")
+      let prepared = try set.folder.prepare("images: 'Case_{label,[A-Z]}{patient}_slice{slice}.png'")
+      #expect(prepared.summary.classes == ["N", "P"] && prepared.account.size == "36 images of 12 patients")
     }
   }
 
@@ -320,7 +358,6 @@ import Testing
       }
       try set.folder.write("Source,Outline\n" + rows.joined(), to: "outlines.csv")
       try set.writeTable(header: "filename,finding", row: "scan-N.png,C", to: "findings.csv")
-      #expect(try source(set)?.maskTable?.columns == ["id": "Source", "mask": "Outline"])
       let lines = """
         images: images/{id}.png
         masks: masks/{mask}.png
@@ -329,12 +366,7 @@ import Testing
         mask_table: outlines.csv
         mask_columns: {mask: Outline
         """
-      for prepared in [try set.survey(), try set.folder.prepare(lines + ", id: Source}")] {
-        for number in LesionFolder.numbers {
-          let image = prepared.byName["images/scan-\(100 + number).png"]
-          #expect(image?.label == LesionFolder.label(number) && image?.mask == LesionFolder.mask(number))
-        }
-      }
+      expectLesions(try set.folder.prepare(lines + ", id: Source}"), images: "images/scan-N.png")
       let withImageField = (lines + ", id: Source}").replacing("{id", with: "{image").replacing(" id:", with: " image:")
       #expect(try set.folder.prepare(withImageField).byName.values.allSatisfy { $0.mask != nil })
       #expect(set.folder.message(lines + "}")?.hasSuffix("specifies no column for a field of `images`") == true)
@@ -353,53 +385,32 @@ import Testing
   }
 
   @Test func `one-hot columns are the label beside a known column in another case`() throws {
-    try LesionFolder.with { set in
-      try set.folder.write("image,Split,cat,dog\n1.png,train,1,0\n2.png,test,0,1\n", to: "labels.csv")
-      #expect(ColumnDetector.wellKnownColumns(in: set.url.appending(path: "labels.csv").path) == [:])
+    try ImageFolder.withNoise(["1.png", "2.png"]) { folder in
+      try folder.write("image,Split,cat,dog\n1.png,train,1,0\n2.png,test,0,1\n", to: "labels.csv")
+      #expect(try settings("table: labels.csv", in: folder.url).manifest().entries.map(\.label) == ["cat", "dog"])
     }
   }
 
-  @Test func `collections with their own splits and masks are offered, but not taken for classes`() throws {
+  @Test func `collections with their own splits and masks can be the classes`() throws {
     try LesionFolder.with { set in
       for folder in ["challenge/train", "challenge/test", "atlas/train", "atlas/test"] {
         try set.write(images: "\(folder)/images/N.png", masks: "\(folder)/labels/N.png")
       }
-      #expect(choices(set).first == #"images: "{label}/{split}/images/{id}.png""#)
-    }
-  }
-
-  @Test func `folder with a few figures is no class`() throws {
-    try LesionFolder.with { set in
-      for copy in 0..<5 {
-        try set.write(images: "data/C/\(copy)N.png")
-      }
-      try set.writeImage(0, to: "figures/overview.png")
-      #expect(try DatasetSurvey(folder: set.url.path).classes == ["benign", "malignant"])
-    }
-  }
-
-  @Test func `figures at the depth of the images and serial numbers are no classes, but views can be`() throws {
-    try LesionFolder.with { set in
-      for number in 0..<54 {
-        for kind in ["temp", "test"] {
-          try set.writeImage(
-            number % 12, to: "repository/boards/group\(1000 + number % 3)/\(5000 + number)_\(kind).png")
-        }
-      }
-      try set.writeImage(0, to: "repository/tools/icons/open.png")
-      try set.writeImage(1, to: "repository/tools/logo.png")
-      #expect(choices(set).last == #"images: "repository/boards/{field1}/{patient}_{label}.png""#)
+      let yaml = "images: '{label}/{split}/images/{id}.png'\nmasks: '{label}/{split}/labels/{id}.png'"
+      let prepared = try set.folder.prepare(yaml)
+      expectLesions(prepared, images: "atlas/test/images/N.png", label: "atlas", count: 48)
+      #expect(prepared.test.count == 24 && prepared.test.names.allSatisfy { $0.contains("/test/") })
     }
   }
 
   @Test(arguments: ["N", "N-D"])
-  func `class of several words before numbers is offered whole`(ending: String) throws {
+  func `class of several words before numbers is read whole`(ending: String) throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         let breed = ["pit_bull", "pit_pony", "pug"][number % 3]
         try set.writeImage(number, to: LesionFolder.path("\(breed)_\(ending).png", number))
       }
-      let prepared = try ending == "N" ? set.survey() : set.folder.prepare(choices(set).first ?? "")
+      let prepared = try set.folder.prepare("images: '{label}_{id}.png'")
       #expect(prepared.training.format.classes == ["pit_bull", "pit_pony", "pug"])
     }
   }
@@ -411,22 +422,12 @@ import Testing
       for (number, name) in ["1-benign", "2-benign", "1-malignant"].enumerated() {
         try set.writeImage(number, to: "\(name)_\(number)-l.png")
       }
-      let line = try #require(choices(set).first)
+      let line = "images: '{label}_*.png'"
       #expect(try set.folder.prepare("\(line)\nclasses: [benign, malignant]").byName.count == 24)
     }
   }
 
-  @Test func `folders of figures beside images with masks are no classes`() throws {
-    try LesionFolder.with { set in
-      try set.write(images: "sample/images/N.png", masks: "sample/masks/N.png")
-      for (number, path) in ["asset/a", "asset/b", "asset/c", "plots/loss"].enumerated() {
-        try set.writeImage(number, to: "\(path).png")
-      }
-      #expect(try source(set)?.masks?.text == "sample/masks/{id}.png")
-    }
-  }
-
-  @Test func `folder of images beside smaller ones is no class, and gets its annotations`() throws {
+  @Test func `folder of images beside smaller ones gets its annotations`() throws {
     try LesionFolder.with { set in
       for number in 0..<160 {
         let name = "\(LesionFolder.label(number))_\(number)"
@@ -434,10 +435,11 @@ import Testing
         try set.folder.write("0 0.5 0.5 0.25 0.25\n", to: "labels/\(name).txt")
       }
       try set.writeImage(0, to: "figures/workflow.png")
-      #expect(try DatasetSurvey(folder: set.url.path).settings.annotations == set.url.path)
-      #expect(choices(set).last == #"images: "{field1}/{label}_*.png""#)
+      let yaml = "images: 'images/{label}_*.png'\nannotations: labels"
+      let images = try set.folder.prepare(yaml).byName
+      #expect(images.count == 156 && images.values.allSatisfy { $0.mask != nil })
       try set.folder.write("0 0.5 0.5 0.25 0.25\nwrong\n", to: "labels/\(LesionFolder.label(0))_0.txt")
-      let message = set.folder.message("images: 'images/{label}_*.png'\nannotations: labels")
+      let message = set.folder.message(yaml)
       #expect(message?.contains("line 2: expected a class number") == true, "\(message ?? "")")
     }
   }
@@ -458,30 +460,16 @@ import Testing
     }
   }
 
-  @Test func `tables that name folders are both offered, each with its own folder`() throws {
-    try LesionFolder.with { set in
-      for (name, count) in [("set 1", 8), ("set 2", 12)] {
-        for number in 0..<count {
-          try set.writeImage(number, to: LesionFolder.path("\(name)/N.png", number))
-        }
-        try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
-      }
-      let layouts = try DatasetSurvey(folder: set.url.path).proposals.compactMap(\.settings.source.layout)
-      #expect(
-        layouts.map { $0.hasClassFolders ? "folders" : $0.images[0].text } == [
-          "set 1/{id}.png", "set 2/{id}.png", "folders",
-        ])
-    }
-  }
-
-  @Test func `table that names a folder is not joined to others with the same numbers`() throws {
+  @Test func `table of one folder causes a warning if it is joined to others with the same numbers`() throws {
     try LesionFolder.with { set in
       for name in ["set 1", "set 2"] {
         try set.write(images: "\(name)/N.png", masks: "\(name)/N_mask.png")
       }
       try set.writeTable(header: "number,class", row: "N,C", to: "labels of set 2.csv")
-      #expect(try source(set)?.images[0].text == "set 2/{id}.png")
-      let both = "images: '*/{id,\\d+}.png'\ntable: labels of set 2.csv\ncolumns: {id: number, label: class}"
+      let table = "table: labels of set 2.csv\ncolumns: {id: number, label: class}"
+      let one = "images: set 2/{id}.png\nmasks: set 2/{id}_mask.png\n\(table)"
+      expectLesions(try set.folder.prepare(one), images: "N.png")
+      let both = "images: '*/{id,\\d+}.png'\n\(table)"
       #expect(try set.folder.prepare(both).hasWarning("Rows of the table that apply to several files: 12"))
     }
   }

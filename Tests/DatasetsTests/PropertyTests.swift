@@ -225,7 +225,7 @@ import Testing
         let pixels = (0..<3072).map { _ in UInt8(random.uniform(below: 256)) }
         try folder.write(PNGWriter.encode(pixels, width: 32, height: 32, as: .rgb), to: "normal/\(number).png")
       }
-      let format = try #require(folder.survey().summary.properties.first { $0.kind == .format })
+      let format = try #require(folder.prepare("folder: .").summary.properties.first { $0.kind == .format })
       #expect(abs(format.separation.auroc - 0.75) < 1e-6)
     }
   }

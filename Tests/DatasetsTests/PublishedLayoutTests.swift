@@ -5,22 +5,8 @@ import Foundation
 import Images
 import Testing
 
-/// Expects that a dataset has exactly the images of a `LesionFolder`, each with its own mask and class.
-private func expectLesions(
-  _ prepared: PreparedDataset, images: String, label: String = "C", sourceLocation: SourceLocation = #_sourceLocation
-) {
-  let found = prepared.byName
-  #expect(found.count == LesionFolder.numbers.count, "\(found.keys.sorted())", sourceLocation: sourceLocation)
-  for number in LesionFolder.numbers {
-    let image = found[LesionFolder.path(images, number)]
-    let hasOwnMask = image?.mask == LesionFolder.mask(number)
-    #expect(hasOwnMask, "\(number)", sourceLocation: sourceLocation)
-    #expect(image?.label == LesionFolder.path(label, number), sourceLocation: sourceLocation)
-  }
-}
-
 /// Masks wherever public datasets have them.
-@Suite struct MaskRecognitionTests {
+@Suite struct MaskLayoutTests {
   @Test(arguments: [
     ("C/images/C (N).png", "C/mask/C (N)_mask.png"),
     ("repository/data/C/images/N.png", "repository/data/C/mask/N_mask.png"),
@@ -34,11 +20,9 @@ private func expectLesions(
   func `masks are paired with their images and are no class`(images: String, masks: String) throws {
     try LesionFolder.with { set in
       try set.write(images: images, masks: masks)
-      expectLesions(try set.survey(), images: images)
-      guard images.hasPrefix("C/") else { return }
-      expectLesions(try set.folder.prepare("folder: ."), images: images)
-      let unmasked = try set.folder.prepare("folder: .\nmasks: none").byName
-      #expect(unmasked.count == 12 && unmasked.values.allSatisfy { $0.mask == nil })
+      let patterns = [images, masks].map { $0.replacing("C", with: "{label}").replacing("N", with: "{id}") }
+      let prepared = try set.folder.prepare("root: .\nimages: '\(patterns[0])'\nmasks: '\(patterns[1])'")
+      expectLesions(prepared, images: images)
     }
   }
 
@@ -47,7 +31,7 @@ private func expectLesions(
       try set.write(images: "C/images/C (N).png", masks: "C/mask/C (N)_mask.png")
       try set.writeMask(11, to: "benign/mask/benign (100)_mask_1.png")
       try set.writeMask(0, to: "benign/mask/benign (7)_mask.png")
-      let prepared = try set.survey()
+      let prepared = try set.folder.prepare("images: '{label}/images/{id}.png'\nmasks: '{label}/mask/{id}_mask*.png'")
       let united = zip(LesionFolder.mask(0), LesionFolder.mask(11)).map { max($0, $1) }
       #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
       #expect(prepared.byName.count == 12)
@@ -62,15 +46,16 @@ private func expectLesions(
       try set.write(images: "C/N.png", masks: "gt/C/N.png")
       try FileManager.default.moveItem(
         at: set.url.appending(path: "benign/100.png"), to: set.url.appending(path: "malignant/100.png"))
-      let image = try #require(try set.survey().byName["malignant/100.png"])
+      let image = try #require(try set.folder.prepare("folder: .\nmasks: gt").byName["malignant/100.png"])
       #expect(image.mask == nil)
     }
   }
 
-  @Test func `folder of masks with other names is no class`() throws {
+  @Test func `masks with other names are paired by a pattern`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png", masks: "segmentations/x9N.png")
-      #expect(try set.survey().training.format.classes == ["benign", "malignant"])
+      let prepared = try set.folder.prepare("images: '{label}/{id}.png'\nmasks: 'segmentations/x9{id}.png'")
+      expectLesions(prepared, images: "C/N.png")
     }
   }
 
@@ -79,31 +64,27 @@ private func expectLesions(
       for number in LesionFolder.numbers {
         try set.writeMask(number, to: "\(LesionFolder.label(number))/\(number / 2).png")
       }
-      #expect(try set.survey().byName.count == 12)
+      let prepared = try set.folder.prepareByConvention()
+      #expect(prepared.byName.count == 12 && !prepared.hasWarning("as masks do"))
     }
   }
 
-  @Test func `listed class is not taken for masks`() throws {
+  @Test func `class that looks like masks is read as a class, with a warning`() throws {
     try LesionFolder.with { set in
       try set.write(images: "photo/N.png", masks: "sketch/N.png")
-      #expect(set.folder.message("folder: .")?.contains("list all classes in `classes`") == true)
-      #expect(try set.folder.prepare("folder: .\nclasses: [photo, sketch]").byName.count == 24)
+      let prepared = try set.folder.prepareByConvention()
+      #expect(prepared.byName.count == 24 && prepared.summary.classes == ["photo", "sketch"])
+      let warning = "12 images have at most 8 pixel values, as masks do, such as `sketch/100.png`"
+      #expect(prepared.seriousWarnings.contains(warning), "\(prepared.seriousWarnings)")
     }
   }
 
-  @Test func `folder masks beside the classes is used`() throws {
+  @Test func `masks in the folder masks need a pattern if their suffix is unusual`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png", masks: "masks/C/N_roi.png")
-      expectLesions(try set.folder.prepare("folder: ."), images: "C/N.png")
-      expectLesions(try set.folder.prepare("folder: .\nmasks: auto"), images: "C/N.png")
-      expectLesions(try set.folder.prepare("folder: .\nmasks: masks"), images: "C/N.png")
-    }
-  }
-
-  @Test func `search without masks is rejected`() throws {
-    try LesionFolder.with { set in
-      try set.write(images: "C/N.png")
-      #expect(set.folder.message("folder: .\nmasks: auto")?.contains("no file looks like a mask") == true)
+      #expect(set.folder.message("folder: .")?.hasSuffix("Describe both by patterns in `images` and `masks`") == true)
+      let prepared = try set.folder.prepare("images: '{label}/{id}.png'\nmasks: 'masks/{label}/{id}_roi.png'")
+      expectLesions(prepared, images: "C/N.png")
     }
   }
 
@@ -116,7 +97,7 @@ private func expectLesions(
         }
         try set.write(weights, to: LesionFolder.path("\(folder)/C/N.png", number))
       }
-      let prepared = try set.survey()
+      let prepared = try set.folder.prepare("folder: images\nmasks: \(folder)")
       #expect(prepared.training.format.hasSoftMasks)
       #expect(prepared.hasWarning("are used as weights"))
     }
@@ -125,39 +106,22 @@ private func expectLesions(
 
 /// Classes and patients in the names of files.
 @Suite struct NamePatternTests {
-  @Test func `only candidate for the class is taken, unless it describes the patient`() throws {
-    try LesionFolder.with { set in
-      try set.write(images: "C_N.png")
-      #expect(try set.survey().labels["malignant_101.png"] == "malignant")
-      #expect(try !DatasetSurvey(folder: set.url.path).needsChoice)
-    }
-    try LesionFolder.with { set in
-      try set.write(images: "N.png")
-      try set.writeTable(header: "scan,sex,weight", row: "N.png,D,N", to: "patients.csv")
-      #expect(try DatasetSurvey(folder: set.url.path).needsChoice)
-    }
-  }
-
-  @Test func `error offers the line that takes the class from the name`() throws {
+  @Test func `error for a pattern without a label shows the values of its fields`() throws {
     try LesionFolder.with { set in
       try set.write(images: "cxr/x_N_D.png", masks: "masks/x_N_D.png")
       let line = #"images: "cxr/x_{id}_{label}.png""#
       let masks = #"masks: "masks/x_{id}_{field1}.png""#
       let expected = [
-        "set: the class is not clear: no field is `label`",
+        "set: the images have no labels. Add `{label}` to `images`, or a `table` with the labels, or `label_from_mask`",
         #"images: "cxr/x_{id}_{field1}.png""#,
         masks,
         "12 images, 12 with a mask:",
         "  {id}      12 values from 100 to 111 (1 each)",
         "  {field1}  0 (6), 1 (6)",
-        "Each of these could be the class. To choose one, add the lines below it to `data` in the study file:",
-        "  {field1}: 0 (6), 1 (6)",
-        "      \(line)",
       ]
       let error = message { _ = try set.folder.prepare("\(expected[1])\n\(masks)") } ?? ""
       let lines = error.replacing(set.url.path, with: "set").components(separatedBy: "\n")
-      #expect(lines.dropLast() == expected[...])
-      #expect(lines.last?.hasSuffix("set `label_from_mask: value`.") == true)
+      #expect(lines == expected)
       expectLesions(try set.folder.prepare("\(line)\n\(masks)"), images: "cxr/x_N_D.png", label: "D")
     }
   }
@@ -170,6 +134,13 @@ private func expectLesions(
       let prepared = try set.folder.prepare("images: '{patient}-{id}-{label}.png'")
       #expect(prepared.training.format.classes == ["ill", "well"])
       #expect(prepared.training.patientNames == prepared.training.names.map { String($0.prefix(3)) })
+    }
+  }
+
+  @Test func `class can be the beginning of the name`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C_N.png")
+      #expect(try set.folder.prepare("images: '{label}_*.png'").labels["malignant_101.png"] == "malignant")
     }
   }
 
@@ -192,12 +163,13 @@ private func expectLesions(
       // The mask of an absent image must not stand in for it.
       try set.writeMask(0, to: masks.replacing("N", with: "900"))
       try set.writeTable(header: "image_id,melanoma\ns_900,0", row: "s_N,D", more: ["s_901,1"], to: "truth.csv")
-      let prepared = try set.survey()
+      let table = "table: truth.csv\ncolumns: {image: image_id, label: melanoma}"
+      let prepared = try set.folder.prepare("\(table)\nmasks: \(masks.prefix { $0 != "/" })")
       expectLesions(prepared, images: "resized_images/s_N.jpg", label: "D")
       #expect(prepared.hasWarning("Left out 2 of 14 rows of the table, whose images are absent, such as `s_900`"))
 
-      let unmasked = try set.folder.prepare("table: truth.csv\ncolumns: {image: image_id, label: melanoma}")
-      #expect(unmasked.byName.values.allSatisfy { $0.mask == nil })
+      let unmasked = try set.folder.prepare("\(table)\nimages: resized_images/*")
+      #expect(unmasked.byName.count == 12 && unmasked.byName.values.allSatisfy { $0.mask == nil })
     }
   }
 
@@ -219,13 +191,11 @@ private func expectLesions(
   }
 
   @Test(arguments: ["../scans/N.png", "SET/scans/N.png"])
-  func `folder with only a table names the line that finds its images`(path: String) throws {
+  func `table in another folder finds its images below the root`(path: String) throws {
     try LesionFolder.with { set in
       try set.write(images: "scans/N.png")
       let rows = LesionFolder.numbers.map { LesionFolder.path("\(path),C\n", $0).replacing("SET", with: set.url.path) }
       try set.folder.write("filename,diagnosis\n" + rows.joined(), to: "lists/images.csv")
-      let error = message { _ = try DatasetSurvey(folder: set.url.path + "/lists") } ?? ""
-      #expect(error.contains("images.csv: the table is not beside") && error.contains("root: FOLDER}`"), "\(error)")
       let columns = "columns: {image: filename, label: diagnosis}"
       let labels = try set.folder.prepare("table: lists/images.csv\nroot: .\n\(columns)").labels
       #expect(labels.count == 12 && labels["scans/101.png"] == "malignant")
@@ -242,26 +212,28 @@ private func expectLesions(
   @Test func `table names the folders of cases`() throws {
     try LesionFolder.with { set in
       try set.write(images: "dN/dN_Image/dN.bmp", masks: "dN/dN_lesion/dN_lesion.bmp")
-      try set.folder.write("", to: "cases.xlsx")
-      let lines = set.surveyError()
-      #expect(lines.contains(#"masks: "{patient}/{patient}_lesion/{patient}_lesion.bmp""#), "\(lines)")
-      #expect(lines.last == "If the workbook `cases.xlsx` has the classes, save it as CSV in the same folder.")
+      let yaml = """
+        images: "{patient}/{patient}_Image/{patient}.bmp"
+        masks: "{patient}/{patient}_lesion/{patient}_lesion.bmp"
+        table: cases.csv
+        columns: {patient: Name, label: Diagnosis}
+        """
       try set.folder.write("Name,Diagnosis,Note,Note\nd1,a,,\n", to: "cases.csv")
-      let last = set.surveyError().last ?? ""
-      #expect(last.hasPrefix("If the table `cases.csv` has the classes") && last.contains("unique column"), "\(last)")
+      #expect(set.folder.message(yaml)?.contains("unique column") == true)
       try set.writeTable(header: "Name,Diagnosis", row: "dN,C", more: [","], to: "cases.csv")
-      expectLesions(try set.survey(), images: "dN/dN_Image/dN.bmp")
+      expectLesions(try set.folder.prepare(yaml), images: "dN/dN_Image/dN.bmp")
     }
   }
 
-  @Test func `column of masks is found by its name and its cells`() throws {
+  @Test func `column of masks may omit their folder`() throws {
     try LesionFolder.with { set in
       try set.write(images: "scans/caseN.png", masks: "scans/caseN_tumor.png")
       try set.writeMask(11, to: "scans/case100_other1.png")
       try set.writeTable(
         header: "CaseID,Image_filename,Has_mask,Mask_tumor_filename,Diagnosis,Classification",
         row: "N,caseN.png,yes,caseN_tumor.png,type N,C", to: "clinical.csv")
-      expectLesions(try set.survey(), images: "scans/caseN.png")
+      let columns = "{image: Image_filename, mask: Mask_tumor_filename, label: Classification}"
+      expectLesions(try set.folder.prepare("table: clinical.csv\ncolumns: \(columns)"), images: "scans/caseN.png")
     }
   }
 
@@ -270,8 +242,9 @@ private func expectLesions(
     try LesionFolder.with { set in
       try set.write(images: "s_N.png", masks: "s_N_mask.png")
       try set.writeTable(header: nil, row: row, to: "list.csv")
-      expectLesions(try set.survey(), images: "s_N.png")
-      #expect(try set.folder.prepare("table: list.csv\ncolumns: {image: 1, label: 2}").byName.count == 12)
+      let table = "table: list.csv\ncolumns: {image: 1, label: 2}"
+      expectLesions(try set.folder.prepare("\(table)\nmasks: ."), images: "s_N.png")
+      #expect(try set.folder.prepare(table).byName.count == 12)
     }
   }
 
@@ -279,20 +252,17 @@ private func expectLesions(
     try LesionFolder.with { set in
       try set.write(images: "C/sN.png")
       try set.writeTable(header: "name,age", row: "sN,N", to: "ages.csv")
-      #expect(try set.survey().training.format.classes == ["benign", "malignant"])
+      #expect(try set.folder.prepareByConvention().training.format.classes == ["benign", "malignant"])
     }
   }
 
-  @Test func `several columns of labels are rejected with the line that trains all`() throws {
+  @Test func `several columns of labels are rejected with the line that trains them`() throws {
     try LesionFolder.with { set in
       try set.write(images: "N.png")
       try set.writeTable(header: "scan,Edema,Mass", row: "N.png,D,1", to: "findings.csv")
-      let expected = """
-        set/findings.csv line 3: the image has the labels `Edema` and `Mass`. To train a binary classifier for each \
-        label, set `labels: all`
-        """
-      #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
-      #expect(try DatasetSurvey(folder: set.url.path).name.contains("column `Edema`"))
+      let yaml = "table: findings.csv\ncolumns: {image: scan}"
+      #expect(set.folder.message(yaml)?.hasSuffix("or `labels: [NAME, ...]` if each label has a column") == true)
+      #expect(try settings("\(yaml)\nlabels: [Edema, Mass]", in: set.url).manifest().labels == ["Edema", "Mass"])
     }
   }
 }
@@ -305,7 +275,7 @@ private func expectLesions(
       try set.writeImage(number, to: LesionFolder.path("old/D/N.png", number))
       try set.writeMask(number, to: LesionFolder.path("old/D/N_mask.png", number), value: 1)
     }
-    let data = try settings("folder: old\nmasks: auto", in: set.url)
+    let data = try settings("folder: old\nmasks: old", in: set.url)
     return Preprocessing(data, format: try data.prepare(seed: 1).training.format)
   }
 
@@ -333,7 +303,9 @@ private func expectLesions(
       try set.folder.write("no image", to: "new/101_gt.png")
       try set.writeTable(header: "image,label", row: "N.png,D", more: ["9.png,0"], to: "new/images.csv")
       var warnings: [String] = []
-      let images = try preprocessing.labeledImages(at: set.url.appending(path: "new").path) { warnings.append($0) }
+      var dataset = ExternalDataset(path: set.url.appending(path: "new/images.csv").path)
+      dataset.maskFolder = set.url.appending(path: "new").path
+      let images = try preprocessing.labeledImages(of: dataset) { warnings.append($0) }
       #expect(images.count == 11 && !images.hasMask.contains(false))
       try #require(warnings.count == 2, "\(warnings)")
       #expect(warnings[0].contains("Left out 1 of 13 rows"))

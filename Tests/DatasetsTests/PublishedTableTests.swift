@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -23,10 +24,13 @@ import Testing
       #expect(prepared.names[.validation] == [names[2], names[3], names[8], names[9]])
       #expect(prepared.training.format.classes == ["0", "1"])
       #expect(prepared.training.format.groups == ["0", "1"])
-      #expect(
-        folder.message("table: metadata.csv")
-          == "metadata.csv: missing columns `image` and `label`; did you mean `img_filename` and `y`? Set "
-          + "`columns: {image: img_filename, label: y}`")
+      #expect(try folder.conventionalSettings() == nil)
+      let expected = """
+        metadata.csv: missing columns `image` and `label`; the table has `img_id`, `img_filename`, `y`, `split`, \
+        `place`, `place_filename`. Set `columns: {image: NAME, label: NAME}`, or `labels: [NAME, ...]` if each label \
+        has a column
+        """
+      #expect(folder.message("table: metadata.csv") == expected)
     }
   }
 
@@ -76,14 +80,10 @@ import Testing
         "lesion_id,image_id,dx,dx_type,age,sex,localization\n" + rows.joined(separator: "\n"),
         to: "HAM10000_metadata.csv")
       let yaml = "table: HAM10000_metadata.csv\ncolumns: {image: image_id, label: dx"
-      #expect(try folder.prepare(yaml + "}").account.size == "8 images of 6 patients")
       let prepared = try folder.prepare(yaml + ", patient: lesion_id}")
       #expect(prepared.labels["HAM10000_images_part_2/ISIC_0027415.jpg"] == "nv")
       #expect(!prepared.summary.warnings.contains { $0.text.contains("lesion_id") })
-      #expect(
-        folder.message("table: HAM10000_metadata.csv")
-          == "HAM10000_metadata.csv: missing columns `image` and `label`; did you mean `image_id` and `dx`? Set "
-          + "`columns: {image: image_id, label: dx, patient: lesion_id}`")
+      #expect(prepared.account.size == "8 images of 6 patients")
     }
   }
 
@@ -99,11 +99,11 @@ import Testing
       #expect(prepared.training.format.classes == ["MEL", "NV"])
       #expect(prepared.labels["ISIC2018_Task3_Training_Input/ISIC_0024301.jpg"] == "NV")
       #expect(prepared.summary.screening == ColumnScreening())
-      #expect(try DatasetSurvey(folder: folder.url.path).classes == ["MEL", "NV"])
+      #expect(try DatasetSurvey(settings("table: truth.csv", in: folder.url)).classes == ["MEL", "NV"])
 
       // An image of two classes, and columns that need not be classes.
       try folder.write(text.replacing("1.0,0.0,0.0", with: "1.0,1.0,0.0"), to: "truth.csv")
-      #expect(folder.message("table: truth.csv")?.contains("the image has the labels `MEL` and `NV`") == true)
+      #expect(folder.message("table: truth.csv")?.contains("`labels: [NAME, ...]` if each label has a column") == true)
       let sexes = ids.indices.map { "\(ids[$0]),arm,\($0 % 2),\(1 - $0 % 2)\n" }
       try folder.write("image,place,male,female\n" + sexes.joined(), to: "truth.csv")
       #expect(folder.message("table: truth.csv")?.hasPrefix("truth.csv: missing column `label`; the table has") == true)
@@ -152,7 +152,7 @@ import Testing
       }
       #expect(images["stage_2_train_images/\(ids[1]).png"]?.mask == mask)
       #expect(images["stage_2_train_images/\(ids[0]).png"]?.mask == nil)
-      #expect(try DatasetSurvey(folder: folder.url.path).hasMasks)
+      #expect(try DatasetSurvey(settings(yaml, in: folder.url)).hasMasks)
       try folder.write(header + rows.joined() + "\(ids[1]),2.0,3.0,10.0,5.0,0\n", to: "stage_2_train_labels.csv")
       let problem = "line 14: `\(ids[1])` is already listed in line 3 with another `label`"
       #expect(folder.message(yaml)?.contains(problem) == true)

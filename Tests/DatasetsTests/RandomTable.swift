@@ -28,6 +28,14 @@ struct RandomTable {
   /// The text of the table.
   private(set) var text = ""
 
+  /// The lines of `data` that describe the table.
+  var description: String {
+    (["table: table.csv", "columns: {\(columnEntries.joined(separator: ", "))}"] + labelLines).joined(separator: "\n")
+  }
+
+  private var columnEntries: [String] = []
+  private var labelLines: [String] = []
+
   /// The classes or the findings.
   private(set) var names: [String] = []
 
@@ -109,15 +117,20 @@ struct RandomTable {
         images.map { "\(prefix)\(300 + $0.patient)" }
       ),
     ]
+    columnEntries = ["image: \(columns[0].name)", "patient: \(columns[1].name)"]
     if areNumbered { columns.append(("no", shuffled(images.indices.map { "\($0 + 1)" }))) }
     if chance(0.4) { columns.append((one(of: ["study_id", "accession", "exam"]), images.map { "\($0.study)" })) }
     guard images[0].split != nil else { return columns }
     let splits = one(of: [["train", "val", "test"], ["Training", "Validation", "Test"]])
-    return columns + [(one(of: ["split", "fold", "subset"]), images.map { splits[$0.split?.index ?? 0] })]
+    let title = one(of: ["split", "fold", "subset"])
+    columnEntries.append("split: \(title)")
+    return columns + [(title, images.map { splits[$0.split?.index ?? 0] })]
   }
 
   private mutating func labelColumns() -> [Column] {
     let title = one(of: ["label", "diagnosis", "Finding Labels", "Befund"])
+    if form != .columns { columnEntries.append("label: \(title)") }
+    if form != .classes { labelLines = ["labels: [\(names.joined(separator: ", "))]"] }
     switch form {
     case .classes:
       let missing = one(of: ["", "n/a"])
@@ -125,11 +138,13 @@ struct RandomTable {
     case .lists:
       // No reader can tell the spaces between labels from those within them.
       let separator = one(of: ["|", ";", ", ", "/", " + "] + (names.contains { $0.contains(" ") } ? [] : [" "]))
+      labelLines.append("label_separator: '\(separator.first { $0 != " " } ?? " ")'")
       let nothing = one(of: ["", "No Finding", "healthy"])
       let lists = images.map { shuffled(($0.labels ?? []).sorted()) }
       return [(title, lists.map { $0.isEmpty ? nothing : $0.joined(separator: separator) })]
     case .columns:
       let values = one(of: [["1", "0"], ["1.0", "0.0"], ["1", ""], ["yes", "no"], ["x", ""], ["1", "-1"]])
+      if values[1] == "-1" { labelLines.append("label_values: {-1: negative}") }
       return names.map { name in (name, images.map { values[$0.labels?.contains(name) == true ? 0 : 1] }) }
     }
   }

@@ -25,10 +25,10 @@ import Testing
 
   /// Prepares images of 12 patients with 6 images each.
   /// - Parameters:
-  ///   - yaml: the fields of `data`; `nil` for those that are proposed.
+  ///   - yaml: the fields of `data`.
   ///   - path: the path of an image, given its class, the number of its patient and its own number.
   private func preparePatients(
-    _ yaml: String? = nil, _ path: (_ label: String, _ patient: Int, _ image: Int) -> String
+    _ yaml: String, _ path: (_ label: String, _ patient: Int, _ image: Int) -> String
   ) throws -> PreparedDataset {
     var prepared: PreparedDataset?
     try inTemporaryDirectory { url in
@@ -40,7 +40,7 @@ import Testing
             in: folder)
         }
       }
-      prepared = try yaml.map { try folder.prepare($0) } ?? folder.survey()
+      prepared = try folder.prepare(yaml)
     }
     return try #require(prepared)
   }
@@ -50,27 +50,30 @@ import Testing
     "A\(Array("ABCDEFGHIJKL")[patient])XY"
   }
 
-  /// The number of patients with images in several splits.
-  private func dividedCount(_ prepared: PreparedDataset, patient: (String) -> String) -> Int {
-    let splits = Dictionary(grouping: prepared.byName) { patient($0.key) }.mapValues { Set($0.map(\.value.split)) }
-    return splits.values.count { $0.count > 1 }
-  }
-
-  @Test func `patients are proposed by any field of the paths, and kept in one split`() throws {
+  @Test func `patients in any part of the paths are kept in one split`() throws {
     func number(_ value: Int) -> String {
       value < 10 ? "0\(value)" : "\(value)"
     }
 
-    let paths: [(String, Int, Int) -> String] = [
-      { "\($0)/patient\(number($1))/\($2).png" }, { "\($0)/p\(number($1))_00\($2).png" },
-      { "\($0)/000034\(number($1))_00\($2).png" }, { "\($0)/scan-\($2)-subject-\($1).png" },
-      { "\($0)/\(number($1))/\($2).png" }, { "patient\(number($1))/\($0)/\($2).png" },
-      { "\($0)/\(Self.letters($1))_\(7 * $2 + $1).png" }, { "\($0)/\($2 + 4)-\(Self.letters($1)).png" },
-      { "\($0)/\(Self.letters($1))\($2 + 4).png" }, { "\($0)/\(Self.letters($1))_video\($2 / 2)_\($2).png" },
-      { $1 < 6 ? "\($0)/person\($1)_virus_\($2).png" : "\($0)/IM-\(number($1))-000\($2).png" },
+    let layouts: [(patients: String, path: (String, Int, Int) -> String)] = [
+      ("'{patient}/*'", { "\($0)/patient\(number($1))/\($2).png" }),
+      ("'{patient}_*'", { "\($0)/p\(number($1))_00\($2).png" }),
+      ("'{patient}_*'", { "\($0)/000034\(number($1))_00\($2).png" }),
+      ("'*-{patient}.*'", { "\($0)/scan-\($2)-subject-\($1).png" }),
+      ("'{patient}/*'", { "\($0)/\(number($1))/\($2).png" }),
+      ("", { "patient\(number($1))/\($0)/\($2).png" }),
+      ("'{patient}_*'", { "\($0)/\(Self.letters($1))_\(7 * $2 + $1).png" }),
+      ("'*-{patient}.*'", { "\($0)/\($2 + 4)-\(Self.letters($1)).png" }),
+      ("'{patient,[A-Z]+}*'", { "\($0)/\(Self.letters($1))\($2 + 4).png" }),
+      ("'{patient}_*'", { "\($0)/\(Self.letters($1))_video\($2 / 2)_\($2).png" }),
+      (
+        "['{patient}_*', 'IM-{patient}-*']",
+        { $1 < 6 ? "\($0)/person\($1)_virus_\($2).png" : "\($0)/IM-\(number($1))-000\($2).png" }
+      ),
     ]
-    for path in paths {
-      let prepared = try preparePatients(nil, path)
+    for (patterns, path) in layouts {
+      let yaml = patterns.isEmpty ? "images: '{patient}/{label}/*'" : "folder: .\npatients: \(patterns)"
+      let prepared = try preparePatients(yaml, path)
       #expect(prepared.summary.classes == ["a", "b"])
       var patients: [String: String] = [:]
       for patient in 0..<12 {
@@ -79,115 +82,17 @@ import Testing
         }
       }
       let example = path("a", 0, 0)
-      #expect(dividedCount(prepared) { patients[$0] ?? "" } == 0, "\(example)")
+      #expect(prepared.dividedCount { patients[$0] ?? "" } == 0, "\(example)")
       #expect(Set(prepared.sets.all.patientNames).count == 12, "\(example)")
       #expect(prepared.summary.warnings.filter(\.canOverturnConclusion).count <= 1, "\(example)")
     }
   }
 
-  @Test func `study file without the patients gets a warning with the line that names them`() throws {
-    let path = { (label: String, patient: Int, image: Int) in "\(label)/\(Self.letters(patient))_\(image + 4).png" }
-    let line = #"patients: "{patient}_*.*""#
-    let serious = try preparePatients("folder: .", path).summary.warnings.filter(\.canOverturnConclusion).map(\.text)
-    #expect(serious.contains { $0.contains("12 values such as `AAXY`") && $0.contains(line) }, "\(serious)")
-    let named = try preparePatients("folder: .\n\(line)", path)
-    #expect(dividedCount(named) { String($0.prefix(6)) } == 0 && !named.hasWarning("may be the patient"))
-    let error = message { _ = try preparePatients("folder: .\npatients: '{patient}-*'", path) }
+  @Test func `pattern of the patients that matches no path is rejected`() throws {
+    let error = message {
+      _ = try preparePatients("folder: .\npatients: '{patient}-*'") { "\($0)/\(Self.letters($1))_\($2 + 4).png" }
+    }
     #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
-  }
-
-  /// The scanner, the patient and the visit are in any order, and each is a folder or a part of the file name. The
-  /// study file takes the visit for the patient. Two patients may share the name of a visit, as they may share a date.
-  @Test(arguments: 0..<24, ["patients", "images"])
-  func `visits are not taken for the patients in silence`(seed: Int, key: String) throws {
-    var random = RandomGenerator(seed: UInt64(seed))
-    let order = random.permutation(of: 3)
-    let folderCount = seed % 4
-    let word = ["", "video", "case"][seed % 3]
-    let isVisitShared = Bool.random(using: &random)
-
-    func name(scanner: String, patient: String, visit: String) -> String {
-      let fields = [scanner, patient, visit]
-      return order.enumerated().map { fields[$1] + ($0 < folderCount ? "/" : "_") }.joined()
-    }
-
-    func path(label: String, patient: Int, image: Int) -> String {
-      let number = 6 * patient + image
-      let visit = isVisitShared && number == 12 ? 0 : number / 2
-      let scanner = patient % 2 + patient / 4 * 2
-      let start = name(scanner: "S\(scanner)", patient: Self.letters(patient), visit: "\(word)\(100 + visit)")
-      return "\(label)/\(start)\(number).png"
-    }
-
-    let pattern = name(scanner: "*", patient: "*", visit: "{patient}") + "*"
-    let yaml = key == "images" ? "images: '{label}/\(pattern).png'" : "folder: .\npatients: '\(pattern)'"
-    let prepared = try preparePatients(yaml, path)
-    #expect(dividedCount(prepared) { $0.filter(\.isUppercase) } > 0)
-    #expect(prepared.seriousWarnings.contains("12 values such as `AAXY`"), "\(yaml)")
-  }
-
-  /// Images with the same number look alike, as the slices at one height do.
-  @Test(arguments: ["*", "{slice}"]) func `slices cause no warning if the study file names them`(part: String) throws {
-    let prepared = try preparePatients("images: '{label}/{patient}_\(part).png'") { label, slice, patient in
-      "\(label)/\(label)\(patient)_\(slice).png"
-    }
-    #expect(prepared.hasWarning("may be the patient") == (part == "*"))
-  }
-
-  @Test(arguments: ["{patient}_{slice}", "{slice}_*", "*_{slice}"])
-  func `patients are not taken for slices in silence`(start: String) throws {
-    let prepared = try preparePatients("images: '{label}/\(start)_*.png'") { label, patient, image in
-      "\(label)/\(100 + 2 * patient + image / 3)_\(500 + patient)_\(6 * patient + image).png"
-    }
-    #expect(prepared.hasWarning("12 values such as `500`"))
-  }
-
-  /// The names do not tell which of their two parts is the patient, so the warning names the part that was not taken.
-  @Test(arguments: [true, false], [6, 18])
-  func `angle of augmented copies is not taken for the patient in silence`(isAngleFirst: Bool, angleCount: Int) throws {
-    try inTemporaryDirectory { url in
-      let folder = try ImageFolder(url, [])
-      for number in 0..<(12 * angleCount) {
-        let (patient, angle) = number.quotientAndRemainder(dividingBy: angleCount)
-        let pixels = zip(texture(number, patient: patient), texture(100 + number, patient: 100 + angle))
-        let fields = ["\(15 * angle + 15)", Self.letters(patient)]
-        let name = (isAngleFirst ? fields : fields.reversed()).joined(separator: "_")
-        try write(pixels.map { ($0 + $1) / 2 }, to: "\(["a", "b"][patient % 2])/\(name).png", in: folder)
-      }
-      let prepared = try folder.survey()
-      let isDivided = dividedCount(prepared) { $0.filter(\.isUppercase) } > 0
-      #expect(Set(prepared.sets.all.patientNames).count == (isAngleFirst ? angleCount : 12))
-      #expect(isDivided == isAngleFirst)
-      #expect(prepared.seriousWarnings.contains(#"`patients: "*_{patient}.*"` would find"#))
-    }
-  }
-
-  @Test func `words of any length are not proposed as patients, but cause a warning`() throws {
-    let prepared = try preparePatients { "\($0)/\(String(repeating: "x", count: $1 + 1))_\($2 + 4).png" }
-    #expect(prepared.sets.all.patientNames == [] && prepared.hasWarning("may be the patient"))
-  }
-
-  @Test func `field patients turns the check off`() throws {
-    let separate = try preparePatients("folder: .\npatients: none") { "\($0)/patient\($1)/\($2).png" }
-    #expect(!separate.hasWarning("may be the patient"))
-    #expect(dividedCount(separate) { String($0.dropLast(6)) } > 0)
-  }
-
-  @Test func `patients in several given splits cause a serious warning`() throws {
-    let prepared = try preparePatients { label, patient, image in
-      "\(["train", "val", "test"][image % 3])/\(label)/patient\(patient)_\(image).png"
-    }
-    let serious = prepared.summary.warnings.filter(\.canOverturnConclusion).map(\.text)
-    #expect(serious.contains { $0.contains("12 of them are in several splits") }, "\(serious)")
-  }
-
-  @Test func `folders of patients are no classes`() throws {
-    try inTemporaryDirectory { url in
-      let folder = try ImageFolder(url, (0..<12).map { "patient\($0 / 3)/\($0).jpg" })
-      #expect(folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
-      let classes = (0..<4).map { "patient\($0)" }
-      #expect(try folder.prepare("folder: .\nclasses: [\(classes.joined(separator: ", "))]").summary.classes == classes)
-    }
   }
 
   @Test func `changed copies are kept in one split, and other images are independent`() throws {
@@ -212,7 +117,7 @@ import Testing
         if number >= 30 { try write(draw(image, border: 3, side: 64), to: "\(label)/x\(number).png", in: folder) }
       }
       let prepared = try folder.prepare("folder: .\nsize: [64, 64]")
-      #expect(dividedCount(prepared) { $0.replacing("x", with: "") } == 0)
+      #expect(prepared.dividedCount { $0.replacing("x", with: "") } == 0)
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 40)
       #expect(prepared.summary.duplicateCount == 0)
     }
@@ -232,7 +137,7 @@ import Testing
       }
       let prepared = try folder.prepare("folder: .")
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 8)
-      #expect(dividedCount(prepared) { String($0.prefix(3)) } == 0)
+      #expect(prepared.dividedCount { String($0.prefix(3)) } == 0)
       let all = prepared.sets.all
       let originals = all.subset(all.names.indices.filter { all.names[$0].wholeMatch(of: /a.\d0.png/) != nil })
       let found = all.copies(of: originals).map { $0.map { originals.names[$0] } }
@@ -251,7 +156,7 @@ import Testing
         }
       }
       let prepared = try folder.prepare("folder: .")
-      #expect(dividedCount(prepared) { $0.hasPrefix("rare") ? $0 : String($0.prefix(4)) } == 0)
+      #expect(prepared.dividedCount { $0.hasPrefix("rare") ? $0 : String($0.prefix(4)) } == 0)
     }
   }
 
@@ -276,7 +181,7 @@ import Testing
       }
       let prepared = try folder.prepare("folder: .")
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 8)
-      #expect(dividedCount(prepared) { String($0.prefix(3)) } == 0)
+      #expect(prepared.dividedCount { String($0.prefix(3)) } == 0)
     }
   }
 
@@ -310,11 +215,11 @@ import Testing
       }
       let prepared = try folder.prepare("images: '{label}/{patient}/*.png'")
       #expect(prepared.hasWarning("the patients alone decide the splits") && prepared.summary.grouping == nil)
-      #expect(dividedCount(prepared) { String($0.split(separator: "/")[1]) } == 0)
+      #expect(prepared.dividedCount { String($0.split(separator: "/")[1]) } == 0)
     }
   }
 
-  @Test func `pattern that fits the copies but not their originals is not proposed`() throws {
+  @Test func `copies with a suffix are in the split of their originals`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
       for number in 0..<20 {
@@ -322,8 +227,8 @@ import Testing
           try write(texture(number), to: "\(["a", "b"][number % 2])/IMG_\(100 + number)\(suffix).png", in: folder)
         }
       }
-      let prepared = try folder.survey()
-      #expect(prepared.sets.all.patientNames == [] && dividedCount(prepared) { String($0.prefix(9)) } == 0)
+      let prepared = try folder.prepareByConvention()
+      #expect(prepared.sets.all.patientNames == [] && prepared.dividedCount { String($0.prefix(9)) } == 0)
     }
   }
 
@@ -335,7 +240,7 @@ import Testing
           let name = path.replacing("%d", with: "\(number / 2 + 100)").replacing("%r", with: "\(number % 7)")
           try write(texture(number), to: "\(["cat", "dog"][number % 2])/\(name)", in: folder)
         }
-        let prepared = try folder.survey()
+        let prepared = try folder.prepareByConvention()
         let summary = prepared.summary
         #expect(prepared.sets.all.patientNames == [], "\(path)")
         // The dataset is small.

@@ -5,24 +5,6 @@ import Images
 import Randomness
 import Testing
 
-extension ImageFolder {
-  /// Runs a test on images of independent noise.
-  static func withNoise(_ paths: [String], _ body: (ImageFolder) throws -> Void) throws {
-    try inTemporaryDirectory { url in
-      let folder = try ImageFolder(url, [])
-      var random = RandomGenerator(seed: 1)
-      for path in paths {
-        try folder.write((0..<1024).map { _ in UInt8(40 + random.uniform(below: 170)) }, to: path)
-      }
-      try body(folder)
-    }
-  }
-
-  func write(_ header: String, _ rows: [String], to path: String) throws {
-    try write(([header] + rows).joined(separator: "\n"), to: path)
-  }
-}
-
 @Suite struct SeveralLabelsTests {
   enum Source: CaseIterable {
     case rowPerBox, nih, voc
@@ -62,6 +44,21 @@ extension ImageFolder {
       to: "BBox_List_2017.csv")
   }
 
+  /// Returns the lines of `data` for the files of a source.
+  private func description(of source: Source) -> String {
+    switch source {
+    case .rowPerBox: "table: boxes.csv\nlabels: all"
+    case .nih:
+      """
+      table: Data_Entry_2017.csv
+      columns: {image: Image Index, label: Finding Labels, patient: Patient ID}
+      labels: all
+      annotations: BBox_List_2017.csv
+      """
+    case .voc: "root: .\nimages: JPEGImages/*\nannotations: Annotations\nlabels: all"
+    }
+  }
+
   private func dataset(of label: String, _ settings: DatasetSettings) throws -> PreparedDataset {
     var settings = settings
     settings.label = label
@@ -79,20 +76,16 @@ extension ImageFolder {
     #expect(images.format.segments.count == 1 && images.format.backgroundClass == 0)
   }
 
-  @Test(arguments: Source.allCases) func `labels are proposed, and have their own masks on one split`(source: Source)
-    throws
-  {
+  @Test(arguments: Source.allCases) func `labels have their own masks on one split`(source: Source) throws {
     try ImageFolder.withNoise(Self.names) { folder in
       try write(source, to: folder)
-      let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(survey.labels == ["Hernia", "Infiltration", "Mass"])
-      var settings = survey.settings
-      if source == .nih, var layout = settings.source.layout, var policy = settings.labelPolicy {
-        #expect(try settings.prepare(seed: 1).seriousWarnings.contains("`label_aliases: {Infiltrate: LABEL}`"))
-        policy.aliases = ["Infiltrate": "Infiltration"]
-        layout.labelRule = .several(policy)
-        settings.source = .files(layout)
+      var yaml = description(of: source)
+      if source == .nih {
+        #expect(try folder.prepare(yaml).seriousWarnings.contains("`label_aliases: {Infiltrate: LABEL}`"))
+        yaml += "\nlabel_aliases: {Infiltrate: Infiltration}"
       }
+      #expect(try folder.prepare(yaml).findings == ["Hernia", "Infiltration", "Mass"])
+      let settings = try settings(yaml, in: folder.url)
       let both = try ["Infiltration", "Mass"].map { try dataset(of: $0, settings) }
       expectMasks(of: "Infiltration", area: 64, in: both[0])
       expectMasks(of: "Mass", area: 256, in: both[1])
@@ -119,22 +112,12 @@ extension ImageFolder {
         "CheXpert-v1.0-small/\($1),Female,68,,\(["1.0", "0.0", "-1.0", ""][$0 % 4]),\($0 % 3 == 0 ? "1.0" : "0.0")"
       }
       try folder.write("Path,Sex,Age,No Finding,Edema,Pleural Effusion", rows, to: "train.csv")
-      #expect(try DatasetSurvey(folder: folder.url.path).labels == ["Edema", "Pleural Effusion"])
       let settings = try settings("table: train.csv\ncolumns: {image: Path}\nlabels: all\n\(field)", in: folder.url)
+      #expect(try settings.prepare(seed: 1).findings == ["Edema", "Pleural Effusion"])
       let both = try ["Edema", "Pleural Effusion"].map { try dataset(of: $0, settings).sets }
       #expect([0, 1].map { index in both[0].all.classIndices.count { $0 == index } } == counts)
       #expect(Set(both[0].test.names).isSubset(of: both[1].test.names))
       #expect(both[0].distinctImages.digest == both[1].distinctImages.digest, "frozen features are shared")
-    }
-  }
-
-  @Test(arguments: ["scans/scans", "grade_", ""])
-  func `columns and folders are all offered if none is called a label`(prefix: String) throws {
-    try ImageFolder.withNoise(Self.numbers.map { "\(prefix)\($0 / 20 - 4)/0\($0)_f.png" }) { folder in
-      try folder.write(
-        "Name,DME,DR", Self.numbers.map { "0\($0)_f,\($0 % 2),\(["a", "b", "c"][$0 % 3])" }, to: "scans.csv")
-      let proposals = try DatasetSurvey(folder: folder.url.path).proposals
-      #expect(proposals.map(\.labels) == [["DME"], [], []] && proposals[1].classes == ["a", "b", "c"])
     }
   }
 
@@ -149,9 +132,10 @@ extension ImageFolder {
         return "\(file),\"\(start)\(own.joined(separator: separator))\(end)\""
       }
       try folder.write("image,labels", rows, to: "t.csv")
-      let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(survey.labels == names)
-      #expect(try dataset(of: "Mass", survey.settings).sets.all.classIndices.reduce(0, +) == 30)
+      let line = start.isEmpty ? "label_separator: '\(separator.prefix(1))'" : ""
+      let settings = try settings("table: t.csv\ncolumns: {label: labels}\nlabels: all\n\(line)", in: folder.url)
+      #expect(try settings.prepare(seed: 1).findings == names)
+      #expect(try dataset(of: "Mass", settings).sets.all.classIndices.reduce(0, +) == 30)
     }
   }
 
@@ -165,7 +149,9 @@ extension ImageFolder {
         return "\(file),\"\(own.joined(separator: separators[random.uniform() < 0.2 ? 1 : 0]))\""
       }
       try folder.write("image,label", rows, to: "t.csv")
-      let manifest = try DatasetSurvey(folder: folder.url.path).settings.manifest()
+      let stated = separators.prefix(2).joined().filter { $0 != " " }
+      let yaml = "table: t.csv\nlabels: all\nlabel_separator: '\(stated)'"
+      let manifest = try settings(yaml, in: folder.url).manifest()
       #expect(manifest.labels == names && manifest.entries.count { $0.labels["Mass"] == .positive } == 30)
     }
   }
@@ -200,14 +186,10 @@ extension ImageFolder {
 
       try write(trainingSplit: "train")
       let text = try folder.prepare("table: t.csv\nlabels: all").summary.text
-      for part in [
-        "images of the column `right`", "`Scar` is not a label", "by the column `StudyInstanceUID`",
-        "`fold` is not used",
-      ] {
-        #expect(text.contains(part))
-      }
+      #expect(text.contains("The column `right` names files that are not used"))
+      #expect(text.contains("`Scar` is not a label"))
       try write(trainingSplit: "")
-      #expect(message { _ = try folder.survey() }?.contains("line 2: column `split`") == true)
+      #expect(folder.message("table: t.csv\nlabels: all")?.contains("line 2: column `split`") == true)
     }
   }
 
@@ -216,9 +198,9 @@ extension ImageFolder {
       let label = "Age-related macular degeneration"
       let rows = zip(Self.numbers, Self.names).map { "\($1);\($0 % 2),0;\($0 == 101 ? cell : "\($0 % 3 / 2),0")" }
       try folder.write("image;Drusen;\(label)", rows, to: "t.csv")
-      let survey = try DatasetSurvey(folder: folder.url.path)
-      #expect(survey.labels == ["Drusen", label])
-      let images = try dataset(of: label, survey.settings)
+      let yaml = "table: t.csv\nlabels: [Drusen, \(label)]"
+      #expect(folder.message(yaml)?.contains("line 3: column `\(label)`: `\(cell)` is not") == true)
+      let images = try dataset(of: label, settings("\(yaml)\nlabel_values: {'\(cell)': missing}", in: folder.url))
       #expect(
         images.sets.all.count == 59
           && images.account.rows.contains { $0.text.hasSuffix("\(cell.lowercased()) = missing") })
@@ -232,7 +214,7 @@ extension ImageFolder {
       try write(.nih, to: folder)
       let masked = zip(Self.numbers, Self.names).filter { areOrgans || !Self.objects($0.0).isEmpty }
       try folder.write("image,x,y,w,h", masked.map { "\($1),2,2,9,9" }, to: "boxes.csv")
-      var settings = try DatasetSurvey(folder: folder.url.path).settings
+      var settings = try settings(description(of: .nih), in: folder.url)
       settings.annotations = folder.url.appending(path: "boxes.csv").path
       let images = try dataset(of: "Mass", settings).sets.all
       let expected = masked.filter { areOrgans || Self.objects($0.0).map(\.label) == ["Mass"] }
@@ -247,19 +229,21 @@ extension ImageFolder {
     }
     try ImageFolder.withNoise(paths) { folder in
       try write(.voc, to: folder)
-      let sets = try dataset(of: "Mass", DatasetSurvey(folder: folder.url.path).settings).sets
+      let yaml = "images: '{split}/*'\nannotations: Annotations\nlabels: all"
+      let sets = try dataset(of: "Mass", settings(yaml, in: folder.url)).sets
       #expect(sets.training.count == 40 && sets.all.count == 60)
     }
   }
 
-  @Test func `only category of annotations comes before a number in the names`() throws {
+  @Test func `only category of annotations is a label`() throws {
     let names = Self.numbers.map { "0\($0)_crop_\($0 % 3)" }
     try ImageFolder.withNoise(names.map { "data/\($0).png" }) { folder in
       let shape = #"{"label": "pit", "shape_type": "polygon", "points": [[4, 4], [20, 4], [15, 20]]}"#
       for name in names.prefix(25) {
         try folder.write(#"{"shapes": [\#(shape)], "imagePath": "\#(name).png"}"#, to: "label/\(name).json")
       }
-      let images = try folder.survey().sets.all
+      let yaml = "images: data/*\nannotations: label\nlabels: all"
+      let images = try dataset(of: "pit", settings(yaml, in: folder.url)).sets.all
       #expect(images.format.classes == ["no pit", "pit"] && images.count == 60)
       #expect(images.hasMask == images.classIndices.map { $0 == 1 })
     }

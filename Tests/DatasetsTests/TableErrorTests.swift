@@ -63,10 +63,11 @@ private struct TableFolder {
         (
           "image,mask\na,b\n",
           "images.csv: missing column `label`; the table has `image`, `mask`. Set `columns: {label: NAME}`"
+            + ", or `labels: [NAME, ...]` if each label has a column"
         ),
         (
           "picture,label\na,b\n",
-          "images.csv: missing column `image`; did you mean `picture`? Set `columns: {image: picture}`"
+          "images.csv: missing column `image`; the table has `picture`, `label`. Set `columns: {image: NAME}`"
         ),
         (Self.header + "a,b\n", "images.csv line 2: expected 3 cells, found 2"),
         (

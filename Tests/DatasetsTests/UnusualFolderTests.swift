@@ -20,10 +20,9 @@ import Testing
           try folder.write((0..<32 * 32).map { $0 < 100 ? 255 : 0 }, to: "\(masks)/\(name)/\(number).png")
         }
       }
-      #expect(folder.message("folder: .")?.contains("found only `images`") == true)
-      let masked = try folder.survey()
-      #expect(masked.byName["images/cat/1.jpg"]?.mask?.count { $0 == 255 } == 100)
-      let survey = try DatasetSurvey(folder: folder.url.path)
+      let yaml = "folder: images\nmasks: \(masks)"
+      #expect(try folder.prepare(yaml).byName["cat/1.jpg"]?.mask?.count { $0 == 255 } == 100)
+      let survey = try DatasetSurvey(settings(yaml, in: folder.url))
       #expect(survey.hasMasks && survey.classes == ["cat", "dog"])
     }
   }
@@ -63,17 +62,15 @@ import Testing
     }
   }
 
-  @Test func `folders of classes in outer folders are noticed`() throws {
+  @Test func `outer folders are the classes, unless they are splits or a pattern says otherwise`() throws {
     try inFolder(["train/cat", "train/dog", "holdout/cat", "holdout/dog"]) { folder in
       let prepared = try folder.prepare("folder: .")
       #expect(prepared.summary.classes == ["cat", "dog"])
       #expect(prepared.hasWarning("Left out images outside the splits: 8, such as `holdout/cat/0.jpg`."))
     }
     try inFolder(["site1/cat", "site1/dog", "site2/cat", "site2/dog"]) { folder in
-      let warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)
-      #expect(
-        warnings.contains { $0.hasPrefix("The classes are the outer folders, such as `site1` and `site2`") },
-        "\(warnings)")
+      let classes = try ["folder: .", "images: '{site}/{label}/*'"].map { try folder.prepare($0).summary.classes }
+      #expect(classes == [["site1", "site2"], ["cat", "dog"]])
     }
   }
 
@@ -107,26 +104,11 @@ import Testing
     }
   }
 
-  @Test(arguments: ["cat/1.txt", "labels/cat/1.txt"])
-  func `annotations that a study does not use are found`(path: String) throws {
-    try inFolder(["cat", "dog"]) { folder in
-      func lines(_ yaml: String = "") throws -> [String] {
-        try settings("folder: .\n\(yaml)", in: folder.url).linesForUnusedMasks(searchesAnnotations: true)
-      }
-
-      try folder.write("A caption.", to: "cat/2.txt")
-      try folder.write(#"{"license": "CC BY"}"#, to: "info.json")
-      #expect(try lines() == [])
-      try folder.write("0 0.5 0.5 0.4 0.4", to: path)
-      #expect(try lines().map { $0.hasPrefix("annotations: ") && $0.hasSuffix("/photos") } == [true])
-      #expect(try lines("masks: none") == [])
-    }
-  }
-
-  @Test func `folder whose name begins with a combining mark is sampled`() throws {
+  @Test func `folder whose name begins with a combining mark is listed`() throws {
     try inFolder(["a/\u{301}b"], 8) { folder in
       let files = try FileTree(below: folder.url).files
-      #expect(!PatternProposer.all(in: folder.url.path, files: files, tables: []).isEmpty)
+      let lines = FolderOverview(of: "photos", files: files).lines
+      #expect(lines == ["photos/a/\u{301}b/  8 files: 0.jpg, 1.jpg, 2.jpg, …, 7.jpg"])
     }
   }
 
@@ -134,7 +116,8 @@ import Testing
     try LesionFolder.with { set in
       try set.write(images: "C/N.png")
       try set.folder.write("0 0.5 0.5 0.4 0.4", to: "benign/100.txt")
-      #expect(try set.survey().summary.text.contains("read as YOLO: a box is center, width and height"))
+      let text = try set.folder.prepare("folder: .\nannotations: .").summary.text
+      #expect(text.contains("read as YOLO: a box is center, width and height"))
       for columns in ["x,y,w,h", "xmin,ymin,xmax,ymax"] {
         try set.writeTable(header: "image,label,\(columns)", row: "C/N.png,C,4,4,20,20", to: "boxes.csv")
         #expect(try set.folder.prepare("table: boxes.csv").hasWarning("top left corner") == (columns == "x,y,w,h"))
@@ -170,7 +153,7 @@ import Testing
       let unusable = #expect(throws: UnusableFiles.self) { try folder.prepare("folder: .") }
       #expect(unusable?.files.map(\.name) == ["cat/2.jpg", "cat/7.jpg", "dog/3.jpg"])
       #expect(folder.message("folder: .") == "cat/2.jpg: the file is empty")
-      #expect(try DatasetSurvey(folder: folder.url.path).imageCount == 40)
+      #expect(try DatasetSurvey(settings("folder: .", in: folder.url)).imageCount == 40)
 
       var tolerant = try settings("folder: .", in: folder.url)
       tolerant.skipsDamagedFiles = true

@@ -71,7 +71,8 @@ import Testing
       let folder = try ImageFolder(url, Self.names)
       try writeTable(folder, column: "phase")
       let format = try folder.prepare("table: images.csv").training.format
-      expectAlternatingViews(try Preprocessing(nil, format: format).labeledImages(at: url.path))
+      let table = url.appending(path: "images.csv").path
+      expectAlternatingViews(try Preprocessing(nil, format: format).labeledImages(at: table))
     }
   }
 

@@ -84,8 +84,11 @@ import Testing
     #expect(try PseudoMaskManifest.latest(for: folder, in: folder) == nil)
 
     func draftText(masks: PseudoMaskManifest?) throws -> String {
-      try StudyDraft(folder: photos, directory: folder, options: .init(model: "compact"), pseudoMasks: masks)
-        .fileText(after: .nothingFound)
+      try StudyDraft(
+        folder: photos, dataset: DatasetSettings(source: .files(.folder(photos.path))), directory: folder,
+        options: .init(model: "compact"), pseudoMasks: masks
+      )
+      .fileText(after: .nothingFound)
     }
 
     #expect(try !record.isUsed(by: StudyFile(text: draftText(masks: nil), name: "photos.yaml", directory: folder)))

@@ -12,6 +12,10 @@ import Testing
   /// Without pretrained weights, which tests cannot download.
   private static let options = StudyDraft.Options(model: "compact")
 
+  private static func studyText(data: String) -> String {
+    "name: photos\nexperiments: [{name: photos, data: {\(data)}, arms: [{name: baseline}]}]\n"
+  }
+
   /// Runs `body` with a directory that contains `photos`, with 12 images of 120 x 160 pixels in the folders `cat` and
   /// `dog`.
   private func withPhotos(_ folder: String = "photos", _ body: (URL) throws -> Void) throws {
@@ -106,14 +110,13 @@ import Testing
         StudyFileChecksum(in: text, command: "heatsweep run photos")
       }
 
-      #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == false)
+      #expect(stamp(draft.text)?.isEdited == false)
       for edited in [draft.text.replacing("seed: 1", with: "seed: 2"), draft.text + "epochs: 3\n", "#\n" + draft.text] {
         #expect(stamp(edited)?.isEdited == true)
       }
       #expect(StudyFileChecksum(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
-      let provisional = stamp(draft.fileText(after: .failed))
-      #expect(provisional?.isEdited == false && provisional?.isProvisional == true)
+      #expect(stamp(draft.fileText(after: .failed))?.isEdited == false)
     }
   }
 
@@ -182,7 +185,7 @@ import Testing
       #expect(try !StudyDraft(folder: photos, directory: directory).needsColumnCheck)
       let paths = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
       let rows = paths.enumerated().map { "\($1),\($1.prefix(3)),\($0 < 5 ? "Yes" : "No")\n" }
-      try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "list.csv"))
+      try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "metadata.csv"))
       for path in paths where hasMasks {
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
@@ -245,7 +248,7 @@ import Testing
   }
 
   @Test(arguments: ["masks", "photos_masks"])
-  func `masks outside the folder are named, but not used`(name: String) throws {
+  func `masks outside the folder are not used`(name: String) throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let alone = try StudyDraft(folder: photos, directory: directory, options: Self.options)
@@ -253,7 +256,6 @@ import Testing
       try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: masks.appending(path: "cat/0.png"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.text == alone.text)
-      #expect(draft.notes.count == 1 && draft.notes[0].contains("add `masks: \(masks.path)`"), "\(draft.notes)")
     }
   }
 
@@ -265,8 +267,8 @@ import Testing
       }
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
-      #expect(draft.text.contains("masks: photos/masks "), "\(draft.text)")
       let study = try study(draft, directory)
+      #expect(study.experiments[0].source.format.regions == [.inside])
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
       #expect(study.experiments[0].arms[1].isAlwaysRecommended)
       let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
@@ -282,17 +284,15 @@ import Testing
     }
   }
 
-  @Test func `patterns are written into the study file, and select external images`() throws {
+  @Test func `patterns select external images`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       for number in 0..<12 {
         let name = "\(number)_\(number % 2 == 0 ? "cat" : "dog").png"
         try write([UInt8](repeating: UInt8(number), count: 120 * 160), to: directory.appending(path: "flat/\(name)"))
       }
-      let draft = try StudyDraft(folder: directory.appending(path: "flat"), directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{label}.png\" "), "\(draft.text)")
       let external = "external: {root: \(photos.lastPathComponent), images: '{label}/{id,1.}.png'}\n"
-      let text = draft.text + external
+      let text = Self.studyText(data: "root: flat, images: '*_{label}.png'") + external
       let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       let source = study.experiments[0].source
       #expect(source.format.classes == ["cat", "dog"])
@@ -301,7 +301,7 @@ import Testing
     }
   }
 
-  @Test func `recognized masks of a table are written into the study file`() throws {
+  @Test func `masks of a table may have a suffix`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let rows = (0..<12).map { "\($0),\($0 % 2)\n" }
@@ -309,9 +309,10 @@ import Testing
       for number in 0..<12 {
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "gt/\(number)_gt.png"))
       }
-      let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      masks: auto "), "\(draft.text)")
-      #expect(try study(draft, directory).experiments[0].source.format.regions == [.inside])
+      let text = Self.studyText(data: "table: photos/labels.csv, columns: {image: id, label: ill}, masks: photos/gt")
+      let format = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory).experiments[0].source
+        .format
+      #expect(format.classes == ["0", "1"] && format.regions == [.inside])
     }
   }
 
@@ -334,46 +335,25 @@ import Testing
     }
   }
 
-  @Test func `unusable annotations are reported`() throws {
-    try withPhotos { directory in
-      try Data("{}".utf8).write(to: directory.appending(path: "photos/annotations.json"))
-      let draft = try StudyDraft(
-        folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
-      #expect(draft.notes.count == 1 && draft.notes[0].contains("annotations.json"), "\(draft.notes)")
-    }
-  }
-
-  @Test func `column that is called a label is offered beside the folders`() throws {
-    try withPhotos { directory in
-      let photos = directory.appending(path: "photos")
-      let rows = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png,\($0 < 6 ? "old" : "new")\n" }
-      try Data(("file_name,target\n" + rows.joined()).utf8).write(to: photos.appending(path: "list.csv"))
-      // Another table, which lists no images.
-      try Data("file_name,target\nnone.png,a\n".utf8).write(to: photos.appending(path: "notes.csv"))
-      let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      let error = try #require(draft.choiceError(inFile: "photos.yaml", text: draft.text))
-      for line in ["in 2 ways", "columns: {image: file_name, label: target}", "the folders cat and dog"] {
-        #expect("\(error)".contains(line), "\(error)")
-      }
-    }
-  }
-
-  @Test func `each alternative becomes a study if the lines that the error names are enabled`() throws {
+  @Test func `labels of a table replace the folders only if the study file says so`() throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
       let rows = (0..<12).map { "\($0),\($0 < 6 ? "pug" : "beagle")\n" }
       try Data(("id,breed\n" + rows.joined()).utf8).write(to: photos.appending(path: "labels.csv"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      let error = try #require(draft.choiceError(inFile: "photos.yaml", text: draft.text))
-      let classes = try "\(error)".split(separator: "Labels from").dropFirst().map { alternative in
-        var lines = draft.text.components(separatedBy: "\n")
-        for number in alternative.matches(of: /line (\d+)/).compactMap({ Int($0.1) }) {
-          lines[number - 1].replace("# ", with: "", maxReplacements: 1)
-        }
-        let study = try StudyFile.parse(text: lines.joined(separator: "\n"), name: "photos.yaml", directory: directory)
-        return study.experiments[0].source.format.classes
-      }
-      #expect(classes == [["beagle", "pug"], ["cat", "dog"]])
+      #expect(try study(draft, directory).experiments[0].source.format.classes == ["cat", "dog"])
+      let text = Self.studyText(data: "table: photos/labels.csv, columns: {image: id, label: breed}")
+      let stated = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
+      #expect(stated.experiments[0].source.format.classes == ["beagle", "pug"])
+    }
+  }
+
+  @Test(arguments: ["none", "{patient}.png"]) func `stated patients are written into the file`(rule: String) throws {
+    try withPhotos { directory in
+      let options = StudyDraft.Options(model: "compact", patients: try PatientRule(rule))
+      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
+      #expect(draft.text.hasPrefix("# Written by `heatsweep run photos --model compact --patients "))
+      #expect(try study(draft, directory).experiments[0].source.customDataset?.settings.patients == options.patients)
     }
   }
 
@@ -413,8 +393,8 @@ import Testing
       }
 
       let advice =
-        " needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or `irrelevant_boxes` to "
-        + "`data`, or remove "
+        " needs masks, and no image has one. Add `masks` (a folder or a pattern), `annotations` or "
+        + "`irrelevant_boxes` to `data`, or remove "
       #expect(message("") == nil)
       #expect(
         message("mitigation: {type: energy}") == "s:10: experiments[0].arms[0]: `mitigation`\(advice)`mitigation`")
@@ -430,5 +410,14 @@ import Testing
 }
 
 extension StudyDraft {
+  /// Creates the draft for a folder that has a conventional layout.
+  fileprivate init(
+    folder: URL, directory: URL, options: Options = Options(), pseudoMasks: PseudoMaskManifest? = nil
+  ) throws {
+    let files = try FileTree(below: folder, skipsUnreadable: true).inputFiles
+    let dataset = try #require(DatasetSettings(conventionalFolder: folder.path, files: files))
+    try self.init(folder: folder, dataset: dataset, directory: directory, options: options, pseudoMasks: pseudoMasks)
+  }
+
   fileprivate var text: String { fileText(after: .nothingFound) }
 }

@@ -14,7 +14,6 @@ extension StudySandbox {
 extension EndToEndTests {
   /// What `check` and `run` say about a dataset before they train.
   @Suite struct DatasetAccountTests {
-    private static let options = ["--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"]
     private let sandbox: StudySandbox
 
     init() throws {
@@ -22,7 +21,7 @@ extension EndToEndTests {
     }
 
     /// Writes two images per patient, and a table that has two more rows.
-    private func writeEyes(count: Int, header: String = "ID,diagnosis,Age,camera") throws {
+    private func writeEyes(count: Int) throws {
       let folder = sandbox.root.appending(path: "eyes/images")
       try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
       var random = RandomGenerator(seed: 1)
@@ -34,63 +33,48 @@ extension EndToEndTests {
       let rows = (0..<count + 2).map {
         "\($0).png,p\($0 / 2),\($0 < 40 ? "glaucoma" : "normal"),\(50 + $0 / 2 % 19),A\n"
       }
-      try sandbox.write("file,\(header)\n" + rows.joined(), to: "eyes/table.csv")
+      try sandbox.write("file,ID,diagnosis,Age,camera\n" + rows.joined(), to: "eyes/table.csv")
+    }
+
+    private func writeStudy(split: String = "") throws {
+      let data = "table: eyes/table.csv, columns: {image: file, label: diagnosis, patient: ID}\(split)"
+      let experiments = "experiments: [{name: e, data: {\(data)}, arms: [{name: a}]}]"
+      try sandbox.write("name: s\nmodel: compact\nepochs: 1\ntrials_per_arm: 1\n\(experiments)", to: "s.yaml")
     }
 
     @Test func `check and run begin with the same account`() throws {
       try writeEyes(count: 80)
-      try sandbox.write("{}", to: "eyes/grades.xlsx")
+      try writeStudy()
       let expected = """
-        Dataset eyes: 80 images of 40 patients
+        Dataset e: 80 images of 40 patients
           images         column file
           table          table.csv: 80 of 82 rows
-          patient        column ID  (a guess)
-          classes        glaucoma (40) and normal (40), from column diagnosis  (a guess)
+          patient        column ID
+                         p0: images/0.png and images/1.png
+                         p22: images/44.png and images/45.png
+                         p4: images/8.png and images/9.png
+          classes        glaucoma (40) and normal (40), from column diagnosis
           masks          none
           split          56 training, 12 validation, 12 test, at random, by patient
           screened       Age
           not used       columns: camera
-          not used       files: grades.xlsx
-          positive       glaucoma  (a guess)
+          positive       glaucoma
           swap_test      never, since the images look like scans
           patient_input  logits
-          To change a guess, edit eyes.yaml.
 
         """
       let loss = "\nwarning: 5 % of the images of `normal` are left out or have contradictory labels. Left out 2 of 82"
-      let run = try sandbox.start(["run", "eyes", "--output", "output"] + Self.options)
+      let run = try sandbox.start(["run", "s.yaml", "--workers", "1", "--output", "output"])
       try #require(try run.waitForExit() == 0, "\(run.errors)")
-      for text in [run.errors, try sandbox.succeed("check", "eyes.yaml").output] {
+      for text in [run.errors, try sandbox.succeed("check", "s.yaml").output] {
         #expect(text.contains(expected) && text.contains(loss), "\(text)")
       }
       #expect(try sandbox.summary().warnings(.dataset).contains { $0.hasPrefix("5 % of the images") })
     }
 
-    @Test func `folder with several readings stops until one is chosen`() throws {
-      try writeEyes(count: 80, header: "ID,status,decade,camera")
-      let table = sandbox.text("eyes/table.csv").replacing(/,(\d)\d,A/) { ",\($0.1)0s,A" }
-      try sandbox.write(table, to: "eyes/table.csv")
-      for _ in 0..<2 {
-        let check = try sandbox.run("check", "eyes", "--model", "compact")
-        #expect(try check.waitForExit() == 1 && check.errors.contains("can be read in 2 ways"), "\(check.errors)")
-      }
-      let line = "columns: {image: file, patient: ID, label: status}"
-      try sandbox.write(sandbox.text("eyes.yaml").replacing("# \(line)", with: line), to: "eyes.yaml")
-      #expect(try sandbox.succeed("check", "eyes", "--model", "compact").output.contains("from column status\n"))
-    }
-
-    @Test func `error that may follow from a guess names it`() throws {
-      try writeEyes(count: 42)
-      let check = try sandbox.run("check", "eyes", "--model", "compact")
-      #expect(try check.waitForExit() == 1, "\(check.errors)")
-      #expect(check.errors.contains("one of these guesses in eyes.yaml:\n  table: eyes/table.csv\n  columns: {"))
-    }
-
     @Test func `added images can leave the earlier ones in their splits`() throws {
       func run(_ split: String, output: String) throws -> ProgramRun {
-        let data = "table: eyes/table.csv, columns: {image: file, label: diagnosis}\(split)"
-        let experiments = "experiments: [{name: e, data: {\(data)}, arms: [{name: a}]}]"
-        try sandbox.write("name: s\nmodel: compact\nepochs: 1\ntrials_per_arm: 1\n\(experiments)", to: "s.yaml")
+        try writeStudy(split: split)
         return try sandbox.run("run", "s.yaml", "--workers", "1", "--output", output)
       }
 

@@ -13,7 +13,7 @@ extension EndToEndTests {
   @Suite struct ArgumentErrorTests {
     @Test(arguments: [
       (["run", "missing.yaml"], ["missing.yaml: expected a study file, found no such file"]),
-      (["run", "."], [": expected a folder per class with images, such as", "found no images"]),
+      (["run", "empty"], ["empty: the folder contains no files"]),
       (["run", "broken.yaml"], ["broken.yaml:4: epoch: "]),
       (["coordinator", "missing.yaml", "--bind", "ipc://socket", "--output", "output"], ["missing.yaml: expected"]),
       (["coordinator", "tiny.yaml", "--bind", "somewhere", "--output", "output"], ["'somewhere'", "expected"]),
@@ -66,6 +66,8 @@ extension EndToEndTests {
       let sandbox = try StudySandbox()
       try sandbox.write(TinyStudy.text.replacing("epochs: 3", with: "epoch: 3"), to: "broken.yaml")
       try sandbox.write("images:\n\ttraining: 5\n", to: "tabs.yaml")
+      try FileManager.default.createDirectory(
+        at: sandbox.root.appending(path: "empty"), withIntermediateDirectories: false)
       try expectSingleLineError(try sandbox.start(arguments), texts)
       #expect(!FileManager.default.fileExists(atPath: sandbox.output.path))
     }

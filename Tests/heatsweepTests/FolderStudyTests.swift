@@ -24,7 +24,8 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
       let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
-      #expect(warnings.first?.lowercased().contains("border color alone tells “day”") == true, "\(run.errors)")
+      try #require(warnings.count > 1 && warnings[0].contains("The patients are not stated"), "\(run.errors)")
+      #expect(warnings[1].lowercased().contains("border color alone tells “day”"), "\(run.errors)")
       #expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
       #expect(run.errors.contains("only a baseline") && run.errors.contains(/positive +night/))
       #expect(
@@ -99,7 +100,7 @@ extension EndToEndTests {
         ]
         table += "\(image).png,\(cells.joined(separator: ","))\n"
       }
-      try sandbox.write(table, to: "scans/images.csv")
+      try sandbox.write(table, to: "scans/metadata.csv")
       let check = try sandbox.succeed("check", "scans", "--model", "compact")
       #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
       #expect(check.output.contains("Plan: 2 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
@@ -119,7 +120,7 @@ extension EndToEndTests {
     func `images of a folder are kept only where the options say`(options: [String]) throws {
       let rows = try GeneratedScans().write(0..<24, to: sandbox.root.appending(path: "scans"))
       let lines = rows.enumerated().map { "\($1[0]),\($1[1]),\($1[4]),\($0 % 3)\n" }
-      try sandbox.write("image,label,mask,scanner\n" + lines.joined(), to: "scans/images.csv")
+      try sandbox.write("image,label,mask,scanner\n" + lines.joined(), to: "scans/metadata.csv")
       let run = try sandbox.start(
         ["run", "scans", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"] + options)
       try #require(try run.waitForExit() == 0, "\(run.errors)")

@@ -89,7 +89,7 @@ extension EndToEndTests {
 
       try sandbox.succeed("export", "second", "--output", "second.onnx")
       let third = try text(
-        of: "run", "third", start: "model: {onnx: second.onnx}", data: "folder: old, split: {folds: 3}")
+        of: "run", "third", start: "model: {onnx: second.onnx}", data: "folder: old, patients: none, split: {folds: 3}")
       let warning = "The results may be far too good: the initial weights second.onnx \(leak)"
       #expect(third.contains("\nwarning: \(warning)"))
       #expect(try sandbox.summary(in: "third").firstScreen.warnings.first == warning)

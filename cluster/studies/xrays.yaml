@@ -16,7 +16,7 @@ evaluation: {methods: [hirescam], robustness: false}
 
 experiments:
   - name: letter
-    data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}, stamp: tuberculosis}
+    data: {table: shenzhen/metadata.csv, size: [224, 224], split: {folds: 5}, stamp: tuberculosis}
     arms:
       - {name: baseline}
       - {name: cam_variance, mitigation: cam_variance}
@@ -24,6 +24,6 @@ experiments:
       - {name: recommended, mitigation: recommended}
   # What a mitigation can reach.
   - name: clean
-    data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}}
+    data: {table: shenzhen/metadata.csv, size: [224, 224], split: {folds: 5}}
     arms:
       - {name: baseline}

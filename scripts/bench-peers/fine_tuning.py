@@ -48,7 +48,7 @@ def sample(name, directory, training, validation, test):
     if name == "busi":
         mitigations.prepare(name, directory)
         folder = directory / name
-        rows = read_rows(folder / "images.csv")
+        rows = read_rows(folder / "metadata.csv")
     else:
         folder = folders.prepare(name, directory)
         rows = [{"image": file.relative_to(folder), "label": file.parent.name} for file in sorted(folder.glob("*/*/*"))]

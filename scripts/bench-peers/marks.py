@@ -69,7 +69,7 @@ def patients(dataset, mark, directory):
     if (folder / "images.csv").exists():
         return str(folder / "images.csv")
     mitigations.prepare(dataset, directory)
-    rows = read_rows(directory / dataset / "images.csv")
+    rows = read_rows(directory / dataset / "metadata.csv")
     names = np.random.default_rng(0).permutation(list(dict.fromkeys(row["patient"] for row in rows)))
     tested = set(names[len(names) * 3 // 5 :])
     validated = set(names[: len(names) // 7])

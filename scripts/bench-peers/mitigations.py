@@ -161,9 +161,9 @@ READERS = {
 
 
 def prepare(name, directory):
-    """Writes the images and masks of a dataset and the table images.csv, unless it exists."""
+    """Writes the images and masks of a dataset and the table metadata.csv, unless it exists."""
     folder = directory / name
-    if (folder / "images.csv").exists():
+    if (folder / "metadata.csv").exists():
         return
     (folder / "images").mkdir(parents=True, exist_ok=True)
     (folder / "masks").mkdir(exist_ok=True)
@@ -175,7 +175,7 @@ def prepare(name, directory):
         image.save(folder / row["image"], compress_level=1)
         mask.resize(image.size, Image.NEAREST).save(folder / row["mask"])
         rows.append(row)
-    with open(folder / "images.csv", "w", newline="") as file:
+    with open(folder / "metadata.csv", "w", newline="") as file:
         table = csv.DictWriter(file, list(rows[0]))
         table.writeheader()
         table.writerows(rows)
@@ -210,7 +210,7 @@ def run_patients(program, directory, task, network, mode):
         subprocess.run([program, "run", f"{task}-letter.yaml"], cwd=directory, check=True)
     elif mode != "prepare":
         metric = "external_auroc" if external else "patient_accuracy"
-        run_study(program, directory, f"{task}-{network}", network, f"table: {training}/images.csv", external, metric)
+        run_study(program, directory, f"{task}-{network}", network, f"table: {training}/metadata.csv", external, metric)
 
 
 def run_photographs(program, directory, task, network):

@@ -154,13 +154,37 @@ def prepare(name, directory):
     return folder
 
 
+def with_standard_columns(folder):
+    """Returns a copy of a folder of waterbirds whose table has the standard columns, with the boxes among them."""
+    copy = folder.parent / "standard" / folder.name
+    shutil.copytree(folder, copy, dirs_exist_ok=True)
+    boxes = {}
+    if (folder / "annotations.json").exists():
+        coco = json.loads((folder / "annotations.json").read_text())
+        for image, annotation in zip(coco["images"], coco["annotations"]):
+            left, top, width, height = annotation["bbox"]
+            boxes[image["file_name"]] = f"{left} {top} {left + width} {top + height}"
+    with open(folder / "metadata.csv", newline="") as file:
+        rows = list(csv.DictReader(file))
+    for row in rows:
+        row["image"], row["label"] = row.pop("img_filename"), row.pop("y")
+        if boxes:
+            row["box"] = boxes.get(row["image"], "")
+    with open(copy / "metadata.csv", "w", newline="") as file:
+        table = csv.DictWriter(file, list(rows[0]))
+        table.writeheader()
+        table.writerows(rows)
+    return copy
+
+
 def measure(program, name, directory):
     """Runs the study that heatsweep writes for a folder, adds the arm without the loss, and tests the models."""
-    subprocess.run([program, "run", name], cwd=directory, check=True)
+    folder = with_standard_columns(directory / name).resolve() if name.startswith("waterbirds") else name
+    subprocess.run([program, "run", folder], cwd=directory, check=True)
     study = directory / f"{name}.yaml"
     if "cam_variance-weight_0" not in study.read_text():
         study.write_text(study.read_text() + "      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
-        subprocess.run([program, "run", name], cwd=directory, check=True)
+        subprocess.run([program, "run", folder], cwd=directory, check=True)
     if f"{name}-test" in WRITERS:
         subprocess.run([program, "test", name, f"{name}-test"], cwd=directory, check=True)
 

@@ -13,18 +13,14 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   /// reading continues after the error, and the image is recorded as an `UnusableFile`.
   package private(set) var defect: FileDefect?
 
-  /// Whether the problem is that the `DatasetLayout` yields no labels, so that another one may still fit the files.
-  package let hasNoLabels: Bool
-
-  /// Further lines, such as the path patterns that were inferred for a folder.
+  /// Further lines, such as the values that the path patterns have matched.
   package private(set) var details: [String] = []
 
   package init(_ location: String, expected: String, found: String) {
     self.init(location, "expected \(expected), found \(found)")
   }
 
-  package init(_ location: String, _ problem: String, hasNoLabels: Bool = false) {
-    self.hasNoLabels = hasNoLabels
+  package init(_ location: String, _ problem: String) {
     self.location = DocumentField.sanitized(location.unicodeScalars)
     self.problem = DocumentField.sanitized(problem.unicodeScalars)
   }

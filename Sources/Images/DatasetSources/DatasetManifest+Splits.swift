@@ -69,25 +69,4 @@ extension DatasetManifest {
     let found = Set(entries.lazy.filter { $0.split == split }.map(\.label))
     return classes.filter { !found.contains($0) }
   }
-
-  /// Keeps the augmented copies of an image in one random split, and adds a note if predefined splits separate them.
-  /// Roboflow names copies of `1.jpg` like `1_jpg.rf.0a1b.jpg`.
-  package mutating func groupAugmentedCopies() {
-    // The splits of each original's copies; `nil` for those that are assigned later.
-    var splits: [String: Set<DatasetSplit?>] = [:]
-    for index in entries.indices {
-      let entry = entries[index]
-      guard case .unknown(let file) = entry.patient, file.contains(".rf."), let name = file.split(separator: "/").last,
-        let suffix = name.firstMatch(of: /\.rf\.\w+\.\w+$/)
-      else { continue }
-      let original = "\(entry.label)/\(name[..<suffix.range.lowerBound])"
-      splits[original, default: []].insert(entry.split)
-      // Images of an unknown patient are grouped by their file, so the copies get the name of the original file.
-      if entry.split == nil { entries[index].patient = .unknown(file: original) }
-    }
-    let count = splits.values.count { $0.count > 1 }
-    guard count > 0 else { return }
-    let copies = "Augmented copies of \(count.counted("image"))"
-    notes.warn("\(copies) are in several splits, according to their file names: the splits are not independent.")
-  }
 }

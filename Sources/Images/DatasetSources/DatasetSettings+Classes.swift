@@ -9,7 +9,9 @@ extension DatasetSettings {
   package func classNames(in manifest: DatasetManifest) throws -> [String] {
     let labels = Set(manifest.entries.map(\.label))
     if classes == nil {
-      try checkClassFolders(manifest)
+      if let layout = source.layout, layout.hasClassFolders, labels.count < 2 {
+        throw layout.classFolderError(found: labels.first.map { "only \(quoted($0))" } ?? "no images")
+      }
       try rejectMultiLabels(labels, manifest)
       try rejectNearDuplicates(labels)
       if manifest.hasLabelColumn { try rejectContinuous(labels) }
@@ -82,7 +84,7 @@ extension DatasetSettings {
       """)
   }
 
-  /// Returns the index of the class that `positive` names or, without that field, a guess.
+  /// Returns the index of the class that `positive` names or, without that field, the default.
   package func positiveClass(among names: [String]) throws -> Int {
     guard let positive else { return ClassName.positiveClass(among: names) }
     guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedList())") }

@@ -20,9 +20,8 @@ extension DatasetSettings {
     FieldDefinition(
       "masks",
       """
-      With `images`, a [pattern](datasets.md#patterns) of the paths of the masks. Or `auto` for the masks that are \
-      [recognized](masks.md#how-masks-are-found) in the dataset's folder, `none` for no masks, or a folder with a mask \
-      per image.
+      A [folder](masks.md#where-masks-are) with a mask per image, or, with `images`, a [pattern](datasets.md#patterns) \
+      of the paths of the masks. `none` for no masks. With `folder`, it is the subfolder `masks` by default.
       """),
     FieldDefinition(
       "soft_masks",
@@ -104,8 +103,8 @@ extension DatasetSettings {
       "patients",
       """
       A [pattern](datasets.md#patients) that finds `{patient}` at the end of each image's path, such as \
-      `"{patient}_*"`, or a list of patterns, unless `images` or a column names the patients. `none` if each file is \
-      a separate patient.
+      `"{patient}_*"`, or a list of patterns. `none` if each file is a separate patient. It cannot be combined with \
+      `{patient}` in `images`, or with a column of patients.
       """),
     FieldDefinition(
       "group",

@@ -36,7 +36,7 @@ extension DatasetSettings {
       if fields["annotations"] != nil, !(field.isMaskFolder && canTakeClassesFromAnnotations) {
         try field.reject("`annotations` already defines the masks")
       }
-      maskSearch = field.node.text.flatMap(MaskSearch.init)
+      maskSearch = try field.maskSearch()
       if field.isMaskFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
     }
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: nil)

@@ -28,7 +28,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
   package var maskFolder: String?
 
-  /// The field `masks` if it is `auto` or `none`; otherwise `nil`. Mutually exclusive with `maskFolder`.
+  /// The field `masks` if it is `none`; otherwise `nil`. Mutually exclusive with `maskFolder`.
   package var maskSearch: MaskSearch?
 
   /// A folder of additional images per class, in which a shortcut is absent or misleading: the field `counterexamples`.
@@ -119,7 +119,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The reason why settings from a model file cannot prepare images; `nil` if they can. It checks less than the parser
   /// of study files: only the exclusive pairs, and the numbers that preparing an image depends on.
   package var validationMessage: String? {
-    if maskFolder != nil, maskSearch != nil { return "masks: expected either a folder or a search, found both" }
+    if maskFolder != nil, maskSearch != nil { return "masks: expected either a folder or `none`, found both" }
     if splitFractions != nil, folds != nil { return "split: expected either fractions or folds, found both" }
     let sides = 1...PixelSize.maxDecodedSide
     var errors = [

@@ -38,9 +38,10 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       case .images:
         """
         A [pattern](datasets.md#patterns) of the paths of the images, such as `"scans/{label}/{patient}_*.png"`, or a \
-        list of patterns. Set one of `images`, `folder`, `table`, `npz`, `npy` and `acdc`.
+        list of patterns. Set one of `images`, `folder`, `table`, `npz`, `npy` and `acdc`, or both \
+        `images` and `table`.
         """
-      case .folder: "A [folder](datasets.md#folders) with a folder per class."
+      case .folder: "A [folder](datasets.md#two-layouts-need-no-description) with a folder per class."
       case .table:
         """
         A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \

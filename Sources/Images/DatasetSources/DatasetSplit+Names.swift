@@ -16,13 +16,6 @@ extension DatasetSplit {
     }
   }
 
-  /// Finds the split after which a file is named, such as `test_list.txt`; `nil` if there is none.
-  package init?(inNameOf path: String) {
-    let words = path.split(separator: "/").last?.split { !$0.isLetter } ?? []
-    guard let split = words.lazy.compactMap({ DatasetSplit(name: String($0)) }).first else { return nil }
-    self = split
-  }
-
   /// Returns whether some values are the names of splits, and of more than one.
   package static func areNames(_ values: some Sequence<String>) -> Bool {
     let splits = Set(Set(values).map(DatasetSplit.init(name:)))

@@ -47,3 +47,15 @@ extension Folds: Codable {
     }
   }
 }
+
+extension Folds {
+  /// Returns a warning if one of the folds that a dataset defines is named -1; otherwise nothing.
+  package static func notes(onNames names: [String]) -> [ManifestNote] {
+    guard names.contains(where: { decimalNumber($0) == -1 }) else { return [] }
+    let text = """
+      One fold is named -1, and is tested like the others. In scikit-learn, -1 marks images that are never tested. If \
+      yours are, describe the splits instead of the folds.
+      """
+    return [ManifestNote(DatasetMessage(stringLiteral: text), kind: .warning)]
+  }
+}

@@ -29,13 +29,6 @@ extension ImageFile {
     }
   }
 
-  /// The path of a file or, for a series, the common prefix of its paths up to its last separator, followed by `*`.
-  var globPath: String {
-    guard paths.count > 1 else { return path }
-    let common = paths.reduce(path) { $0.commonPrefix(with: $1) }
-    return (common.lastIndex { "/_- ".contains($0) }.map { String(common[...$0]) } ?? "") + "*"
-  }
-
   /// The candidate paths of the image to which this mask belongs, the most likely first.
   var candidateImagePaths: [ImageMatchKey] {
     let path = ImageMatchKey(path)

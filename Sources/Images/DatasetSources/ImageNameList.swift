@@ -12,7 +12,7 @@ package struct ImageNameList {
 
   /// Of a table, takes the column with file names, or else one with a name such as `image_id`, or else the first.
   package init(path: String) throws {
-    if ColumnDetector.isTable(path) {
+    if CSVTable.hasTableExtension(path) {
       table = try CSVTable.read(path) {
         !CSVTable.containsImageName($0) && !$0.allSatisfy { $0.contains(where: \.isNumber) }
       }
@@ -52,7 +52,8 @@ package struct ImageNameList {
     let names = cells(in: candidates[0])
     let count = imageCount(of: names)
     let rival = candidates.first {
-      cells(in: $0) != names && JoinColumn.isComparable(imageCount(of: cells(in: $0)), to: count)
+      // Two thirds as many matches suffice, since the right column may lack some images.
+      cells(in: $0) != names && 3 * imageCount(of: cells(in: $0)) > 2 * count
     }
     guard let rival else { return names }
     throw DatasetError(

@@ -11,9 +11,6 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// Rows of a table are left out because their images do not exist.
     case missingImages
 
-    /// Files are treated as masks, and therefore get no prediction.
-    case recognizedMasks
-
     /// Different spellings of a patient ID are merged into one patient.
     case mergedPatients
 

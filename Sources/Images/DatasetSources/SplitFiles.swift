@@ -65,6 +65,7 @@ package enum SplitFiles: Codable, Sendable, Equatable {
       let expected = foldCount.map { "the numbers of \($0) folds, as `split.folds` says" } ?? DatasetSplit.expectedNames
       throw DatasetError(entries[0].path, expected: expected, found: folds.map(quoted).shortList())
     }
+    if hasFolds { manifest.notes += Folds.notes(onNames: folds) }
     let ofPatients = Dictionary(values.map { (manifest.entries[$0].patient, $1) }, uniquingKeysWith: min)
     for (index, entry) in manifest.entries.enumerated() {
       let value = values[index] ?? ofPatients[entry.patient]

@@ -12,9 +12,6 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
 
     package let text: String
 
-    /// Whether heatsweep has inferred this information instead of reading it from the study file.
-    package var isGuess = false
-
     package init(_ topic: String, _ text: String) {
       self.topic = topic
       self.text = text
@@ -29,21 +26,20 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
   /// A sentence for each reason why images, rows, masks or values are not used, with their number.
   package let omissions: [String]
 
-  /// The names of the columns that are used for something other than screening: as placeholders in paths, as patient
-  /// identifiers, or as folds.
+  /// The names of the columns that are used for something other than screening: as placeholders in paths, or as
+  /// folds.
   package let otherUses: [String]
 
   init(_ dataset: DatasetBuilder, labels: [LabelSummary]) {
     otherUses = dataset.manifest.columnNames.others.filter { name in
       dataset.settings.source.layout?.pathFields.contains(name) == true || dataset.settings.folds == .column(name)
-        || dataset.related.patientSources.contains { $0.column == name }
     }
     let samples = dataset.images.samples
-    let hasPatients = dataset.manifest.patients != nil || !dataset.related.patientSources.isEmpty
+    let hasPatients = dataset.hasPatients
     size =
       samples.count.counted("image")
       + (hasPatients ? " of \(Set(samples.map(\.patient)).count.counted("patient"))" : "")
-    rows = dataset.sourceRows + [dataset.patientRow] + dataset.labelRows(labels)
+    rows = dataset.sourceRows + dataset.patientRows + dataset.labelRows(labels)
     rows += [Row("masks", dataset.maskText), Row("split", dataset.splitText + (hasPatients ? ", by patient" : ""))]
     let excluded =
       dataset.excludedCount > 0 ? ["Left out images whose class is not in `classes`: \(dataset.excludedCount)."] : []
@@ -65,7 +61,8 @@ extension DatasetBuilder {
 
   fileprivate var sourceRows: [Row] {
     guard let layout else { return [Row("images", fileName(settings.source.path))] }
-    let images = layout.isFolder ? "a folder per class" : layout.images.map(\.text).joined(separator: ", ")
+    let patterns = layout.images.map(\.text).joined(separator: ", ")
+    let images = layout.isFolder ? "a folder per class" : "\(patterns) in \(fileName(layout.root))"
     let row = Row("images", layout.isTableOnly ? "column \(layout.table?.columns["image"] ?? "image")" : images)
     guard let paths = layout.table?.paths, !paths.isEmpty else { return [row] }
     let (all, used) = manifest.rowCounts
@@ -74,20 +71,17 @@ extension DatasetBuilder {
     ]
   }
 
-  fileprivate var patientRow: Row {
-    guard manifest.patients == nil else {
-      let patterns = settings.patients.patterns.map(\.text).joined(separator: ", ")
-      // A column or a placeholder of `images` takes precedence over the patterns.
-      let column = manifest.columnNames.patient
-      let hasPlaceholder = settings.source.layout?.imageFields.contains(FieldName.patient) == true
-      return Row("patient", patterns.isEmpty || column != nil || hasPlaceholder ? origin(column: column) : patterns)
+  /// The source of the patients, followed by some patients with their files.
+  fileprivate var patientRows: [Row] {
+    guard hasPatients else {
+      return [
+        Row("patient", "\(settings.patients == .eachFile ? "none" : "not stated"): each file counts as one patient")
+      ]
     }
-    var row = Row(
-      "patient",
-      related.patientSources.isEmpty
-        ? "none: each file counts as one patient" : related.patientSources.map(\.name).list("and"))
-    row.isGuess = !related.patientSources.isEmpty
-    return row
+    let patterns = settings.patients.patterns.map(\.text).joined(separator: ", ")
+    let source = patterns.isEmpty ? origin(column: manifest.columnNames.patient) : patterns
+    let examples = PatientExamples(images.samples.map { ($0.patient, $0.fileName) })
+    return [Row("patient", related.usesHeaders ? "the DICOM headers" : source)] + examples.lines.map { Row("", $0) }
   }
 
   fileprivate func labelRows(_ labels: [LabelSummary]) -> [Row] {

@@ -39,12 +39,15 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
     package var maximum: Double
   }
 
-  /// Two images in different splits that are nearly equal, or of which one can be a changed copy of the other.
+  /// Two images that are nearly equal, or of which one can be a changed copy of the other.
   package struct Duplicate: Codable, Sendable, Equatable {
     package var first: String
     package var second: String
     package var firstSplit: DatasetSplit
     package var secondSplit: DatasetSplit
+
+    /// Whether the two are in different splits for some model.
+    package var isDivided: Bool
   }
 
   package var classes: [String]
@@ -74,10 +77,14 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var channels: Int
   package var bits: Int
 
-  /// The number of images that also occur in another split. `duplicates` lists the first few.
-  package var duplicateCount: Int
-
+  /// All pairs of duplicates, beginning with those that are divided.
   package var duplicates: [Duplicate]
+
+  /// The number of images that also occur in another split.
+  package var duplicateCount: Int { duplicates.count(where: \.isDivided) }
+
+  /// Whether the study file or the DICOM headers say which images belong to one patient.
+  package var arePatientsStated = true
 
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   package var grouping: String?
@@ -131,7 +138,7 @@ extension DatasetSummary {
     let blocks = [
       layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText,
       screening.text(classes: classes, hasFolds: foldCount != nil, unit: unit),
-      sizesText, propertiesText, maskValuesText, areasText, duplicatesText, fingerprint.table,
+      sizesText, propertiesText, maskValuesText, areasText, fingerprint.table,
       unusableFiles.listing ?? "", warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
@@ -246,18 +253,6 @@ extension DatasetSummary {
       return [name, percent(spread.minimum), percent(spread.median), percent(spread.maximum)]
     }
     return TextTable([["Relevant area", "min", "median", "max"]] + rows).description
-  }
-
-  private var duplicatesText: String {
-    guard !duplicates.isEmpty else { return "" }
-    let rows = duplicates.map { pair -> [String] in
-      guard foldCount == nil else { return [pair.second, pair.first] }
-      return [pair.second, pair.secondSplit.rawValue, pair.first, pair.firstSplit.rawValue]
-    }
-    let omitted = duplicateCount - duplicates.count
-    let last = omitted > 0 ? ["  and \(omitted) more"] : []
-    let table = TextTable(rows, textColumns: rows[0].count).description
-    return (["Duplicates in two splits", table] + last).joined(separator: "\n")
   }
 
   private func percent(_ fraction: Double) -> String {

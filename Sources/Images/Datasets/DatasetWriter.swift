@@ -31,7 +31,6 @@ struct DatasetWriter {
       try unusable.check(skipping: settings.skipsDamagedFiles)
       throw error.adding(details: [unusable.summary?.text].compactMap(\.self))
     }
-    manifest.groupAugmentedCopies()
     excludedCount = labeled.entries.count - manifest.entries.count
     let windows = CTWindows(settings.intensities == nil ? manifest.entries : [])
     if let note = windows.note { manifest.notes.append("\(note)") }
@@ -56,9 +55,7 @@ struct DatasetWriter {
     try assignMasksToLabels(in: &images, notes: &described.notes)
     described.accountForLosses(
       in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
-    let files = settings.filesBelowRoot()
-    described.countImagesInOtherFolders(among: files, of: settings)
-    described.notes += UnusedTables.warnings(among: files, settings, manifest, images)
+    described.countImagesInOtherFolders(of: settings)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
       pixels: pixels, related: related)
@@ -117,8 +114,7 @@ struct DatasetWriter {
 
   /// Assigns a split to each image that has none yet, keeping related images in the same split.
   private func assignSplits(to images: inout StoredImages, pixels: StoredPixels) throws -> RelatedImages {
-    var related = RelatedImages(
-      images.samples, columns: identifiers(of: images.samples), settings: settings, pixels: pixels)
+    var related = RelatedImages(images.samples, settings: settings, pixels: pixels)
     related.group(&images.samples, splitCount: manifest.randomSplits.count, classes: classes)
     let unsplit = images.samples
     do {
@@ -139,20 +135,6 @@ struct DatasetWriter {
     }
     related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)
     return related
-  }
-
-  /// Returns the columns that may identify patients, unless the study file says that each file is its own patient.
-  private func identifiers(of samples: [Sample]) -> [Identifier] {
-    guard settings.patients != .eachFile else { return [] }
-    let columns = manifest.otherColumns.filter { settings.folds != .column($0.name) }
-    let classes = manifest.entries.map(\.label)
-    let names = Identifier.outermost(among: columns, patients: manifest.patients, classes: classes) {
-      $0.canBeSplit(classes: classes)
-    }.map(\.name)
-    return manifest.columnNames.others.enumerated().filter { names.contains($1) }.map { index, name in
-      let cells = samples.map { $0.cells.dropFirst(index).first ?? "" }
-      return Identifier(name: "the column \(quoted(name))", column: name, cells: cells)
-    }
   }
 
   private func assign(_ samples: inout [Sample]) throws {

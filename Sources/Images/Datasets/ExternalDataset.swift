@@ -8,11 +8,10 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// A folder or a table.
   package var path: String
 
-  /// The layout that the user has specified. If `nil`, the layout of the training images is tried first, and then
-  /// automatically detected layouts.
+  /// The layout that the user has specified; `nil` for that of the training images, or a conventional one.
   package var layout: DatasetLayout?
 
-  /// The folder of the masks; `nil` for the masks that the layout has, or that are recognized beside the images.
+  /// The folder of the masks; `nil` for the masks that the layout has.
   package var maskFolder: String?
 
   package var patients = PatientRule.unstated
@@ -47,7 +46,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     if source.layout != .table(path) { layout = source.layout }
     patients = try fields["patients"].map(PatientRule.init) ?? .unstated
     allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
-    if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
+    if let masks = fields["masks"], !masks.isPattern {
+      guard try masks.maskSearch() == nil else { throw masks.error(expected: "a folder of masks, or a pattern") }
       maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
     }
   }
@@ -66,22 +66,11 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// Returns the class names that the dataset itself defines, for use with a network that has no class names. Class
   /// folders are sorted as torchvision sorts them.
   package func classes() throws -> [String] {
-    var table = ColumnDetector.isTable(path) ? ColumnDetector(path: path) : nil
-    let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
-    let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? onlyProposal().settings
+    let isTable = PathKind(of: path) == .file
+    let found = layout ?? (isTable ? .table(path) : .metadataTable(in: path) ?? .folder(path))
+    let settings = DatasetSettings(source: .files(found))
     let classes = try settings.classNames(in: settings.manifest())
     return settings.source.layout?.table == nil ? ClassName.sortedByBytes(classes) : classes
-  }
-
-  private func onlyProposal() throws -> DatasetProposal {
-    let survey = try DatasetSurvey(folder: path)
-    guard !survey.needsChoice else { throw ambiguityError(survey.proposals.map(\.name)) }
-    return survey.main
-  }
-
-  private func ambiguityError(_ readings: [String]) -> DatasetError {
-    DatasetError(path, "the labels are not clear. Pass a table with the columns `image` and `label`. They could be in:")
-      .adding(details: readings.uniqued().map { "  \($0)" })
   }
 
   /// Returns whether both datasets select the same files from the same folder or table, regardless of how they find
@@ -90,44 +79,41 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     path == other.path && selection == other.selection
   }
 
-  /// Lists the images, using the stated layout if there is one. Otherwise, uses the first of these layouts that yields
-  /// the model's classes: the layout of the training images (which a person has checked), an automatically detected
-  /// layout, or one folder per class.
+  /// Lists the images by the stated layout. Without one, a folder is read like the training images if it fits their
+  /// description, and otherwise by its `metadata.csv` or its class folders.
   func manifest(for model: Preprocessing) throws -> DatasetManifest {
     guard let kind = PathKind(of: path) else { throw DatasetError(path, "no such folder") }
     if let layout { return try manifest(layout, for: model) }
     guard kind == .directory else { return try manifest(model.layout(ofTable: path), for: model) }
-    if var trained = model.settings.source.layout, !trained.isFolder {
+    let metadata = model.layout(ofMetadataIn: path)
+    // The description of the training images would ignore that table, unless it has one of its own.
+    if var trained = model.settings.source.layout, !trained.isFolder, metadata == nil || trained.table != nil {
       trained.images = trained.images.map(\.withAnyExtension)
+      // The user cannot edit the model's patterns, so these give way to the patients that are stated for this dataset.
+      if patients.source != nil { trained = trained.withoutPatientField }
       for layout in [trained, trained.withoutExplicitMasks].map({ $0.moved(to: path) }) {
-        if let manifest = try? manifest(layout, for: model) { return manifest }
+        // The patients are left aside here, so that an error in their rule does not lead to another layout.
+        var plain = self
+        plain.patients = .unstated
+        if (try? plain.manifest(layout, for: model)) != nil { return try manifest(layout, for: model) }
       }
     }
-    let proposed = try ReadingFinder(folder: path).candidateLayouts.flatMap { layout in
-      layout.isTableOnly ? (layout.table?.paths ?? []).map(model.layout(ofTable:)) : [layout]
+    if let metadata { return try manifest(metadata, for: model) }
+    do {
+      return try manifest(.folder(path), for: model)
+    } catch let error as DatasetError {
+      let files = try FileTree(below: URL(filePath: path), skipsUnreadable: true).inputFiles
+      let advice =
+        "For another layout, pass a table with the columns `image` and `label`, or set --images. The folder has:"
+      throw error.adding(details: [advice] + FolderOverview(of: path, files: files).lines)
     }
-    // Layouts with a single class are never detected automatically, so class folders are tried explicitly.
-    let classFolders = [try? DatasetLayout(proposingClassFoldersIn: path), .folder(path)].compactMap(\.self)
-    let results = (proposed + classFolders).map { layout in Result { try manifest(layout, for: model) } }
-    let fitting = results.compactMap { try? $0.get() }
-    guard let first = fitting.first else { return try results[0].get() }
-    func labels(_ entry: ManifestEntry) -> [String] {
-      [entry.label.lowercased()] + entry.labels.present.filter(model.labels.contains)
-    }
-    // Two tables or columns may both have the classes of the model, above all if these are 0 and 1.
-    let truth = Dictionary(first.entries.map { ($0.pixels, labels($0)) }) { first, _ in first }
-    let others = fitting.dropFirst().filter { other in
-      other.foundLayout?.table != nil && other.entries.contains { truth[$0.pixels] != labels($0) }
-    }
-    guard !others.isEmpty else { return first }
-    throw ambiguityError(([first] + others).compactMap { $0.foundLayout?.summaryLines.joined(separator: "; ") })
   }
 
   private func manifest(_ stated: DatasetLayout, for model: Preprocessing) throws -> DatasetManifest {
     var layout = stated
     let training = model.settings
     if layout.masks != nil, !layout.hasLabelField { layout.maskClass = training.source.layout?.maskClass }
-    layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
+    if layout.masks == nil { layout.hasMaskFolder = true }
     // Uncertain labels of test images are never mapped to positive or negative, whatever was done in training.
     var policy = training.labelPolicy
     policy?.uncertain = .ignore
@@ -137,17 +123,17 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     var settings = DatasetSettings(source: .files(layout))
     if training.labelPolicy == nil {
       settings.classes = model.format.classes
-    } else if layout.table == nil, !layout.hasLabelField {
-      let sources = try ReadingFinder(folder: layout.root).annotations
-      guard sources.count <= 1 else { throw ambiguityError(sources) }
-      settings.annotations = sources.first
     }
+    if layout.table == nil, !layout.hasLabelField, layout.maskClass == nil, let annotations = training.annotations {
+      settings.annotations = training.source.layout?.path(of: annotations, movedTo: layout.root)
+    }
+    settings.patients = patients
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
     let listed = try settings.labeledImages(
-      patientPatterns: model.patientPatterns, patientRule: patients,
-      knownLabels: training.label.map { [$0] } ?? model.labels)
+      defaultPatterns: model.patientPatterns,
+      knownLabels: training.label.map { [$0] } ?? model.labels, countsUnlisted: PathKind(of: path) == .directory)
     var manifest = try settings.addingMaskClasses(to: listed)
     manifest.foundLayout = stated
     if let policy {

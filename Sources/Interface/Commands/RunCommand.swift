@@ -14,7 +14,8 @@ struct RunCommand: ParsableCommand {
       unset them. Apart from time limits, any other edit needs another --output.
 
       For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per \
-      class, or a table that lists the images.
+      class, or a table metadata.csv that lists the images. For any other folder, heatsweep lists what it contains, \
+      and you describe it in the study file.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
       run; those that you give replace them. Saved hosts, clusters and shell commands are reused only if your \

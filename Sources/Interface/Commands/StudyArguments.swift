@@ -1,6 +1,7 @@
 import Application
 import ArgumentParser
 import Cluster
+import DatasetSources
 import Documents
 import Foundation
 import Networks
@@ -51,7 +52,20 @@ struct FolderOptions: ParsableArguments {
     completion: .directory)
   var counterexamples: String?
 
+  @Option(
+    help: .value(
+      "pattern",
+      """
+      Pattern for the end of each path, such as '{patient}_*' or '{patient}/*', or 'none' if each file is a separate \
+      patient.
+      """),
+    transform: { try PatientRule($0) })
+  var patients: PatientRule?
+
   func validate() throws {
+    if let pattern = patients?.patterns.first, !pattern.fields.contains(FieldName.patient) {
+      throw ValidationError("--patients: expected a pattern with {patient}, or 'none', found '\(pattern.text)'")
+    }
     if let counterexamples, !FileManager.default.fileExists(atPath: counterexamples) {
       throw ValidationError("--counterexamples: \(counterexamples) does not exist")
     }
@@ -64,7 +78,7 @@ struct FolderOptions: ParsableArguments {
   }
 
   var options: StudyDraft.Options {
-    StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples)
+    StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
   }
 }
 

@@ -91,9 +91,13 @@ extension DataReport.Item {
   /// The maximum number of images per split. With a thousand classes, the page would take minutes to write.
   private static let maxImageCount = 120
 
+  /// The maximum number of pairs of duplicates that are shown, which take up to 100 MB.
+  private static let maxDuplicateCount = 500
+
   fileprivate func sections(id: String) throws -> [Section] {
     var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
     blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
+    if let figure = try duplicateFigure(id: id) { blocks.append(.figure(figure)) }
     if let summary {
       blocks.append(.details(summary: "Details: columns, sizes, properties and masks", [.preformatted(summary.text)]))
     }
@@ -120,6 +124,32 @@ extension DataReport.Item {
     return Table(
       caption: "Number of images by split and class, and median fraction of the area inside the mask.",
       columns: [.text("split")] + numberTitles.map { .number($0) }, rows: rows)
+  }
+
+  /// Returns the pairs of duplicates side by side; `nil` if there are none.
+  private func duplicateFigure(id: String) throws -> Figure? {
+    // The labels of a dataset have the same images.
+    guard let pairs = summary?.duplicates, !pairs.isEmpty, source.label == source.labelSet?.labels.first else {
+      return nil
+    }
+    var places: [String: (images: ImageDataset, index: Int)] = [:]
+    for (_, images) in sets.splits {
+      for (index, name) in images.names.enumerated() { places[name] = (images, index) }
+    }
+    let panels = try pairs.prefix(Self.maxDuplicateCount).enumerated().map { number, pair in
+      let items = try [pair.first, pair.second].compactMap { places[$0] }.map { images, index in
+        try ImageGrid.Item(
+          images.bytes(of: index), images.format, label: images.className(of: index), description: images.names[index])
+      }
+      let title = "\(number + 1): \(pair.isDivided ? "in two splits" : "in one split")"
+      return ImageGrid(title: title, format: source.format, items: items).panel
+    }
+    let shown = pairs.count > panels.count ? "the first \(panels.count) of \(pairs.count) pairs" : "each pair"
+    let rows = pairs.enumerated().map { ["\($0 + 1)", $1.first, $1.second, "\($1.isDivided)"] }
+    return Figure(
+      name: "\(id)-duplicates", title: "Duplicates",
+      caption: "Images with equal or nearly equal pixels, \(shown) side by side. The figure’s data has their files.",
+      panels: panels, data: DataTable(columns: ["pair", "first", "second", "in_two_splits"], rows: rows))
   }
 
   private func figure(_ split: String, _ images: ImageDataset, id: String) throws -> Figure? {

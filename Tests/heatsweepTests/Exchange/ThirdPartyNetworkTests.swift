@@ -149,15 +149,6 @@ extension EndToEndTests {
       #expect(output.contains("assuming outputs in the order dark, light (`classes`); ImageNet normalization"))
     }
 
-    @Test func `unused table is named, also in a folder whose name has one character`() throws {
-      try writeDarkAndBright(["dark", "light"])
-      try FileManager.default.moveItem(
-        at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "u"))
-      try sandbox.write("case,grade\nfirst,mild\n", to: "u/grades.csv")
-      let errors = try sandbox.succeed("test", "mine.onnx", "u", "--swap-test", "never").errors
-      #expect(errors.contains(/`grades.csv` in .* may hold labels/), "\(errors)")
-    }
-
     @Test func `normalization that the first layers suggest is named and checked`() throws {
       try writePhotos(["dark", "light"]) { classIndex, _, _ in Array(repeating: 140 + 80 * classIndex, count: 3) }
       try writeNetwork(kernel: kernel([1]), threshold: 1, center: 0.2)

@@ -55,7 +55,7 @@ package struct AnnotationFiles {
     let url = URL(filePath: path)
     switch PathKind(of: path) {
     case .directory: try addFiles(below: url)
-    case .file where ColumnDetector.isTable(path):
+    case .file where CSVTable.hasTableExtension(path):
       let table = try BoxTable(path: path)
       images = table.images
       formatNotes = [table.formatNote]

@@ -2,7 +2,7 @@ import Foundation
 
 extension DatasetManifest {
   /// Gives each image the mask in `folder` with the same path, apart from the extension and a suffix such as `_mask`.
-  /// If none matches, `findMasks(in:)` searches for them. Entries that turn out to be masks are removed.
+  /// Entries that turn out to be masks are removed.
   /// - Precondition: no image has a mask yet.
   mutating func addMasks(in folder: String) throws {
     let masks = try Self.maskFiles(in: folder)
@@ -15,13 +15,12 @@ extension DatasetManifest {
     }
     let unmatched = pairs.filter { $1 == nil }.map(\.0.path)
     if masksByImage.isEmpty {
-      // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
-      try findMasks(in: folder).add(to: &self)
-      if entries.hasMasks { return }
       let examples = "the folder has \(quoted(masks[0].path)), but the dataset has \(matcher.exampleName)"
+      let advice = "Describe both by patterns in `images` and `masks`"
       let onlyImages = "the folder contains the images, but no masks such as `1_mask.png` for `1.png`"
       let containsImages = unmatched.count < masks.count
-      throw DatasetError(folder, containsImages ? onlyImages : "no mask has the name of an image: \(examples)")
+      let problem = containsImages ? onlyImages : "no mask has the name of an image: \(examples)"
+      throw DatasetError(folder, "\(problem). \(advice)")
     }
     for (image, files) in masksByImage {
       setMask(MaskSource(files, of: image.pixels, location: entries[image.entryIndices[0]].location), of: image)
@@ -43,22 +42,6 @@ extension DatasetManifest {
     guard masks.isEmpty else { return masks }
     let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatMessage).first
     throw DatasetError(folder, problem ?? "the folder contains no images")
-  }
-
-  /// Recognizes the masks of the images among the files below a folder, which may also contain the images.
-  func findMasks(in folder: String) throws -> FoundMasks {
-    let url = URL(fileURLWithPath: folder)
-    var sources: Set<PixelSource> = []
-    let images = entries.filter { sources.insert($0.pixels).inserted }.map {
-      ImageFile(path: $0.name, pixels: $0.pixels)
-    }
-    // The directory that contains a CSV file may have many unrelated files, which are not read.
-    let keys = Set(images.map { PathWords($0.path).key })
-    let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
-      ImageFileName.isVisibleImage(path) && PathWords(path).candidateImageKeys.contains(where: keys.contains)
-    }
-    let others = ImageFile.files(among: paths, in: url).filter { !sources.contains($0.pixels) }
-    return MaskFinder.masks(among: images + others)
   }
 
   mutating func setMask(_ mask: MaskSource?, of image: ImageMatcher.Image) {

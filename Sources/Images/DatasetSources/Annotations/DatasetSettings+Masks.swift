@@ -5,11 +5,6 @@ extension DatasetSettings {
   /// Gives the images their masks from `maskFolder` or `annotations`, and adds their pixel values to `maskValues`.
   package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
     if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
-    if maskSearch == .automatic, !manifest.entries.hasMasks {
-      throw DatasetError(
-        source.path,
-        "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
-    }
     if let folder = maskFolder {
       removeListedMasks(from: &manifest, replacedBy: "masks")
       try manifest.addMasks(in: folder)
@@ -63,8 +58,7 @@ extension DatasetSettings {
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
     let count = manifest.entries.count { $0.mask != nil }
-    // Masks that were found automatically are replaced silently, since the user has not listed them.
-    if count > 0, source.layout?.recognizesMasks != true {
+    if count > 0 {
       manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
     }
     manifest.entries.set(\.mask, to: nil)

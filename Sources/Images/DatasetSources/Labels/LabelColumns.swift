@@ -11,6 +11,11 @@ struct LabelColumns {
   private var columns: [(name: String, index: Int)] = []
   private var valuesByCell: [String: ImageLabels.Value] = [:]
 
+  /// Returns whether the column with this index in the table is a label.
+  func contains(_ index: Int) -> Bool {
+    columns.contains { $0.index == index }
+  }
+
   /// Takes the columns in which every value has a meaning. Fails if none of them is a finding.
   /// - Throws: `DatasetError` if a value has no meaning in a column that the policy names.
   init?(_ indices: [Int], of table: CSVTable, policy: LabelPolicy) throws {

@@ -32,19 +32,4 @@ package enum MultiLabel {
   package static func classes(of label: String) -> [String] {
     ["no \(label)", label]
   }
-
-  /// Rejects a table whose labels are multi-hot encoded, with one column per label.
-  static func rejectMultiHotLabels(of table: CSVTable) throws {
-    // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
-    let columns = table.columns.indices.filter { column in
-      table.rows.allSatisfy { trimmed($0.cells[column]).isEmpty || [-1, 0, 1].contains($0.number(at: column)) }
-    }
-    for row in table.rows {
-      let names = columns.filter { row.number(at: $0) == 1 }.map { table.columns[$0] }
-      guard names.count > 1 else { continue }
-      throw DatasetError(
-        "\(table.file) line \(row.line)",
-        "the image has the labels \(quoted(names[0])) and \(quoted(names[1])). \(advice)")
-    }
-  }
 }

@@ -11,7 +11,7 @@ extension CSVTable {
   static let absentCell = "n/A"
 
   /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
-  static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
+  package static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
     var table = try withErrorLocation(path) {
       let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
       return try CSVTable(parsing: removingTitle(from: data), file: path, isHeader: isHeader)
@@ -74,7 +74,7 @@ extension CSVTable {
   }
 
   /// Whether a row has the name of an image file, and therefore is not a header.
-  static func containsImageName(_ cells: [String]) -> Bool {
+  package static func containsImageName(_ cells: [String]) -> Bool {
     cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
   }
 
@@ -91,11 +91,10 @@ extension CSVTable {
     Set(names.compactMap { TableColumns.index(of: $0, among: columns) })
   }
 
-  /// Whether a file is a table whose column names suggest boxes, even in an unsupported form.
-  package static func seemsToHaveBoxes(_ path: String) -> Bool {
-    guard let table = try? read(path) else { return false }
-    let names: Set = ["box", "boxes", "bbox", "bboxes", "boundingbox", "bboxx", "xmin", "xcenter", "centerx"]
-    return BoxColumns.find(in: table.columns) != nil || !names.isDisjoint(with: table.normalizedNames)
+  /// Whether a path is that of a visible CSV or TSV file.
+  package static func hasTableExtension(_ path: String) -> Bool {
+    let name = NSString(string: path)
+    return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
   /// Merges the four columns of a box into a column `box`, unless the table has a column of boxes or of masks.

@@ -50,7 +50,6 @@ extension DatasetLayout {
   }
 
   private mutating func readMaskKeys(_ keys: DocumentFields, directory: URL?) throws {
-    recognizesMasks = keys["masks"]?.node.text == MaskSearch.automatic.rawValue
     if masks == nil { try keys.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
     let tablePaths = try Self.paths(ofTables: keys["mask_table"], directory: directory)
     maskTable = try tableSource(at: tablePaths, columns: keys["mask_columns"], key: "mask_table")
@@ -92,8 +91,8 @@ extension DatasetLayout {
     masks = masks.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
   }
 
-  /// Returns the YAML entries that describe the layout in a study file, except for `masks: auto`, and the `root`
-  /// of a table that lists the files.
+  /// Returns the YAML entries that describe the layout in a study file, except for the `root` of a table that lists the
+  /// files.
   /// - Parameter formatPath: formats the path of a file or a folder.
   package func yamlEntries(formatPath: (String) -> String) -> [YAMLEntry] {
     guard !isFolder else { return [.field("folder", .text(formatPath(root)))] }

@@ -17,8 +17,8 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var masks: WildcardPattern?
 
-  /// Whether `MaskFinder` auto-detects the masks below `root`. It applies only if `masks` is `nil`.
-  package var recognizesMasks = false
+  /// Whether the folder `masks` below `root`, if there is one, has the masks under the names of their images.
+  package var hasMaskFolder = false
 
   /// A table with more fields. It is joined on its column `image`, or else on the fields that it shares with the paths.
   package var table: TableSource?
@@ -30,6 +30,11 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   package var maskClass: MaskLabelRule?
 
   package var labelRule = LabelRule.name
+
+  private enum CodingKeys: String, CodingKey {
+    case root, followsLinks, images, masks, table, maskTable, maskClass, labelRule
+    case hasMaskFolder = "recognizesMasks"
+  }
 
   package init(root: String, images: [WildcardPattern], masks: WildcardPattern? = nil) {
     self.root = root
@@ -60,12 +65,8 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   var patterns: [WildcardPattern] { images + [masks].compactMap(\.self) }
 
-  /// The folders with which the patterns of the images begin.
-  package var imageFolders: [String] { images.map { "\(root)/\($0.leadingFolders)" }.uniqued() }
-
-  /// The folders below `root` in which the patterns are searched. Auto-detected masks may be anywhere below the root,
-  /// whose relative path is empty.
-  var searchedFolders: [String] { recognizesMasks ? [""] : patterns.map(\.leadingFolders).uniqued() }
+  /// The folders below `root` in which the patterns are searched.
+  var searchedFolders: [String] { patterns.map(\.leadingFolders).uniqued() }
 
   package var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
@@ -85,19 +86,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The path fields that have no meaning to heatsweep. They are checked for shortcuts, like unused table columns.
   var customFields: [String] { perImageFields.filter { !Self.isReservedField($0) } }
 
-  /// Returns the layout in which a placeholder, and the column that is joined on it, has another name.
-  package func renaming(_ field: String, to name: String) -> DatasetLayout {
-    var layout = self
-    layout.images = images.map { $0.renaming(field, to: name) }
-    layout.masks = masks?.renaming(field, to: name)
-    for source in [\DatasetLayout.table, \.maskTable] {
-      layout[keyPath: source]?.columns[name] = self[keyPath: source]?.columns[field]
-      layout[keyPath: source]?.columns[field] = nil
-    }
-    return layout
-  }
-
-  /// The layout without the pattern and the table of masks. `recognizesMasks` is unchanged.
+  /// The layout without the pattern and the table of masks.
   package var withoutExplicitMasks: DatasetLayout {
     var layout = self
     layout.masks = nil
@@ -121,7 +110,7 @@ extension DatasetLayout {
   /// Returns the layout with a folder per class. It accepts `cat/`, `train/cat/` and `cat/train/`.
   package static func folder(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: folderPatterns)
-    layout.recognizesMasks = true
+    layout.hasMaskFolder = true
     return layout
   }
 

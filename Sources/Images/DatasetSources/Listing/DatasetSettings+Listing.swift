@@ -6,7 +6,7 @@ import Images
 extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
-    var manifest = try labeledImages(patientPatterns: patients.patterns, countsUnlisted: true)
+    var manifest = try labeledImages(countsUnlisted: true)
     manifest.namedLabels = labelPolicy?.names ?? []
     try validatePatients(in: &manifest)
     let foldCount: Int? = if case .random(let count) = folds { count } else { nil }
@@ -22,29 +22,29 @@ extension DatasetSettings {
 
   /// Lists the images that have a label. If labels are derived from masks, which are not read yet, it lists all images.
   /// - Parameters:
-  ///   - patientPatterns: capture a missing `{patient}` at the end of a path. Arrays have no paths, and ignore them.
-  ///   - patientRule: the user's rule for new image files, which overrides `patientPatterns`.
+  ///   - defaultPatterns: capture `{patient}` at the end of a path, if nothing else states the patients.
   ///   - knownLabels: the labels of the models that are tested on the images.
   ///   - countsUnlisted: whether to note the images that lie beside those of a table, but have no row.
   package func labeledImages(
-    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated, knownLabels: [String] = [],
+    defaultPatterns: [WildcardPattern] = [], knownLabels: [String] = [],
     countsUnlisted: Bool = false
   ) throws -> DatasetManifest {
     switch source {
     case .files(let layout):
-      let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true, knownLabels: knownLabels)
-      var all = try listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule)
+      let listing = try ImageListing(layout, of: self, needsLabels: true, knownLabels: knownLabels)
+      var all = try listing.manifest(patients: patients, defaultPatterns: defaultPatterns)
       all.searchedFolders = layout.searchedFolders.map { layout.rootFolder.url(of: $0).standardizedFileURL.path }
-      if countsUnlisted, layout.isTableOnly {
-        all.countUnlistedImages(in: layout.rootFolder.url.path)
-      }
+      if countsUnlisted { all.countUnlistedImages(of: listing) }
       return try labeledFiles(all, of: listing)
     case .archive(let path, let names): return try labeledArrays(NumPyLister.entries(archive: path, names: names))
-    case .arrays(let names): return labeledArrays(try NumPyLister.entries(files: names))
+    case .arrays(let names): return try labeledArrays(NumPyLister.entries(files: names))
     }
   }
 
-  private func labeledArrays(_ entries: [ManifestEntry]) -> DatasetManifest {
+  private func labeledArrays(_ entries: [ManifestEntry]) throws -> DatasetManifest {
+    if let stated = patients.source, entries.contains(where: \.patient.isNamed) {
+      throw PatientRule.error(forSources: ["the array `patients`", stated], at: source.path)
+    }
     var manifest = DatasetManifest(entries: entries)
     manifest.notes += manifest.entries.mergePatients()
     if labelPolicy == nil { resolveMissingLabels(in: &manifest) }
@@ -56,7 +56,6 @@ extension DatasetSettings {
     var manifest = all
     // In the ACDC cardiac MRI dataset, the views are cardiac phases, of which the study selects some.
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
-    if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
     try ensureLabelSource(of: listing, in: &manifest)
 
     guard labelPolicy == nil else { return manifest }
@@ -77,7 +76,12 @@ extension DatasetSettings {
       let found = try categories(of: manifest.entries, annotatedIn: annotations)
       manifest.assignLabels(found.byEntry, listsNegatives: found.listsNegatives, by: labelPolicy)
     } else if listing.lacksLabels {
-      guard let labeled = try labeledByAnnotations(manifest) else { throw LabelCandidates(listing).error() }
+      guard let labeled = try labeledByAnnotations(manifest) else {
+        try listing.table?.requireColumns(for: [FieldName.label])
+        let fix = "Add `{label}` to `images`, or a `table` with the labels, or `label_from_mask`"
+        throw DatasetError(listing.layout.path, "the images have no labels. \(fix)").adding(
+          details: listing.summaryLines)
+      }
       manifest = labeled
     } else if annotations != nil, maskFolder != nil {
       let problem = "`label` defines the classes, and `masks` the masks. Remove `annotations`, which has no effect"
@@ -103,7 +107,7 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let listed = try ImageListing(.folder(folder)).manifest(patientPatterns: patients.patterns)
+    let listed = try ImageListing(.folder(folder)).manifest(defaultPatterns: patients.patterns)
     let added = listed.entries.filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // The counterexamples are cross-validated, so every fold needs an image of each class.
@@ -144,9 +148,9 @@ extension DatasetSettings {
 extension DatasetManifest {
   /// Adds a note about the images below the dataset's root that are in no searched folder, such as the unlabeled images
   /// in the folder `test` of a Kaggle competition.
-  /// - Parameter all: the relative paths of the files below the root.
-  package mutating func countImagesInOtherFolders(among all: [String], of settings: DatasetSettings) {
+  package mutating func countImagesInOtherFolders(of settings: DatasetSettings) {
     guard let root = settings.source.layout?.rootFolder.url.standardizedFileURL else { return }
+    let all = (try? FileTree(below: root, skipsUnreadable: true).inputFiles) ?? []
     let files = entries.flatMap { $0.pixels.files + ($0.mask?.urls ?? []) }
     let known = Set((searchedFolders + [settings.maskFolder].compactMap(\.self)).map(\.withTrailingSlash))
     let used = Set(files.map(\.path.parentFolder))
@@ -159,8 +163,12 @@ extension DatasetManifest {
 
   /// Adds a note about the images that are neither listed nor masks, below the innermost folder that has all listed
   /// ones. If that folder is above the dataset, it may be as large as `/`, so that only their own are searched.
-  /// - Parameter root: the folder of the dataset.
-  fileprivate mutating func countUnlistedImages(in root: String) {
+  /// - Parameters:
+  ///   - root: the folder of the dataset.
+  ///   - maskFolders: the folders below it whose files are masks.
+  package mutating func countUnlistedImages(of listing: ImageListing) {
+    guard listing.layout.isTableOnly else { return }
+    let root = listing.layout.rootFolder.url.path
     let masks = entries.flatMap { $0.mask?.urls ?? [] }
     let images = entries.flatMap(\.pixels.files).map(\.path)
     let folders = Set(images.map(\.parentFolder.withTrailingSlash)).sorted()
@@ -182,11 +190,10 @@ extension DatasetManifest {
       return
     }
     let listed = Set(images + masks.map(\.path))
-    all = all.uniqued()
-    let unlisted = all.filter { !listed.contains(prefix + $0) }
-    guard !unlisted.isEmpty else { return }
-    let foundMasks = MaskFinder.masks(among: ImageFile.files(among: all, in: URL(filePath: prefix))).paths
-    let files = unlisted.filter { !foundMasks.contains($0) }
-    notes.add(.omission, "Left out images that have no row in the table", files: files)
+    let ofMasks = listing.foldersOfMasks.map { root.withTrailingSlash + $0 }
+    let unlisted = all.uniqued().filter {
+      !listed.contains(prefix + $0) && !ofMasks.contains(where: (prefix + $0).hasPrefix)
+    }
+    notes.add(.omission, "Left out images that have no row in the table", files: unlisted)
   }
 }

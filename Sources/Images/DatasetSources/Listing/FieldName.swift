@@ -1,16 +1,18 @@
 /// The names of the path placeholders and table columns that heatsweep interprets.
 package enum FieldName {
-  static let label = "label"
+  package static let label = "label"
   package static let patient = "patient"
   static let view = "view"
-  package static let slice = "slice"
+  static let slice = "slice"
   static let split = "split"
   static let site = "site"
   static let group = "group"
   static let image = "image"
   static let mask = "mask"
   static let box = "box"
-  static let id = "id"
+
+  /// A column that stands for `image`, as in the `metadata.csv` of Hugging Face.
+  static let fileName = "file_name"
 
   /// A column that stands for `view`, as cardiac phases do, unless it contains only names of splits.
   static let phase = "phase"

@@ -4,9 +4,6 @@ import Documents
 struct FoundImages {
   var records: [ImageRecord] = []
 
-  /// The masks that were detected from file names and contents, if the layout has no pattern for masks.
-  var detectedMasks = FoundMasks()
-
   var notes: [ManifestNote] = []
 
   /// The files that the table lists, but that do not exist.

@@ -3,7 +3,9 @@ struct ImageFileIndex {
   /// Some paths by each ending of their folder: `a/b/1.png` is under `a/b`, `b` and the empty text.
   private typealias FilesByFolder = [String: [String]]
 
-  let masks: FoundMasks
+  /// The folders whose files are masks, each with a trailing slash.
+  private let maskFolders: [String]
+
   private var filesByStem: [Substring: FilesByFolder] = [:]
 
   /// The files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
@@ -12,8 +14,8 @@ struct ImageFileIndex {
   /// The names of all folders in the paths.
   private let folderNames: Set<String>
 
-  init(_ paths: [String], masks: FoundMasks) {
-    self.masks = masks
+  init(_ paths: [String], maskFolders: [String] = []) {
+    self.maskFolders = maskFolders
     folderNames = Set(paths.flatMap(Self.folders))
     for path in paths {
       let stem = Self.name(of: path).stem
@@ -42,11 +44,9 @@ struct ImageFileIndex {
       }
     }
     let matches = byFolder.first { !$0.isEmpty } ?? []
-    let knownMasks = matches.filter(masks.paths.contains)
-    if kind == .mask { return knownMasks.isEmpty ? matches : knownMasks }
-    // An unpaired mask is never an image. A paired one is if it is the sole match, as the table then lists it.
-    let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
-    return matches.filter { !excluded.contains($0) }
+    let ofKind = matches.filter { maskFolders.contains(where: $0.hasPrefix) == (kind == .mask) }
+    // A mask never stands in for a missing image.
+    return ofKind.isEmpty && kind == .mask ? matches : ofKind
   }
 
   /// Returns the paths that remain of some folders if leading ones are dropped, the longest first.

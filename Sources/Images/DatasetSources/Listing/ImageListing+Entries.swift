@@ -3,29 +3,27 @@ import Images
 
 /// Converts the records of the images to the entries of a manifest.
 extension ImageListing {
-  /// Returns the manifest of the images, with their auto-detected masks. An image without a label gets an empty one.
+  /// Returns the manifest of the images. An image without a label gets an empty one.
   /// - Parameters:
-  ///   - patientPatterns: capture `{patient}` and `{view}` at the end of a path, if the layout gives no value.
-  ///   - patientRule: how patient IDs are derived at inference. It overrides `patientPatterns` and placeholders.
+  ///   - patients: the rule that the user has stated.
+  ///   - defaultPatterns: capture `{patient}` and `{view}` at the end of a path, if nothing else states them.
+  /// - Throws: `DatasetError` if the patients have two sources.
   package func manifest(
-    patientPatterns: [WildcardPattern] = [], patientRule: PatientRule = .unstated
+    patients: PatientRule = .unstated, defaultPatterns: [WildcardPattern] = []
   ) throws -> DatasetManifest {
     guard records.count <= DatasetManifest.maxImages else {
       throw DatasetError(
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
     var finder = finder
-    var entries = try entries(of: recordsWithPatients(patterns: patientPatterns, rule: patientRule), finder: &finder)
+    var entries = try entries(of: recordsWithPatients(by: patients, or: defaultPatterns), finder: &finder)
     let patientNotes = entries.mergePatients()
     var manifest = DatasetManifest(
       entries: entries, missingFiles: found.missingFiles, unusableFiles: found.unusableFiles)
     manifest.notes = found.notes + finder.takeDICOMSeriesNotes() + patientNotes
     addMetadata(to: &manifest)
 
-    // With patterns, `PatternSearch` has already detected the masks. With only a table, the folder is searched now.
-    let needsSearch = layout.recognizesMasks && layout.isTableOnly && !manifest.entries.hasMasks
-    let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : found.detectedMasks
-    masks.add(to: &manifest)
+    if let maskFolder, !manifest.entries.hasMasks, !entries.isEmpty { try manifest.addMasks(in: maskFolder) }
     return manifest
   }
 
@@ -46,6 +44,7 @@ extension ImageListing {
     }
     if let table {
       manifest.notes += notes(onRowsWithoutImageIn: table) + notes(onOtherImagesIn: table)
+      manifest.notes += notes(onContradictionsIn: table)
       manifest.rowCounts = (table.csv.rows.count, table.csv.rows.count - found.rowsWithoutImage.count)
     }
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : nil
@@ -56,26 +55,24 @@ extension ImageListing {
   }
 
   /// Returns the records with their final patients and views.
-  private func recordsWithPatients(patterns: [WildcardPattern], rule: PatientRule) -> [ImageRecord] {
-    let captures = (rule == .unstated ? patterns : rule.patterns).firstMatches(
-      in: records.map(\.file.path), atEnd: true)
-    return zip(records, captures).map { original, captured in
+  private func recordsWithPatients(by rule: PatientRule, or defaults: [WildcardPattern]) throws -> [ImageRecord] {
+    let hasField = layout.perImageFields.contains(FieldName.patient)
+    // A column on which the table is joined only repeats the field of the paths.
+    let column = table?.joinKeys.contains(FieldName.patient) == true ? nil : table?.columnNames.patient
+    let sources = [hasField ? "`{patient}` in the paths" : nil, column.map { "the column \(quoted($0))" }, rule.source]
+      .compactMap(\.self)
+    guard sources.count <= 1 else { throw PatientRule.error(forSources: sources, at: layout.path) }
+    let patterns = rule == .unstated ? defaults : rule.patterns
+    let capturesPatients = !hasField && column == nil
+    return zip(records, patterns.firstMatches(in: records.map(\.file.path), atEnd: true)).map { original, captured in
       var record = original
-      for field in [FieldName.patient, FieldName.view] where !keepsValue(of: field, in: record, rule: rule) {
-        record.values[field] = captured?[field]
+      if capturesPatients, let name = captured?[FieldName.patient] { record.values[FieldName.patient] = name }
+      let lacksView = record[FieldName.view].flatMap(TextNormalization.normalizedValue) == nil
+      if lacksView, captured != nil || record[FieldName.view] == nil {
+        record.values[FieldName.view] = captured?[FieldName.view]
       }
-      if rule == .eachFile { record.values[FieldName.patient] = nil }
       return record
     }
-  }
-
-  /// Whether a record's own patient or view takes precedence over the one that a patient pattern captures. A table cell
-  /// does, unless it stands for a missing value. A placeholder of the layout does, unless the user has set a rule.
-  private func keepsValue(of field: String, in record: ImageRecord, rule: PatientRule) -> Bool {
-    guard let value = record[field] else { return false }
-    let isFromTable = table?.columns[field] != nil
-    if isFromTable { return TextNormalization.normalizedValue(value) != nil }
-    return rule == .unstated
   }
 
   /// Returns an entry per record. Its `cells` are in the order of the column names that `addMetadata` sets.
@@ -150,18 +147,37 @@ extension ImageListing {
     return notes + [note]
   }
 
+  /// Returns a note for each further column in which the rows of one image differ. Rows that differ in a field, such as
+  /// the label, are an error of the join.
+  private func notes(onContradictionsIn table: MetadataTable) -> [ManifestNote] {
+    var notes: [ManifestNote] = []
+    // A row per box describes that box.
+    guard table.columns[FieldName.box] == nil else { return notes }
+    let repeated = records.filter { $0.rows.count > 1 }
+    for index in table.unusedColumns where labelColumns?.contains(index) != true {
+      let differing = repeated.filter { Set($0.rows.map { trimmed($0.cells[index]) }).count > 1 }
+      notes.add(
+        .remark, "Images whose rows differ in \(quoted(table.csv.columns[index])) have the value of the first row",
+        files: differing.map(\.file.name))
+    }
+    return notes
+  }
+
   /// Returns a note for each unused column that lists further images, such as those of the other eye.
   private func notes(onOtherImagesIn table: MetadataTable) -> [ManifestNote] {
     var finder = finder
     return table.unusedColumns.compactMap { index in
       let name = table.csv.columns[index]
-      guard !name.contains(/(?i)mask|seg/), let cell = records.first?.rows.first?.cells[index],
+      guard let cell = records.first?.rows.first?.cells[index],
         CSVTable.containsImageName([cell]),
         let file = try? finder.findImage(trimmed(cell), kind: .image, location: table.csv.file),
         !records.contains(where: { $0.file.pixels == file.pixels })
       else { return nil }
       return ManifestNote(
-        "Left out the images of the column \(quoted(name)). To use them, give each image a row.", kind: .warning)
+        """
+        The column \(quoted(name)) names files that are not used. If they are further images, give each a row. If they \
+        are masks, set `mask` in `columns`.
+        """, kind: .unused)
     }
   }
 

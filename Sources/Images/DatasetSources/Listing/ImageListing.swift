@@ -16,18 +16,29 @@ package struct ImageListing {
   /// The finder that has located the table's images. Its index of the folder is reused for the table's masks.
   let finder: TableFileFinder
 
+  /// The conventional folder of masks, if the images get their masks from there.
+  let maskFolder: String?
+
+  /// The folders below the root whose files are masks, each with a trailing slash.
+  let foldersOfMasks: [String]
+
   var records: [ImageRecord] { found.records }
 
   /// Finds the files that match the patterns, if there are any, and then joins the table, if there is one.
   /// - Parameters:
-  ///   - classes: the classes that the study file lists. Their folders are never treated as masks.
+  ///   - settings: the settings of the dataset, which may list its classes and name other masks; `nil` for new images.
   ///   - needsLabels: whether a table that lists the files must have labels.
   ///   - knownLabels: the labels of the models that are tested on the images.
   /// - Throws: `DatasetError` if the layout does not fit the files.
-  package init(_ layout: DatasetLayout, classes: [String] = [], needsLabels: Bool = false, knownLabels: [String] = [])
-    throws
-  {
+  package init(
+    _ layout: DatasetLayout, of settings: DatasetSettings? = nil, needsLabels: Bool = false, knownLabels: [String] = []
+  ) throws {
     let folder = layout.rootFolder
+    let conventional = layout.maskFolder(besides: settings?.classes ?? [])
+    let namesMasks = settings?.maskFolder != nil || settings?.annotations != nil || settings?.maskSearch == .disabled
+    maskFolder = namesMasks ? nil : conventional
+    foldersOfMasks = [conventional, settings?.maskFolder].compactMap { $0.map(folder.relativePath) }
+      .filter { !$0.isEmpty && !$0.hasPrefix("/") }.map(\.withTrailingSlash)
     // A pattern for masks replaces the masks and boxes of the table.
     let fileFields = layout.masks == nil ? FieldName.files : [FieldName.image]
     table = try layout.table.map {
@@ -41,9 +52,9 @@ package struct ImageListing {
       try table?.requireColumns(for: needsColumn ? [FieldName.image, FieldName.label] : [FieldName.image])
     } else {
       try table?.requireJoinColumn(placeholders: layout.perImageFields)
-      found = try PatternSearch(layout).images(classes: classes, tableJoinKeys: table?.joinKeys ?? [])
+      found = try PatternSearch(layout, maskFolders: foldersOfMasks).images(tableJoinKeys: table?.joinKeys ?? [])
     }
-    var finder = TableFileFinder(folder)
+    var finder = TableFileFinder(folder, maskFolders: foldersOfMasks + [DatasetLayout.maskFolderName + "/"])
     if let table { try TableJoin(table: table, layout: layout, folder: folder).apply(to: &found, finder: &finder) }
     self.layout = layout
     self.found = found
@@ -83,6 +94,8 @@ package struct ImageListing {
     // With an empty root, paths are relative to the working directory and appear in messages as they were given.
     layout = DatasetLayout(root: "", images: [])
     table = nil
+    maskFolder = nil
+    foldersOfMasks = []
     finder = TableFileFinder(layout.rootFolder)
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)

@@ -32,7 +32,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
     }
   }
 
-  /// The fields of a study file that state a proposed rule, whose labels are in a list or else in columns.
+  /// The fields of a study file that state the rule, whose labels are in a list or else in columns.
   package func yamlEntries(areListed: Bool) -> [YAMLEntry] {
     guard let policy else { return [] }
     let values = policy.values.sorted { ($0.value, $0.key) > ($1.value, $1.key) }

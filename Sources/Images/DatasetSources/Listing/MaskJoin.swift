@@ -46,8 +46,9 @@ struct MaskJoin {
     if found.records.allSatisfy(\.masks.isEmpty) { throw noMatchError(image: found.records[0]) }
 
     found.notes.add(.unused, "Ignored masks that have no row in their table", files: maskNamesWithoutRow)
-    if !layout.hasMasksOfLabels, let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) {
-      found.notes.append("\(text)")
+    let mergedCount = layout.hasMasksOfLabels ? 0 : found.records.count { $0.masks.count > 1 }
+    if mergedCount > 0 {
+      found.notes.append("Merged the masks of \(mergedCount.counted("image")) with more than one mask.")
     }
     found.notes.add(.omission, "Left out images whose masks have conflicting labels or metadata", files: conflicting)
     let omitted = Set(conflicting)

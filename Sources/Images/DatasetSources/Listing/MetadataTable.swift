@@ -140,12 +140,6 @@ struct MetadataTable {
       split: names[FieldName.split], others: unusedColumns.map { csv.columns[$0] })
   }
 
-  /// The index of an unused column that probably contains patient IDs; `nil` if there is none.
-  private var patientCandidate: Int? {
-    let index = TableColumns.suggestion(for: FieldName.patient, among: csv.columns)
-    return columns[FieldName.patient] == nil ? unusedColumns.first { $0 == index } : nil
-  }
-
   /// Checks that the table can be joined with the paths.
   func requireJoinColumn(placeholders: [String]) throws {
     guard joinKeys.isEmpty, !listsFiles else { return }
@@ -164,23 +158,9 @@ struct MetadataTable {
       let advice = "Set the columns by their numbers, such as `columns: {image: 1, label: 2}`"
       throw DatasetError(csv.file, "the first row is not a header. \(advice)")
     }
-    let mayBeMultiHot = missing.contains(FieldName.label) && suggestedColumn(for: FieldName.label) == nil
-    if mayBeMultiHot { try MultiLabel.rejectMultiHotLabels(of: csv) }
-    throw missingColumnsError(missing)
-  }
-
-  private func missingColumnsError(_ missing: [String]) -> DatasetError {
-    let fieldsToSet = patientCandidate == nil ? missing : missing + [FieldName.patient]
-    let settings = fieldsToSet.map { "\($0): \(suggestedColumn(for: $0).map(YAMLText.scalar) ?? "NAME")" }
-    let suggestions = missing.compactMap(suggestedColumn)
-    let hint =
-      suggestions.count == missing.count
-      ? "did you mean \(suggestions.map(quoted).list("and"))?" : "the table has \(csv.columns.quotedList())."
     let names = "\(missing.count > 1 ? "columns" : "column") \(missing.map(quoted).list("and"))"
-    return DatasetError(csv.file, "missing \(names); \(hint) Set `columns: {\(settings.joined(separator: ", "))}`")
-  }
-
-  private func suggestedColumn(for field: String) -> String? {
-    TableColumns.suggestion(for: field, among: csv.columns).map { csv.columns[$0] }
+    let fix = "Set `columns: {\(missing.map { "\($0): NAME" }.joined(separator: ", "))}`"
+    let other = missing.contains(FieldName.label) ? ", or `labels: [NAME, ...]` if each label has a column" : ""
+    throw DatasetError(csv.file, "missing \(names); the table has \(csv.columns.quotedList()). \(fix)\(other)")
   }
 }

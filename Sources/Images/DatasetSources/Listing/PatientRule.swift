@@ -1,8 +1,8 @@
 import Documents
 
-/// The way to derive patient IDs if paths and tables provide none: the YAML key `patients`, or `--patients`.
+/// The patients of images whose pattern and table name none: the YAML key `patients`, or `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
-  /// The user has set no rule, so patients come only from the layout or are inferred from the files.
+  /// The user has set no rule, so patients come from the layout or from DICOM headers, or are unknown.
   case unstated
 
   /// Each file is a separate patient.
@@ -29,4 +29,19 @@ package enum PatientRule: Codable, Sendable, Equatable {
   }
 
   package var patterns: [WildcardPattern] { if case .patterns(let patterns) = self { patterns } else { [] } }
+
+  /// The value of the field `patients`; `nil` if it is not set.
+  package var yamlValue: YAMLValue? { self == .unstated ? nil : self == .eachFile ? "none" : patterns.yamlValue }
+
+  /// The rule as a source of patients, for errors; `nil` if it states none.
+  package var source: String? {
+    if self == .eachFile { return "`none` in `patients` or --patients" }
+    return patterns.first { $0.fields.contains(FieldName.patient) }.map {
+      "the pattern \(quoted($0.text)) in `patients`"
+    }
+  }
+
+  static func error(forSources sources: [String], at location: String) -> DatasetError {
+    DatasetError(location, "the patients are stated by \(sources.list("and")). Keep one, and remove or rename the rest")
+  }
 }

@@ -27,8 +27,9 @@ struct PatternSearch {
   private var nonImages: [String] = []
   private var emptyFolders: [String] = []
 
+  /// - Parameter maskFolders: the folders below the root whose files are masks, each with a trailing slash.
   /// - Throws: `DatasetError` if the patterns of the images, or that of the masks, match no file.
-  init(_ layout: DatasetLayout) throws {
+  init(_ layout: DatasetLayout, maskFolders: [String]) throws {
     self.layout = layout
     folder = layout.rootFolder
     var paths: [String] = []
@@ -39,15 +40,16 @@ struct PatternSearch {
       if layout.hasClassFolders, prefix == prefixes.first { emptyFolders = tree.emptyFolders }
       paths += tree.visibleFiles.map { prefix + $0 }
     }
-    try classify(paths.uniqued())
+    // A folder of masks may also have the images, which are then told apart by their names.
+    let others = paths.uniqued().filter { !maskFolders.contains(where: $0.hasPrefix) }
+    let hasOtherImages = maskFolders.isEmpty || layout.images.firstMatches(in: others).contains { $0 != nil }
+    try classify(hasOtherImages ? others : paths.uniqued())
     try requireMatches(examplePath: unmatched.first ?? paths.first)
   }
 
   /// Returns the images with their masks, after grouping the files of each DICOM series into a volume.
-  /// - Parameters:
-  ///   - classes: the names of folders that are never treated as masks.
-  ///   - tableJoinKeys: the placeholders on which a table will be joined.
-  func images(classes: [String], tableJoinKeys: [String]) throws -> FoundImages {
+  /// - Parameter tableJoinKeys: the placeholders on which a table will be joined.
+  func images(tableJoinKeys: [String]) throws -> FoundImages {
     let grouped = GroupedImages(files, volumeKeys: volumeKeys(joinKeys: layout.sharedMaskFields + tableJoinKeys))
     try requirePixelData(in: grouped)
     var found = FoundImages(records: grouped.images.filter { !isMask($0.path) }.map(record))
@@ -57,14 +59,7 @@ struct PatternSearch {
 
     let masks = (grouped.images + grouped.unpairedSegmentations).filter { isMask($0.path) }.map(record)
     if !masks.isEmpty { try MaskJoin(masks, layout: layout).apply(to: &found) }
-    var otherMasks: Set<String> = []
-    if layout.masks == nil {
-      otherMasks =
-        layout.recognizesMasks
-        ? autoDetectMasks(in: &found, classes: classes) : maskLikePaths(in: &found, classes: classes)
-    }
-    found.records.removeAll { otherMasks.contains($0.file.name) }
-    found.notes += notes(onUnmatched: unmatched.filter { !otherMasks.contains($0) })
+    found.notes += notes(onUnmatched: unmatched)
     return found
   }
 
@@ -81,7 +76,7 @@ struct PatternSearch {
         try requireInsideFolder(path)
         files.append(ImageFile(path: path, pixels: source))
         matchesByPath[path] = Match(values: values, isMask: maskValues?[index] != nil)
-      } else if !AnnotationFiles.hasAnnotationExtension(path), !ColumnDetector.isTable(path) {
+      } else if !AnnotationFiles.hasAnnotationExtension(path), !CSVTable.hasTableExtension(path) {
         nonImages.append(path)
       }
     }
@@ -126,24 +121,6 @@ struct PatternSearch {
       values.merge(matchesByPath[mask.path]?.values ?? [:]) { imageValue, _ in imageValue }
     }
     return ImageRecord(file: file, masks: file.segmentations.map(\.pixels), values: values)
-  }
-
-  /// Auto-detects the masks among all image files, stores them in `found`, and returns their paths.
-  private func autoDetectMasks(in found: inout FoundImages, classes: [String]) -> Set<String> {
-    let files = found.records.map(\.file) + ImageFile.files(among: unmatched, in: folder.url)
-    found.detectedMasks = MaskFinder.masks(among: files, classes: classes)
-    let unpaired = found.detectedMasks.unpairedPaths.sorted()
-    found.notes.add(.recognizedMasks, "Ignored masks that match no image, or several", files: unpaired)
-    return found.detectedMasks.paths
-  }
-
-  /// Returns the paths of the files that match `images` but look like masks, such as `1_mask.png`, and adds a note.
-  private func maskLikePaths(in found: inout FoundImages, classes: [String]) -> Set<String> {
-    let files = found.records.map(\.file)
-    guard files.contains(where: { PathWords($0.name).mentionsMask }) else { return [] }
-    let paths = MaskFinder.masks(among: files, classes: classes).paths
-    found.notes.add(.unused, "Ignored files that seem to be masks, which `masks` does not match", files: paths.sorted())
-    return paths
   }
 
   private func notes(onUnmatched paths: [String]) -> [ManifestNote] {

@@ -36,16 +36,4 @@ package enum TableColumns {
   static func normalized(_ name: String) -> String {
     name.lowercased().filter { $0.isLetter || $0.isNumber }
   }
-
-  /// Suggests the `columns` mapping of a study file, given the image column. It omits columns named like their field.
-  static func suggestions(for names: [String], image: Int) -> [String: String] {
-    var indices = [FieldName.image: image]
-    indices[FieldName.patient] = suggestion(for: FieldName.patient, among: names)
-    // In a table of two columns, such as `id,breed`, the one without another use is the label.
-    let unused = names.indices.first {
-      !indices.values.contains($0) && !DatasetLayout.isReservedField(names[$0]) && !ColumnMeaning.namesSplits(names[$0])
-    }
-    indices[FieldName.label] = suggestion(for: FieldName.label, among: names) ?? (names.count == 2 ? unused : nil)
-    return indices.mapValues { names[$0] }.filter { $0.value.lowercased() != $0.key }
-  }
 }

@@ -19,13 +19,17 @@ struct TableFileFinder {
   /// The files to search by name: those set by `restrict`, or else all, which are listed on first use.
   private var searchIndex: ImageFileIndex?
 
-  init(_ folder: DatasetFolder) {
+  /// The folders below `folder` whose files are masks, each with a trailing slash.
+  private let maskFolders: [String]
+
+  init(_ folder: DatasetFolder, maskFolders: [String] = []) {
+    self.maskFolders = maskFolders
     self.folder = folder
   }
 
   /// Restricts the search by name to the files that the path patterns have matched.
   mutating func restrict(toImages paths: [String]) {
-    searchIndex = ImageFileIndex(paths, masks: FoundMasks())
+    searchIndex = ImageFileIndex(paths)
   }
 
   /// Removes and returns the notes about the DICOM series that have been found since the last call.
@@ -114,10 +118,12 @@ struct TableFileFinder {
   }
 
   /// Returns the index for the search by name. The first call walks the whole folder.
-  mutating func index() throws -> ImageFileIndex {
+  private mutating func index() throws -> ImageFileIndex {
     if let searchIndex { return searchIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-    let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: ImageFile.files(among: paths, in: folder.url)))
+    // A folder of masks may also have the images.
+    let hasOtherImages = paths.contains { !maskFolders.contains(where: $0.hasPrefix) }
+    let index = ImageFileIndex(paths, maskFolders: hasOtherImages ? maskFolders : [])
     searchIndex = index
     return index
   }

@@ -62,6 +62,7 @@ package struct TableSource: Codable, Sendable, Equatable {
   }
 
   /// Returns the column index of each field: the one that `columns` selects, or else the one with the field's name.
+  /// - Parameter fields: the placeholders of the paths, followed by the other fields.
   func columnIndices(of fields: [String], in csv: CSVTable) throws -> [String: Int] {
     var indices = try columns.mapValues { name in
       if let index = TableColumns.index(of: name, among: csv.columns) { return index }
@@ -75,6 +76,10 @@ package struct TableSource: Codable, Sendable, Equatable {
     for field in fields where indices[field] == nil && !ignoredFields.contains(field) {
       indices[field] = unusedColumn(named: field)
     }
+    // If rows are joined on placeholders, a column of file names is only metadata.
+    if fields.first == FieldName.image, indices[FieldName.image] == nil {
+      indices[FieldName.image] = unusedColumn(named: FieldName.fileName)
+    }
     if indices[FieldName.view] == nil, let phase = unusedColumn(named: FieldName.phase) {
       let hasSplits = !csv.rows.isEmpty && csv.rows.allSatisfy { DatasetSplit(name: trimmed($0.cells[phase])) != nil }
       if !hasSplits { indices[FieldName.view] = phase }
@@ -86,29 +91,5 @@ package struct TableSource: Codable, Sendable, Equatable {
   func hasFileNames(inColumn index: Int?, of csv: CSVTable) -> Bool {
     guard let index else { return false }
     return columns[FieldName.image] != nil || CSVTable.containsImageName(csv.rows.prefix(1).map { $0.cells[index] })
-  }
-
-  /// Finds a table in which one column lists most images, and another most masks. The latter becomes the field `mask`.
-  /// Images are identified by their `values` of `field`, and masks by their paths.
-  static func find(among tables: [String], field: String, values: [String], masks: [String]) -> TableSource? {
-    for table in tables.compactMap({ try? CSVTable.read($0) }) {
-      guard let mask = column(of: table, containingMajorityOf: masks),
-        let image = column(of: table, containingMajorityOf: values),
-        image != mask
-      else { continue }
-      return TableSource(.csv(table.file), columns: [field: table.columns[image], FieldName.mask: table.columns[mask]])
-    }
-    return nil
-  }
-
-  /// Returns the column that contains more than half of the values. Of several, the one with most exact matches wins.
-  private static func column(of table: CSVTable, containingMajorityOf values: [String]) -> Int? {
-    let keys = values.map(TextNormalization.normalizedID)
-    return table.columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
-      let cells = Set(table.rows.map { trimmed($0.cells[column]) })
-      let cellKeys = Set(cells.map(TextNormalization.normalizedID))
-      guard 2 * keys.count(where: cellKeys.contains) > keys.count else { return nil }
-      return (column, values.count(where: cells.contains))
-    }.max { $0.exactCount < $1.exactCount }?.index
   }
 }

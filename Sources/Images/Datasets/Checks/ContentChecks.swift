@@ -17,6 +17,18 @@ extension DatasetChecks {
     }
   }
 
+  /// Warns of masks among the images, which patterns and class folders easily take along.
+  func checkMaskLikeImages() {
+    let files = samples.uniqued { ObjectIdentifier($0.file) }
+    let masks = files.filter(\.file.hasFewValues)
+    // The images themselves may be drawings or segmentations.
+    guard let first = masks.first, masks.count < files.count else { return }
+    warn(
+      isSerious: 100 * masks.count > files.count, masks.count, "image has", "images have",
+      DatasetMessage("at most \(SourceFile.maxMaskValues) pixel values, as masks do", suchAs: quoted(first.fileName)),
+      details: "Models are trained and tested on these files. If they are masks, describe them in `masks`.")
+  }
+
   func checkResolution() {
     guard let resolution = settings.maxResolution else { return }
     let sides = images.files.map { file in

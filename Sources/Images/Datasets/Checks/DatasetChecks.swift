@@ -32,10 +32,10 @@ final class DatasetChecks {
   func run() -> [DatasetWarning] {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
-      checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
+      checkHeaders, checkIntensities, checkCrop, checkPatients, checkMaskLikeImages, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkFoldCount, checkSites,
       checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
-      checkUnusedSplits, checkSpreadsheetDamage, checkSharedMasks, checkViews,
+      checkFoldNames, checkSharedMasks, checkViews,
     ]
     for check in checks {
       check()

@@ -38,6 +38,22 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// column in `not_shortcuts`.
   package var column: String?
 
+  /// `true` for `unstatedPatients`, which the first screen always has room for. It is missing in the files of 3.0.
+  package private(set) var concernsUnstatedPatients: Bool?
+
+  /// The warning for a dataset whose patients have no source.
+  package static var unstatedPatients: DatasetWarning {
+    var warning = DatasetWarning(
+      """
+      The patients are not stated, so results are too good if a patient has several files. Add `--patients PATTERN` or \
+      `--patients none` for a folder, or set `patients` in `data`.
+      """,
+      details: "A pattern such as `{patient}_*` finds the patient at the end of each path.",
+      canOverturnConclusion: true)
+    warning.concernsUnstatedPatients = true
+    return warning
+  }
+
   package init(
     _ problem: DatasetMessage, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
   ) {

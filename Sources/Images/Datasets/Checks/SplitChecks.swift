@@ -40,8 +40,17 @@ extension DatasetChecks {
       """)
   }
 
+  func checkFoldNames() {
+    guard case .column(let name)? = settings.folds,
+      let column = TableColumns.index(of: name, among: manifest.columnNames.others)
+    else { return }
+    for note in Folds.notes(onNames: samples.compactMap { $0.cells.dropFirst(column).first }.uniqued()) {
+      warn(DatasetWarning(note: note))
+    }
+  }
+
   func checkDuplicates() {
-    guard let first = summary.duplicates.first else { return }
+    guard let first = summary.duplicates.first(where: \.isDivided) else { return }
     // In a cross-validation, the split of an image depends on the model.
     let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split in
       summary.foldCount == nil ? "\(name) (\(split.rawValue))" : name
@@ -89,72 +98,6 @@ extension DatasetChecks {
       isSerious: ManifestNote.kind(ofUnused: count, among: entries.count) == .warning, count, "image has",
       "images have", "no view. Such an image does not count for its patient, unless none of their images has a view.",
       details: "To use these images, give them a view, such as `other`.")
-  }
-
-  /// Warns of every part of the paths that seems to identify patients and whose images are in several splits, except
-  /// the part that `sliceNumbers(of:in:patients:)` returns.
-  ///
-  /// This also applies if a pattern in `patients` or `images` names the patients, since that is often a guess. It may
-  /// have taken the date for the patient in `ALWI/20211212_1.png`. The paths cannot tell such a folder from a batch of
-  /// an upload, so both cause the warning.
-  func checkPatientFields() {
-    guard let layout = settings.source.layout, settings.patients != .eachFile else { return }
-    let entries = images.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    let known = Identifier(name: "", cells: entries.map { $0.patient.name ?? "" })
-    let hasPlaceholder = layout.imageFields.contains(FieldName.patient)
-    let hasPattern = hasPlaceholder || settings.patients != .unstated
-    guard hasPattern || known.count == 0 else { return }
-    let slices = Self.sliceNumbers(of: entries, in: layout, patients: known)
-    let parts = parts(of: entries)
-    let findings = PatientFinder.all(in: entries).filter { $0.identifier.values != slices?.values }
-      .compactMap { finding(of: $0, dividedBy: parts) }
-    guard !findings.isEmpty else { return }
-    let start: DatasetMessage = "A part of the paths may be the patient. "
-    let steps = [
-      "put that `patients` line into `data`",
-      hasPlaceholder ? "rename `patient` to `case_id` in the other fields" : nil,
-      entries.contains { $0.split != nil } ? "describe the images without their splits" : nil,
-    ]
-    let end: DatasetMessage = """
-      If these values are patients, accuracy on new patients may be far lower: \
-      \(steps.compactMap(\.self).list("and")). \
-      Otherwise, \(hasPattern ? "ignore this warning" : "set `patients: none`").
-      """
-    warn(
-      isSerious: true, findings.reduce(start) { $0 + $1 + " " } + end,
-      testSetBias: hasPattern ? nil : "test images seem to show patients that models were trained on")
-  }
-
-  /// Returns the values of `{slice}` if the average patient has at least half of all slice numbers. Returns `nil`
-  /// otherwise, since a draft may have taken the number of the patient for that of a slice.
-  ///
-  /// This misses such a mistake if most patients were imaged on the same dates, and the date was taken for the patient.
-  private static func sliceNumbers(
-    of entries: [ManifestEntry], in layout: DatasetLayout, patients: Identifier
-  ) -> Identifier? {
-    let placeholders = layout.images.firstMatches(in: entries.map(\.path), atEnd: true)
-    let slices = Identifier(name: "", cells: placeholders.map { $0?[FieldName.slice] ?? "" })
-    let pairCount = Set(zip(slices.values, patients.values).map { [$0, $1] }).count
-    return patients.count > 0 && 2 * pairCount >= slices.count * patients.count ? slices : nil
-  }
-
-  /// Returns a sentence with the line for `patients` that a finder proposes, or `nil` if each of its values is in one
-  /// split.
-  /// - Parameter parts: the fold or split of each image.
-  private func finding(of finder: PatientFinder, dividedBy parts: [Int?]) -> DatasetMessage? {
-    let count = finder.identifier.dividedCount(parts)
-    guard count > 0 else { return nil }
-    let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
-    let unmatched = finder.unmatchedCount.counted("file")
-    let gap = finder.unmatchedCount == 0 ? "" : " It does not match \(unmatched); each such file is one patient."
-    let verb = count == 1 ? "is" : "are"
-    return "`\(line)` would find " + finder.description + ", and \(count) of them \(verb) in several splits.\(gap)"
-  }
-
-  /// Returns the number of the fold or split of each entry.
-  private func parts(of entries: [ManifestEntry]) -> [Int?] {
-    let byFile = Dictionary(samples.map { ($0.fileName, $0.splitOrFold) }) { first, _ in first }
-    return entries.map { byFile[$0.name] }
   }
 
   /// Returns the number of patients of each class.

@@ -10,17 +10,18 @@ extension DatasetLayout {
 
   /// Returns the same layout in another folder, with tables of the same names there.
   func moved(to folder: String) -> DatasetLayout {
-    func moved(_ path: String) -> String {
-      let isInside = path.hasPrefix(root + "/")
-      let name = isInside ? String(path.dropFirst(root.count + 1)) : NSString(string: path).lastPathComponent
-      return folder.isEmpty ? name : "\(folder)/\(name)"
-    }
-
     var layout = self
     layout.root = folder
-    layout.table = table?.mappingPaths(moved)
-    layout.maskTable = maskTable?.mappingPaths(moved)
+    layout.table = table?.mappingPaths { path(of: $0, movedTo: folder) }
+    layout.maskTable = maskTable?.mappingPaths { path(of: $0, movedTo: folder) }
     return layout
+  }
+
+  /// Returns the path that a file of the dataset, such as its table, has in another folder with the same layout.
+  func path(of file: String, movedTo folder: String) -> String {
+    let isInside = file.hasPrefix(root + "/")
+    let name = isInside ? String(file.dropFirst(root.count + 1)) : NSString(string: file).lastPathComponent
+    return folder.isEmpty ? name : "\(folder)/\(name)"
   }
 
   /// A copy of the layout that ignores labels, for listing images whose labels may be missing or invalid.
@@ -32,10 +33,25 @@ extension DatasetLayout {
     return layout
   }
 
-  /// All images below a folder, with the masks that are recognized among them.
+  /// A copy of the layout in which `{patient}` still pairs images, masks and rows, but no longer states the patients.
+  var withoutPatientField: DatasetLayout {
+    guard pathFields.contains(FieldName.patient) else { return self }
+    // Fields are case-sensitive and columns are not, so that this one is still joined to a column `patient`.
+    let name = FieldName.patient.capitalized
+    var layout = self
+    layout.images = images.map { $0.renaming(FieldName.patient, to: name) }
+    layout.masks = masks?.renaming(FieldName.patient, to: name)
+    for source in [\DatasetLayout.table, \.maskTable] {
+      let column = layout[keyPath: source]?.columns.removeValue(forKey: FieldName.patient)
+      layout[keyPath: source]?.columns[name] = column
+    }
+    return layout
+  }
+
+  /// All images below a folder, with the masks in its folder `masks`.
   static func allImages(in path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: [WildcardPattern(parts: [.anything])])
-    layout.recognizesMasks = true
+    layout.hasMaskFolder = true
     return layout
   }
 

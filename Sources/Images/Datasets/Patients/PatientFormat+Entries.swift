@@ -20,27 +20,17 @@ extension PatientFormat {
     if isRequired { views = Self.views(among: entries.compactMap(\.view)) }
   }
 
-  /// Returns an error message if the new images lack the patients or views that the model needs, with advice on how to
-  /// supply them. Returns `nil` if nothing is missing.
-  func problem(with entries: [ManifestEntry]) -> String? {
-    // A single file needs no name of its patient, since there is nothing to combine it with.
-    guard isRequired, Set(entries.map(\.pixels)).count > 1 else { return nil }
-    let example = quoted(entries[0].path)
-    let fields = views.isEmpty ? ["patient"] : ["patient", "view"]
-    let pattern = fields.map { "{\($0)}" }.joined(separator: "_") + (views.isEmpty ? "_*" : ".*")
-    let advice = """
-      Describe the ends of the paths with --patients, such as '\(pattern)', or pass a table with the columns \
-      \((["image"] + fields).map(quoted).list("and")). To classify each file on its own, add --patients none
-      """
-    let expected = patterns.last.map { " It expects paths that end like \(quoted($0))." } ?? ""
-    guard entries.contains(where: \.patient.isNamed) else {
-      return "the model classifies patients by several files, but \(example) has no patient.\(expected) \(advice)"
-    }
+  /// Returns an error message if new patients have several files, but none has a view that the model tells apart;
+  /// otherwise `nil`.
+  func missingViewsProblem(in entries: [ManifestEntry]) -> String? {
     let hasSeveralFiles = Set(entries.map(\.patient)).count < Set(entries.map(\.pixels)).count
-    guard hasSeveralFiles, !views.isEmpty, !entries.contains(where: { $0.view.map(views.contains) ?? false }) else {
-      return nil
-    }
+    guard isRequired, hasSeveralFiles, !views.isEmpty,
+      !entries.contains(where: { $0.view.map(views.contains) ?? false })
+    else { return nil }
     let found = entries[0].view.map { "the view \(quoted($0))" } ?? "no view"
-    return "the model needs the views \(views.map(quoted).list("and")), but \(example) has \(found). \(advice)"
+    return """
+      the model needs the views \(views.map(quoted).list("and")), but \(quoted(entries[0].path)) has \(found). Add \
+      `{view}` to the pattern of the patients, or a column `view` to the table
+      """
   }
 }

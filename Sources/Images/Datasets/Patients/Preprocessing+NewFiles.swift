@@ -3,7 +3,7 @@ import Documents
 
 extension Preprocessing {
   /// The patterns that extract the patients from the paths of new images. Invalid patterns, as in a damaged model file,
-  /// are dropped, which leads to an error later if the model needs patients.
+  /// are dropped.
   var patientPatterns: [WildcardPattern] { format.patients.patterns.compactMap { try? WildcardPattern($0) } }
 
   /// Returns an error message if the model's patterns seem to merge different patients into one, and otherwise `nil`.
@@ -21,25 +21,31 @@ extension Preprocessing {
       guard count > limit || (count > 1 && ClassName.matching(name, among: format.classes) != nil) else { continue }
       return """
         by the model's pattern, \(count) files such as \(quoted(files[0].path)) are one patient, \(quoted(name)), \
-        which is unlikely: training patients have at most \(format.patients.maxFileCount.counted("file")). Describe \
-        the ends of the paths with --patients, such as '\(format.patients.patterns.last ?? "")' if that is right, or \
-        add --patients none
+        which is unlikely: training patients have at most \(format.patients.maxFileCount.counted("file")). State the \
+        patients with --patients or in a table, or add --patients none
         """
     }
     return nil
   }
 
-  /// Returns the layout of a table of new images. Columns are recognized by the names that they had in the training
-  /// table, by their default names, or by other common names.
+  /// Returns the layout of a table of new images. Columns have the names that they had in the training table, or else
+  /// their standard names.
   func layout(ofTable path: String) -> DatasetLayout {
     let training = settings.source.layout
-    var suggestion = ColumnDetector(path: path)
-    let header = suggestion?.firstRow ?? []
-    let known = (training?.table?.columns ?? [:]).filter { DatasetLayout.isReservedField($0.key) }
-      .compactMapValues { TableColumns.index(of: $0, among: header).map { header[$0] } }
-    let suggested = (suggestion?.columns() ?? [:]).filter { !known.values.contains($0.value) || $0.key == "image" }
-    var layout = DatasetLayout.table(path, columns: suggested.merging(known) { $1 })
+    let header = (try? CSVTable.read(path) { !CSVTable.containsImageName($0) })?.columns ?? []
+    let columns = (training?.table?.columns ?? [:]).filter { field, name in
+      DatasetLayout.isReservedField(field) && TableColumns.index(of: name, among: header) != nil
+    }
+    var layout = DatasetLayout.table(path, columns: columns)
     layout.labelRule = training?.labelRule ?? .name
+    return layout
+  }
+
+  /// Returns the layout of a folder of new images that has a `metadata.csv`; `nil` if it has none.
+  func layout(ofMetadataIn folder: String) -> DatasetLayout? {
+    guard let path = DatasetLayout.metadataTable(in: folder)?.table?.path else { return nil }
+    var layout = layout(ofTable: path)
+    layout.hasMaskFolder = true
     return layout
   }
 }

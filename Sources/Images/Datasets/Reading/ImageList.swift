@@ -35,6 +35,12 @@ package struct ImageList {
   /// The number of patients whom a pattern or a table names.
   package var patientCount: Int { Set(entries.compactMap(\.patient.name)).count }
 
+  /// A line for each of three patients with their files; empty if no patient has several.
+  package var patientExamples: [String] {
+    patientCount < entries.count(where: \.patient.isNamed)
+      ? PatientExamples(entries.map { ($0.patient, $0.name) }).lines : []
+  }
+
   /// Returns a list with a subset of the entries.
   /// - Parameter choose: receives a class number for each entry, and returns the indices of the entries to keep.
   package func sample(by choose: (_ classes: [Int]) -> [Int]) -> ImageList {
@@ -46,7 +52,7 @@ package struct ImageList {
 
   /// Lists the images of an external test set that have one of the model's classes.
   /// - Parameter warn: receives a line for each class whose name is spelled differently.
-  /// - Throws: `DatasetError` if there are none, or if the model needs their patients or views and cannot get them.
+  /// - Throws: `DatasetError` if there are none, or if the model needs their views and cannot get them.
   package init(_ dataset: ExternalDataset, for preprocessing: Preprocessing, warn: (String) -> Void = { _ in }) throws {
     purpose = .test
     let manifest = try dataset.manifest(for: preprocessing)
@@ -56,7 +62,7 @@ package struct ImageList {
     if preprocessing.settings.labelPolicy == nil {
       keepImages(of: preprocessing.format.classes, in: dataset, warn: warn)
     }
-    try keepImagesWithPatients(dataset.patients, preprocessing, location: dataset.path)
+    try checkPatients(dataset.patients, preprocessing, location: dataset.path)
   }
 
   private mutating func keepImages(of classes: [String], in dataset: ExternalDataset, warn: (String) -> Void) {
@@ -88,7 +94,7 @@ package struct ImageList {
   ///   - paths: files of any format that a dataset can have, folders, and tables.
   ///   - masks: a file per image, or none. They replace the masks that tables list and folders contain.
   ///   - patients: finds patients and views at the ends of the paths, in place of the patterns of the model.
-  /// - Throws: `DatasetError` if the model needs patients or views and cannot get them.
+  /// - Throws: `DatasetError` if the model needs views and cannot get them.
   package init(
     paths: [String], masks: [String] = [], patients: PatientRule = .unstated, for preprocessing: Preprocessing
   ) throws {
@@ -97,18 +103,24 @@ package struct ImageList {
     var rest = paths[...]
     while let path = rest.first {
       // Neighboring files are listed together, since they may be the slices of a volume.
-      let files = Array(rest.prefix { PathKind(of: $0) != .directory && !ColumnDetector.isTable($0) })
+      let files = Array(rest.prefix { PathKind(of: $0) != .directory && !CSVTable.hasTableExtension($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
-        add(try ImageListing(files: files).manifest(patientPatterns: patterns, patientRule: patients))
+        add(try ImageListing(files: files).manifest(patients: patients, defaultPatterns: patterns))
       } else if PathKind(of: path) == .directory {
-        add(try Self.manifest(ofFolder: path.withoutTrailingSlash, patients, preprocessing), in: path)
+        let folder = path.withoutTrailingSlash
+        let layout = preprocessing.layout(ofMetadataIn: folder)?.withoutLabels ?? .allImages(in: folder)
+        let listing = try ImageListing(layout)
+        var manifest = try listing.manifest(patients: patients, defaultPatterns: patterns)
+        manifest.countUnlistedImages(of: listing)
+        if !layout.isTableOnly, let masks = preprocessing.settings.source.layout?.masks {
+          manifest.removeMasks(matching: masks)
+        }
+        add(manifest, in: path)
       } else {
-        var layout = preprocessing.layout(ofTable: path)
+        var layout = preprocessing.layout(ofTable: path).withoutLabels
         layout.followsLinks = true
-        add(
-          try ImageListing(layout.withoutLabels).manifest(patientPatterns: patterns, patientRule: patients),
-          in: layout.root)
+        add(try ImageListing(layout).manifest(patients: patients, defaultPatterns: patterns), in: layout.root)
       }
     }
     // A patient may have files in several of the paths.
@@ -128,7 +140,7 @@ package struct ImageList {
         unusableFiles.append(try UnusableFile(file.name, error))
       }
     }
-    try keepImagesWithPatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
+    try checkPatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
   }
 
   private init(_ entries: [ManifestEntry], purpose: Purpose) {
@@ -159,21 +171,6 @@ package struct ImageList {
     }
   }
 
-  /// Lists all images below a folder. If the model needs patients and the paths do not provide them, lists the images
-  /// in the folder's table instead, using the layout of the training images.
-  private static func manifest(
-    ofFolder path: String, _ patients: PatientRule, _ preprocessing: Preprocessing
-  ) throws -> DatasetManifest {
-    let patterns = preprocessing.patientPatterns
-    let all = try ImageListing(.allImages(in: path)).manifest(patientPatterns: patterns, patientRule: patients)
-    guard preprocessing.format.patients.problem(with: all.entries) != nil,
-      let layout = preprocessing.settings.source.layout, layout.table != nil
-    else { return all }
-    // Without such a table, the error says how to name the patients.
-    let moved = layout.moved(to: path).withoutExplicitMasks.withoutLabels
-    return (try? ImageListing(moved).manifest(patientPatterns: patterns, patientRule: patients)) ?? all
-  }
-
   /// - Parameter folder: the prefix for the names of the images.
   private mutating func add(_ manifest: DatasetManifest, in folder: String = "") {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
@@ -182,7 +179,6 @@ package struct ImageList {
     case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning)
     case .prediction:
       omissions += manifest.notes(ofKinds: .omission, .warning)
-      omissions += manifest.notes(ofKinds: .recognizedMasks)
       unusableFiles += manifest.missingFiles
     }
     omissions += manifest.notes(ofKinds: .mergedPatients)
@@ -194,23 +190,39 @@ package struct ImageList {
     }
   }
 
-  /// Checks that the images have the patients and views that the model needs, and leaves out files without a patient.
-  private mutating func keepImagesWithPatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
+  /// Checks that the images have the views that the model needs, and notes the files without a patient.
+  private mutating func checkPatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
     guard rule != .eachFile, let first = entries.first else { return }
     if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
       throw DatasetError(
         location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
     }
     let needs = model.format.patients
-    if let problem = needs.problem(with: entries) ?? (rule == .unstated ? model.mergingProblem(in: entries) : nil) {
+    if let problem = needs.missingViewsProblem(in: entries)
+      ?? (rule == .unstated ? model.mergingProblem(in: entries) : nil)
+    {
       throw DatasetError(location, problem)
     }
-    let unnamed = entries.filter { !$0.patient.isNamed }
-    guard needs.isRequired || rule != .unstated, unnamed.count < entries.count, let example = unnamed.first else {
-      return
-    }
-    entries.removeAll { !$0.patient.isNamed }
+    let unnamed = entries.filter { !$0.patient.isNamed }.uniqued(by: \.pixels)
+    // A single file has nothing to be combined with.
+    guard let example = unnamed.first, Set(entries.map(\.pixels)).count > 1,
+      needs.isRequired || entries.contains(where: \.patient.isNamed)
+    else { return }
+    let advice = ". To classify patients by all their files, state them with --patients, or in a column `patient`."
     omissions.append(
-      DatasetMessage("Left out \(unnamed.count.counted("file")) without a patient", suchAs: quoted(example.name)))
+      DatasetMessage(
+        "Files without a stated patient are classified one by one: \(unnamed.count)", suchAs: quoted(example.name),
+        advice))
+  }
+}
+
+extension DatasetManifest {
+  /// Leaves out the files that are named like the masks of the training images, unless all are.
+  fileprivate mutating func removeMasks(matching pattern: WildcardPattern) {
+    let matches = [pattern].firstMatches(in: entries.map(\.path), atEnd: true)
+    let masks = Set(zip(entries, matches).filter { $1 != nil }.map(\.0.name))
+    guard masks.count < entries.count else { return }
+    entries.removeAll { masks.contains($0.name) }
+    notes.add(.omission, "Left out files that match the pattern in `masks` of the model", files: masks.sorted())
   }
 }

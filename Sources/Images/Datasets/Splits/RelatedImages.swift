@@ -8,11 +8,12 @@ struct RelatedImages {
   /// For each sample, the index of an earlier sample that it duplicates, or `nil` if it is not a duplicate.
   private(set) var originals: [Int?]
 
-  /// The columns and DICOM attributes that may identify patients. Their values must not be displayed.
-  private let identifiers: [Identifier]
+  /// For each sample, the patient in its DICOM header, which must not be displayed. It is empty unless the headers tell
+  /// patients apart: anonymized files may all have the same ID, or none.
+  private let headerPatients: [String?]
 
-  /// The `identifiers` that are used to group the samples into patients. Empty if the study file names the patients.
-  private(set) var patientSources: [Identifier] = []
+  /// Whether the DICOM headers are the source of the patients, since the study file states none.
+  let usesHeaders: Bool
 
   /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
@@ -23,8 +24,7 @@ struct RelatedImages {
   /// Warnings about patients or related images that could not be kept in one split.
   private(set) var warnings: [DatasetWarning] = []
 
-  /// - Parameter columns: the columns that may identify patients, with a value per sample.
-  init(_ samples: [Sample], columns: [Identifier], settings: DatasetSettings, pixels: StoredPixels) {
+  init(_ samples: [Sample], settings: DatasetSettings, pixels: StoredPixels) {
     let finder = SimilarImageFinder(pixels: pixels, samples: samples)
     let rotatedPairs = finder.rotatedPairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
@@ -39,35 +39,16 @@ struct RelatedImages {
       originals[second] = first
     }
     self.originals = originals
-    let areUnnamed = settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
-    identifiers =
-      (areUnnamed ? Self.identifiers(of: samples) : []) + columns.filter(\.repeats)
-    func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
-    var ofPatients = pairs(samples.patientNumbers)
-    // Identifiers with too few values to fill the splits are not used for grouping if there are others. They only get a
-    // warning.
-    let splittable = identifiers.filter { $0.canBeSplit(classes: samples.map(\.classIndex)) }
-    for identifier in splittable.isEmpty ? identifiers : splittable where areUnnamed {
-      let joined =
-        ofPatients + pairs(zip(identifier.values, identifier.values.firstIndices).map { $0 == nil ? nil : $1 })
-      // Two unrelated columns would chain nearly all images together.
-      let components = connectedComponents(count: samples.count, pairs: joined).map(String.init)
-      guard patientSources.isEmpty || Identifier(name: "", cells: components).repeatsLikePatients,
-        settings.folds != .sites || identifier.dividedCount(samples.map(\.site)) == 0
-      else { continue }
-      ofPatients = joined
-      patientSources.append(identifier)
-    }
-    groups = connectedComponents(count: samples.count, pairs: ofPatients + pairs(originals) + similarPairs)
-  }
+    let ids = samples.map { TextNormalization.normalizedPatient($0.file.stack.origin.patient) }
+    headerPatients = Set(ids.compactMap(\.self)).count > 1 ? ids : []
+    usesHeaders =
+      !headerPatients.isEmpty && settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
 
-  /// Returns the patient IDs in the DICOM files as an identifier, or else the study IDs, provided that they vary and
-  /// some have several images. Anonymized files may all have the same patient ID, or none.
-  private static func identifiers(of samples: [Sample]) -> [Identifier] {
-    let all = [\FileOrigin.patient, \.study].map { attribute in
-      Identifier(name: "the DICOM files", cells: samples.map { $0.file.stack.origin[keyPath: attribute] })
-    }
-    return Array(all.filter { $0.count > 1 && $0.repeats }.prefix(1))
+    func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
+
+    let ofHeaders = usesHeaders ? pairs(zip(ids, ids.firstIndices).map { $0 == nil ? nil : $1 }) : []
+    groups = connectedComponents(
+      count: samples.count, pairs: pairs(samples.patientNumbers) + ofHeaders + pairs(originals) + similarPairs)
   }
 
   /// Filters pairs of similar images. Pairs are dropped if they connect most images of a class, since similarity then
@@ -84,20 +65,20 @@ struct RelatedImages {
     return pairs.filter { common[groups[$0.0]] == nil }
   }
 
-  /// Assigns related images to a common patient, unless the dataset names the patients, or there are too few groups for
-  /// `splitCount` random splits.
+  /// Assigns related images to a common patient, unless the dataset names the patients, or copies leave too few groups
+  /// for `splitCount` random splits.
   mutating func group(_ samples: inout [Sample], splitCount: Int, classes: [String]) {
     guard !samples.contains(where: \.patient.isNamed) else { return }
     let sizes = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let patients = zip(samples, groups).map { sample, group -> Patient in
-      sizes[group] == 1 && patientSources.isEmpty ? sample.patient : .related(samples[group].name)
+      sizes[group] == 1 && !usesHeaders ? sample.patient : .related(samples[group].name)
     }
     for classIndex in classes.indices {
       let unassigned = samples.indices.filter { samples[$0].split == nil && samples[$0].classIndex == classIndex }
       let count = Set(unassigned.map { patients[$0] }).count
       guard !unassigned.isEmpty, count < splitCount else { continue }
-      // Patients and copies that end up in several splits get a warning.
-      patientSources = []
+      // Copies that end up in several splits get a warning. Too few patients are an error of the split.
+      if usesHeaders { break }
       return
     }
     for (index, patient) in patients.enumerated() {
@@ -139,29 +120,8 @@ struct RelatedImages {
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
-    for identifier in identifiers {
-      let dividedCount = identifier.dividedCount(samples.map(\.splitOrFold))
-      let unknownCount = identifier.values.count { $0 == nil }
-      if dividedCount > 0 {
-        warn(
-          """
-          \(dividedCount) of \(identifier.count) patients are in several splits, according to \(identifier.name): \
-          models are tested on patients that they were trained on, and accuracy on new patients may be far lower.
-          """)
-      } else if unknownCount > 0, isRandom {
-        let text = "Images without a patient in \(identifier.name) count as separate patients: \(unknownCount)."
-        warnings.append(DatasetWarning("\(text)", canOverturnConclusion: true))
-      }
-    }
+    compareHeaders(with: samples)
     guard isRandom else { return }
-    if !patientSources.isEmpty, identifiers.allSatisfy({ $0.dividedCount(samples.map(\.splitOrFold)) == 0 }) {
-      grouping = """
-        heatsweep guesses that there are \(Set(samples.map(\.patient)).count) patients, by \
-        \(patientSources.map(\.name).list("and")). If that is wrong, the images of a real patient may be in several \
-        splits. \(Self.remedy)
-        """
-      return
-    }
     let copyCount = zip(samples, originals).count { sample, original in
       original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
     }
@@ -175,17 +135,37 @@ struct RelatedImages {
       : "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
   }
 
-  private mutating func warn(_ text: String) {
+  /// Warns if the patients in the DICOM headers are in several splits, are missing, or contradict the stated ones.
+  private mutating func compareHeaders(with samples: [Sample]) {
+    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (id: $0, sample: sample) } }
+    let byID = Dictionary(grouping: known, by: \.id).values.map { $0.map(\.sample) }
+    let dividedCount = byID.count { Set($0.map(\.splitOrFold)).count > 1 }
+    if dividedCount > 0 {
+      let fix =
+        usesHeaders ? "Describe the images without their splits." : "Correct the patients, or do not state them."
+      warnings.append(
+        DatasetWarning(
+          "\(dividedCount) of \(byID.count) patients in the DICOM headers are in several splits.", details: fix,
+          canOverturnConclusion: true, testSetBias: "test images show patients that models were trained on"))
+    }
+    let unknownCount = headerPatients.count - known.count
+    if usesHeaders, unknownCount > 0 {
+      let text = "Images without a patient in their DICOM headers count as separate patients: \(unknownCount)."
+      warnings.append(DatasetWarning("\(text)", canOverturnConclusion: true))
+    }
+    guard !usesHeaders else { return }
+    let byPatient = Dictionary(grouping: known, by: \.sample.patient).values
+    let hasOneToOne = Set(known.map { [$0.id: $0.sample.patient] }).count == min(byID.count, byPatient.count)
+    guard !hasOneToOne else { return }
     warnings.append(
       DatasetWarning(
-        "\(text) \(Self.remedy)", canOverturnConclusion: true,
-        testSetBias: "test images show patients that models were trained on"))
+        """
+        The DICOM headers contradict the stated patients: the images of \(byPatient.count.counted("patient")) have \
+        \(byID.count) patient IDs, and these do not correspond one to one.
+        """, details: "To use the headers, do not state the patients.", canOverturnConclusion: true))
   }
 
   private static let minCopies = 0.01
-
-  private static let remedy =
-    "To change the guess, name the `patient` in `columns` or in a pattern, or set `patients: none`."
 }
 
 extension Sample {

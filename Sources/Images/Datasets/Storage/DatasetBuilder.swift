@@ -7,8 +7,6 @@ struct DatasetBuilder {
   /// The images of each class before and after balancing, as indices in `images.samples`.
   private typealias Split = (all: [[Int]], balanced: [[Int]])
 
-  private static let maxListedDuplicates = 20
-
   var settings: DatasetSettings
   var classes: [String]
 
@@ -28,6 +26,9 @@ struct DatasetBuilder {
   var unlabeled: [Sample] = []
 
   let measurements = PropertyTest.Measurements()
+
+  /// Whether the dataset or its DICOM headers name patients.
+  var hasPatients: Bool { related.usesHeaders || manifest.entries.contains(where: \.patient.isNamed) }
 
   /// Returns the builder for one label of a multi-label dataset.
   func selecting(_ label: String, by policy: LabelPolicy) -> DatasetBuilder {
@@ -78,8 +79,7 @@ struct DatasetBuilder {
     let splits = splits(seed: seed)
     let firstByPatient = Dictionary(
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
-    // Inferred patients are not named, since they may come from identifiers in DICOM files, which must not be
-    // displayed.
+    // The patients of DICOM headers are not named, since their IDs must not be displayed.
     let namesPatients = manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
@@ -194,18 +194,18 @@ struct DatasetBuilder {
   }
 
   private func summary(_ splits: [Split], _ format: ImageFormat, _ properties: PropertyTest) -> DatasetSummary {
-    let duplicates = duplicates
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
       sourceSizes: sourceSizes, insideFractions: insideFractions, minIntensity: Double(images.minIntensity),
       maxIntensity: Double(images.maxIntensity), rows: format.height, columns: format.width,
-      channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
-      duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
+      channels: format.channels, bits: format.bits,
+      duplicates: duplicates, grouping: related.grouping,
       foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 },
       properties: properties.results,
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
+    summary.arePatientsStated = hasPatients || settings.patients == .eachFile
     summary.layout = manifest.layoutDescription
     summary.labels = manifest.rawLabels
     summary.maskValues = MaskValueArea.all(in: images, settings)
@@ -248,13 +248,15 @@ struct DatasetBuilder {
   }
 
   private var duplicates: [DatasetSummary.Duplicate] {
-    related.dividedPairs(among: images.samples).compactMap { original, copy in
-      let first = images.samples[original]
-      let sample = images.samples[copy]
-      guard let firstSplit = first.split, let split = sample.split else { return nil }
+    let pairs = zip(images.samples, related.originals).compactMap { copy, original -> DatasetSummary.Duplicate? in
+      guard let first = original.map({ images.samples[$0] }), let firstSplit = first.split, let split = copy.split
+      else { return nil }
+      let isDivided = !first.sharesSplits(with: copy)
+      guard isDivided || !copy.isNeighbor(of: first) else { return nil }
       return DatasetSummary.Duplicate(
-        first: first.name, second: sample.name, firstSplit: firstSplit, secondSplit: split)
+        first: first.name, second: copy.name, firstSplit: firstSplit, secondSplit: split, isDivided: isDivided)
     }
+    return pairs.filter(\.isDivided) + pairs.filter { !$0.isDivided }
   }
 }
 

@@ -60,8 +60,6 @@ package struct FileOrigin: Sendable, Equatable {
   /// The patient that a DICOM file names.
   package var patient = ""
 
-  package var study = ""
-
   /// The manufacturer and the model of the camera or scanner.
   package var device = ""
 
@@ -75,7 +73,6 @@ package struct FileOrigin: Sendable, Equatable {
 
   fileprivate init(_ image: heatsweep_image) {
     patient = String(cArray: image.patient)
-    study = String(cArray: image.study)
     device = String(cArray: image.device)
     date = String(cArray: image.date)
     quantization = Int(image.quantization)

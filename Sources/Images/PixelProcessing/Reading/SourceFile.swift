@@ -13,6 +13,11 @@ package final class SourceFile: Sendable {
   package let minIntensity: Float
   package let maxIntensity: Float
 
+  /// Whether the file has from 2 to `maxMaskValues` different values, as a mask does.
+  package let hasFewValues: Bool
+
+  package static let maxMaskValues = 8
+
   /// The intensity that the file's type defines as white; `nil` if there is none, or if the values do not fit it.
   package let whiteLevel: Double?
 
@@ -39,6 +44,7 @@ package final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = stack.intensityBounds
+    hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
     // Larger images are never enlarged.
@@ -64,6 +70,17 @@ package final class SourceFile: Sendable {
 extension PixelStack {
   /// The span of 14 bits. Detectors write their 10 to 14 bits into files of 16, and do not say so.
   private static let maxDetectorSpan = 16_383
+
+  fileprivate func hasAtMost(values maxCount: Int) -> Bool {
+    var values: [Float] = []
+    for slice in slices {
+      for value in slice where !values.contains(value) {
+        guard values.count < maxCount else { return false }
+        values.append(value)
+      }
+    }
+    return true
+  }
 
   fileprivate var whiteLevel: Double? {
     switch bitDepth {

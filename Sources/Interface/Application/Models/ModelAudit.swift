@@ -40,13 +40,12 @@ package struct ModelAudit {
     var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     external.exclude(pipeline.trainingImages)
-    let unusedFiles = [UnusedLabelFiles(of: dataset, images: external).noteForTest].compactMap(\.self)
     let ofModel = pipeline.warnings + [pipeline.models.missingViewsWarning(for: external.images)].compactMap(\.self)
     let omissions = external.omissions.map { "\(dataset.path): \($0.text)" }
     let unusableFiles = external.unusableFiles.lines.map { "left out \($0)" }
-    Logger.console.log(level: .warning, lines: ofModel + omissions + unusableFiles + unusedFiles.map(\.text))
+    Logger.console.log(level: .warning, lines: ofModel + omissions + unusableFiles)
     let counts = external.omissions.map { "\(dataset.path): \($0.withoutNames.text)" }
-    warnings = ofModel + counts + unusedFiles.map(\.withoutNames)
+    warnings = ofModel + counts
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }

@@ -45,6 +45,7 @@ package struct PredictionInput {
     }
     if list.patientCount > 0, list.patientCount < list.count {
       Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))")
+      Logger.console.log(level: .info, lines: list.patientExamples.map { "  \($0)" })
     }
     return list
   }

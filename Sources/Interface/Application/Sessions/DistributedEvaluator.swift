@@ -63,8 +63,7 @@ extension StudyDirectory {
     let isEvidence = try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       datasets.report(nil)
       Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
-      let unusedFiles = jobs.compactMap { UnusedLabelFiles(of: dataset, images: $0.testSet).noteForTest?.text }
-      Logger.console.log(level: .warning, lines: unusedFiles.uniqued())
+      Logger.console.log(level: .info, lines: jobs.flatMap(\.testSet.patientExamples).uniqued().map { "  \($0)" })
       guard let evaluator else {
         return try device.infer { try jobs.map { try $0.predictions(progress: datasets.report) } }
       }

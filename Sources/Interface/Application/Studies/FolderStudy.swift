@@ -9,8 +9,8 @@ import Terminal
 
 /// The study file of a folder of images, in the current directory.
 ///
-/// The first `heatsweep run FOLDER` scans the folder, runs a `ConfounderCheck` if the arms depend on it, and writes
-/// the file. The same command later finds that file by the checksum in its header comment, which also reveals edits.
+/// `heatsweep run FOLDER` writes the file each time, so that it describes the folder as it is now, until the user edits
+/// it. The checksum in its last line identifies the command, and reveals edits.
 struct FolderStudy {
   /// The characters of the folder's name that are kept before a number such as `-2`, since study names have at most 40.
   static let numberedNamePrefixLength = 36
@@ -28,28 +28,68 @@ struct FolderStudy {
   /// The path of the study file, which may not exist yet.
   var filePath: String { "\(findFile().name).yaml" }
 
-  /// Returns the file of an earlier command if the user has edited it, or if it is up to date. Otherwise, writes it.
+  /// Returns the file of an earlier command if the user has edited it. Otherwise, writes it.
+  /// - Throws: `DatasetError` with an overview of the folder if the user has to describe it in the file.
   func loadOrCreateFile(datasets: DatasetStore) throws -> StudyFile {
     let (name, checksum) = findFile()
     let path = "\(name).yaml"
-    if let checksum, let file = try reusableFile(at: path, checksum: checksum) { return file }
-    try writeDraft(name: name, to: path, datasets: datasets)
+    if checksum?.isEdited == true { return try editedFile(at: path) }
+    try WeightsDownload.fetchMissingModels([options.model].compactMap(\.self), relativeTo: directory)
+    let root = folder.standardizedFileURL
+    let files = try ProgressLine.showing("Looking for images") {
+      try FileTree(below: root, skipsUnreadable: true).inputFiles
+    }
+    guard !files.isEmpty else { throw DatasetError(folder.relativePath, "the folder contains no files") }
+    guard let dataset = DatasetSettings(conventionalFolder: root.path, files: files) else {
+      let template = try StudyTemplate(folder: folder, name: name, directory: directory, options: options)
+      try DurableFile.write(Data(template.text.utf8), to: path)
+      throw descriptionRequest(in: path, files: files)
+    }
+    if dataset.source.layout?.isFolder == true, let table = files.first(where: CSVTable.hasTableExtension) {
+      Logger.console.notice(
+        "the folders are the classes, and \(quoted(table)) is not read; to use it, describe the dataset in \(path)")
+    }
+    let draft: StudyDraft
+    do {
+      draft = try ProgressLine.showing("Looking at some images") {
+        try StudyDraft(
+          folder: folder, dataset: dataset, name: name, directory: directory, options: options, pseudoMasks: pseudoMasks
+        )
+      }
+    } catch let error as DatasetError {
+      // The fix may be a setting, for which the user needs a study file.
+      let template = try StudyTemplate(
+        folder: folder, dataset: dataset, name: name, directory: directory, options: options)
+      try DurableFile.write(Data(template.text.utf8), to: path)
+      throw error.adding(details: ["The study file is \(path)."])
+    }
+    try write(draft, to: path, datasets: datasets)
     return try StudyFile(path: path)
   }
 
-  /// Returns `nil` for an unedited file that is out of date: it was written before the images could be read, or it
-  /// lacks the masks of `heatsweep masks`.
-  private func reusableFile(at path: String, checksum: StudyFileChecksum) throws -> StudyFile? {
-    if checksum.isProvisional, !checksum.isEdited { return nil }
+  private func editedFile(at path: String) throws -> StudyFile {
     let file = try StudyFile(path: path)
-    let lacksMasks = pseudoMasks?.isUsed(by: file) == false
-    if lacksMasks, !checksum.isEdited { return nil }
     Logger.console.info("study file: \(path)")
-    if lacksMasks, let fields = pseudoMasks?.yamlFields(from: directory) {
+    if let pseudoMasks, !pseudoMasks.isUsed(by: file) {
+      let fields = pseudoMasks.yamlFields(from: directory)
       Logger.console.warning(
         "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
     }
     return file
+  }
+
+  /// Returns the error that shows what the folder contains, and asks for its description in the study file.
+  private func descriptionRequest(in path: String, files: [String]) -> DatasetError {
+    let problem = """
+      has neither a folder per class nor a \(DatasetLayout.metadataFileName) with the columns `image` and `label`. It \
+      contains:
+      """
+    let request = [
+      "", "Describe these files in `data` of \(path), and run the command again.",
+      "The page \(StudyTemplate.recipePage) of the manual has recipes; `heatsweep reference data` lists the fields.",
+    ]
+    let overview = FolderOverview(of: folder.relativePath, files: files)
+    return DatasetError(folder.relativePath, problem).adding(details: [""] + overview.lines + request)
   }
 
   /// Returns the name of the study, and the checksum of its file, which is `nil` if there is no file yet.
@@ -68,11 +108,7 @@ struct FolderStudy {
     return (name, nil)
   }
 
-  private func writeDraft(name: String, to path: String, datasets: DatasetStore) throws {
-    try WeightsDownload.fetchMissingModels([options.model].compactMap(\.self), relativeTo: directory)
-    let draft = try ProgressLine.showing("Looking for images") {
-      try StudyDraft(folder: folder, name: name, directory: directory, options: options, pseudoMasks: pseudoMasks)
-    }
+  private func write(_ draft: StudyDraft, to path: String, datasets: DatasetStore) throws {
     Logger.console.log(level: .notice, lines: draft.notes)
     // A draft that needs no check is written like one whose check has found nothing.
     var check = StudyDraft.ConfounderCheckResult.nothingFound
@@ -84,28 +120,13 @@ struct FolderStudy {
         check = try ConfounderCheck.run(for: draft, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
-        let text = draft.fileText(after: .failed)
-        try DurableFile.write(Data(text.utf8), to: path)
-        throw error.namingGuesses(in: text, file: path)
+        try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
+        throw error
       }
     }
-    let text = draft.fileText(after: check)
-    try DurableFile.write(Data(text.utf8), to: path)
-    if let error = draft.choiceError(inFile: path, text: text) { throw error }
+    try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
     if let note = draft.baselineNote(after: check) { Logger.console.notice("\(note)") }
-  }
-}
-
-extension Error {
-  /// Returns an error about a dataset together with the guessed lines of its study file, which may be the cause.
-  func namingGuesses(in text: String, file: String) -> any Error {
-    let guesses = GuessedField.all(in: text).filter { $0.name != "positive" }.map(\.line)
-    let ofLabels = (self as? DocumentError).flatMap {
-      $0.concerns(["data", "labels"]) ? DatasetError(file, reading: $0) : nil
-    }
-    guard let error = self as? DatasetError ?? ofLabels, !error.hasNoLabels, !guesses.isEmpty else { return self }
-    return error.adding(details: ["The cause may be one of these guesses in \(file):"] + guesses.map { "  \($0)" })
   }
 }

@@ -66,7 +66,7 @@ package struct StudySource {
     if let adviceForWrongPath { throw HeatsweepError("\(path): \(adviceForWrongPath)") }
     guard options == StudyDraft.Options() else {
       throw HeatsweepError(
-        "--model, --epochs and --counterexamples are for folders of images; set these fields in \(path)")
+        "--model, --epochs, --patients and --counterexamples are for folders of images; set these fields in \(path)")
     }
   }
 
@@ -90,8 +90,7 @@ package struct StudySource {
   /// - Parameter output: the output directory; `nil` for the default one.
   package func load(_ file: StudyFile, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
-    let study = try Result { try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles) }
-      .mapError { $0.namingGuesses(in: file.text, file: file.name) }.get()
+    let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
     try validateExternalTestSets(of: study, datasets: datasets)
     let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     return try StudyRun(study, file: file, directory: directory, datasets: datasets)

@@ -51,7 +51,8 @@ extension ExperimentAnalysis {
     return external
       + own.map { warning in
         guard let bias = warning.testSetBias else {
-          return Warning(.dataset, warning.problem, details: warning.details)
+          let kind: Warning.Kind = warning.concernsUnstatedPatients == true ? .patients : .dataset
+          return Warning(kind, warning.problem, details: warning.details)
         }
         let text = "Accuracy on other images may be far lower than on the study's own test images: \(bias)."
         return Warning(.dataset, text, details: warning.text)

@@ -9,6 +9,9 @@ package struct Warning: Encodable, Sendable, Hashable {
     /// A file with results cannot be read.
     case unreadable
 
+    /// The patients are not stated, so that test images may show patients of the training images.
+    case patients
+
     /// The models are probably not what the user expects, as with frozen random weights, or a method cannot work as
     /// described.
     case setup

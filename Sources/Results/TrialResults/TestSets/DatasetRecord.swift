@@ -117,6 +117,7 @@ extension Study {
       let (ofMethods, ofMetrics) = experiment.requirementWarnings(folds: setsByFold, seed: imageSeed(of: experiment))
       record.setupWarnings += ofMethods
       record.warnings += ofMetrics
+      if !prepared.summary.arePatientsStated { record.warnings.insert(.unstatedPatients, at: 0) }
       return record
     }
   }

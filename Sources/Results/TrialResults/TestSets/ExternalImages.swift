@@ -11,8 +11,8 @@ package struct ExternalImages {
   package private(set) var images: ImageDataset
   package let choices: DataChoices
 
-  /// The layout in which the images were found.
-  package let layout: DatasetLayout?
+  /// Some patients with their files, for the terminal; see `ImageList.patientExamples`.
+  package let patientExamples: [String]
 
   /// The warnings about images that were left out or are excluded from the metrics, one warning per reason.
   package private(set) var omissions: [DatasetWarning]
@@ -57,7 +57,7 @@ package struct ExternalImages {
       warn(line)
     }
     self.images = images
-    layout = list.layout
+    patientExamples = list.patientExamples
     labels = (list.labels, new.labels)
     choices = DataChoices(
       layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,

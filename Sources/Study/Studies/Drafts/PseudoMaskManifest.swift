@@ -101,22 +101,13 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the settings of a dataset with these pseudo-masks in place of the dataset's own masks. If `files` is a
-  /// table, the settings are unchanged, since the table describes exported copies of the images. `latest` never returns
-  /// a manifest with a table.
+  /// Returns the settings of a folder with these pseudo-masks in place of its own masks. If `files` is a table, the
+  /// settings are unchanged, since the table describes exported copies of the images. `latest` never returns a manifest
+  /// with a table.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
-    guard case .folder(let path) = files, var layout = original.source.layout?.withoutExplicitMasks else {
-      return original
-    }
-    // The settings must equal those parsed from the study file, which auto-detects masks only with `data.folder`.
-    if !layout.isFolder { layout.recognizesMasks = false }
+    guard case .folder(let path) = files else { return original }
     var settings = original
-    settings.source = .files(layout)
     settings.maskFolder = path
-    settings.maskSearch = nil
-    // With path patterns, annotations are kept, since they may then define the classes.
-    let hasPathPatterns = !layout.images.isEmpty
-    if !hasPathPatterns { settings.annotations = nil }
     settings.maskValues.irrelevant = irrelevantValues
     settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty
     return settings

@@ -15,11 +15,9 @@ extension StudyDraft {
       return nil
     }
     let reason =
-      !scan.labels.isEmpty
-      ? "no network finds the objects of each label without masks"
-      : regionSource == .attention
-        ? "\(scan.subject.text), in which attention finds no objects"
-        : "\(architecture.name) has no pretrained attention to find objects"
+      regionSource == .attention
+      ? "\(scan.subject.text), in which attention finds no objects"
+      : "\(architecture.name) has no pretrained attention to find objects"
     return "only a baseline is trained: there are no masks, and \(reason)"
   }
 
@@ -72,8 +70,6 @@ extension StudyDraft {
       .disabled(arm(.regionEnsemble)),
     ]
     switch regionSource {
-    // With several labels, `second_pass` is left out, since it would run the network on all images again per label.
-    case .objectMasks where scan.labels.count > 1: return [pooled] + ensemble
     case .objectMasks: return [arm(recommended), pooled] + (scan.subject == .photographs ? exchange : [])
     case .otherMasks: return [arm(recommended)]
     case .unavailable: return isPretrained ? ensemble + exchange : [.disabled(arm(recommended))]

@@ -23,16 +23,12 @@ extension StudyDraft {
   private static let lossyDownsamplingFactor = 6
 
   /// The settings in the field `data` of the study file, except `group`, which the confounder check chooses later.
-  package var dataset: DatasetSettings { settings(of: scan.main) }
-
-  func settings(of proposal: DatasetProposal) -> DatasetSettings {
-    var settings = pseudoMasks?.replacingMasks(of: proposal.settings) ?? proposal.settings
-    if proposal.classes.count == 2 {
-      settings.positive = proposal.classes[ClassName.positiveClass(among: proposal.classes)]
-    }
+  package var dataset: DatasetSettings {
+    var settings = pseudoMasks?.replacingMasks(of: scan.settings) ?? scan.settings
+    if scan.classes.count == 2 { settings.positive = scan.classes[ClassName.positiveClass(among: scan.classes)] }
     settings.size = size
     settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
-    if settings.folds == nil, !proposal.definesSplits { settings.folds = foldCount.map(Folds.random) }
+    settings.folds = foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
     }
@@ -41,10 +37,9 @@ extension StudyDraft {
 
   /// The number of folds; `nil` for a holdout split. Linear probes are fast enough for a cross-validation.
   package var foldCount: Int? {
-    if let count = scan.foldCount { return count }
     guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
-    // With masks, attention-based pseudo-masks or several labels, each fold takes longer.
-    return hasMasks || usesAttentionMasks || !scan.labels.isEmpty ? 5 : 10
+    // With masks or attention-based pseudo-masks, each fold takes longer.
+    return hasMasks || usesAttentionMasks ? 5 : 10
   }
 
   /// The size to which images are resized. A pretrained network gets about the area of 224 x 224 pixels. Other networks
@@ -89,8 +84,8 @@ extension StudyDraft {
     resolution >= min(scan.sides.largest, size.longerSide) / 2
   }
 
-  /// Remarks for the user on how the folder is read.
-  package var notes: [String] { scan.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
+  /// Remarks for the user on how the images are resized.
+  package var notes: [String] { [resolutionNote, downsamplingNote].compactMap(\.self) }
 
   private var resolutionNote: String? {
     guard let resolution = commonResolution else { return nil }

@@ -10,35 +10,39 @@ extension StudyDraft {
 
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package func fileText(after check: ConfounderCheckResult) -> String {
-    let classes =
-      scan.needsChoice
-      ? "that can be read in several ways"
-      : !scan.labels.isEmpty
-        ? "with \(scan.labels.count.counted("label"))"
-        : scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
       .field("arms", .block(armEntries(after: check))),
     ]
     var entries: [YAMLEntry] = [
-      .comment("Written by `\(command)` for \(scan.imageCount) images \(classes)."),
+      .comment("Written by `\(command)` for \(scan.imageCount) images of \(scan.classes.count) classes."),
       .comment("For the next study, change the name and other settings, and run the command again."),
       .comment("`heatsweep reference fields` and `heatsweep reference data` describe all fields."),
       .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
       .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
     ]
-    entries += modelEntries + trainingEntries + patientEntries + [evaluationEntry(after: check)]
+    entries +=
+      options.modelEntries(of: architecture) + trainingEntries + patientEntries + [evaluationEntry(after: check)]
     entries.append(
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
     entries += comparisonEntries
-    return StudyFileChecksum.appended(
-      to: entries.yaml, command: command, isProvisional: check == .failed || scan.needsChoice)
+    return StudyFileChecksum.appended(to: entries.yaml, command: command)
   }
 
   private func dataEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let dataset = dataset  // Computed once.
-    var fields = readingEntries
+    var fields = dataset.source.layout?.yamlEntries(formatPath: directory.abbreviating) ?? []
+    let masks = dataset.maskFolder.map { [YAMLEntry.field("masks", path($0))] } ?? []
+    fields += pseudoMasks?.fields(relativeTo: directory) ?? masks
+    if let patients = dataset.patients.yamlValue { fields.append(.field("patients", patients)) }
+    if let positive = dataset.positive {
+      fields.append(.field("positive", .text(positive), comment: "the class to which the sensitivity refers"))
+    }
+    if let count = foldCount {
+      let reason = "cross-validation: each model is tested on a different fold"
+      fields.append(.field("split", ["folds": .number(count)], comment: reason))
+    }
     if let folder = dataset.counterexampleFolder {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -65,18 +69,6 @@ extension StudyDraft {
     return fields + (hasMasks ? maskHints : maskExamples)
   }
 
-  private var modelEntries: [YAMLEntry] {
-    // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
-    guard let weights = architecture.pretrainedWeights else { return [] }
-    let network: [YAMLEntry] =
-      weights == options.model
-      ? [.field("model", .text(weights), comment: "pretrained")]
-      : [.field("model", .text(architecture.name)), .field("weights", .text(weights), comment: "pretrained")]
-    return network + [
-      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer")
-    ]
-  }
-
   private var patientEntries: [YAMLEntry] {
     guard comparesPatientViews else { return [] }
     return [.field("patient_input", "features", comment: "lets the classifier of patients compare their views")]
@@ -84,21 +76,18 @@ extension StudyDraft {
 
   /// The training settings that `--epochs` or `--counterexamples` requires. These settings apply to all arms.
   private var trainingEntries: [YAMLEntry] {
-    if let epochs = options.epochs {
-      return [.field("optimizer", "adamw", comment: "gradient descent"), .field("epochs", .number(epochs))]
-    }
+    guard options.epochs == nil else { return options.epochEntries }
     guard hasLinearProbes, options.counterexamples != nil else { return [] }
     return [.field("refit", .boolean(false), comment: "a refit would undo `last_layer_retraining`")]
   }
 
   private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
     var fields: [YAMLEntry] = isPretrained ? [.field("methods", ["hirescam"])] : []
-    // With several labels, `swap_test` stays `auto`, since whether the test runs also depends on each label's arms.
-    let policy = scan.labels.isEmpty ? EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject) : .auto
+    let policy = EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject)
     fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
     // The robustness tests swap backgrounds, which is slow. They are skipped if the background does not predict the
     // class.
-    if regionSource == .objectMasks, !scan.needsChoice, case .done(backgroundPredictsClass: false, _) = check {
+    if regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check {
       fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }
     return .field("evaluation", .block(fields))

@@ -21,7 +21,12 @@ package struct StudyDraft: Sendable {
     /// A folder of images in which the shortcut points to a wrong class (bias-conflicting samples); `nil` for none.
     package var counterexamples: String?
 
-    package init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
+    package var patients: PatientRule
+
+    package init(
+      model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil, patients: PatientRule = .unstated
+    ) {
+      self.patients = patients
       self.model = model
       self.epochs = epochs
       self.counterexamples = counterexamples
@@ -88,23 +93,18 @@ package struct StudyDraft: Sendable {
   /// Whether the arms are linear probes, and not trained by gradient descent.
   private(set) var hasLinearProbes = false
 
-  /// Scans a folder.
   /// - Parameters:
-  ///   - folder: contains a folder per class, or a table that lists images.
+  ///   - dataset: the settings of the folder's conventional layout.
   ///   - name: the study's name; `nil` to use the folder's name.
   /// - Throws: `DatasetError` if the folder has no usable images; `HeatsweepError` if the model is unknown.
   package init(
-    folder: URL, name: String? = nil, directory: URL, options: Options = Options(),
+    folder: URL, dataset: DatasetSettings, name: String? = nil, directory: URL, options: Options = Options(),
     pseudoMasks: PseudoMaskManifest? = nil
   ) throws {
-    let model = options.model ?? "best"
-    guard
-      let architecture = try PretrainedModel(model)?.architecture(relativeTo: directory)
-        ?? Self.architecture(named: model)
-    else {
-      throw HeatsweepError("--model: unknown model \(quoted(model))")
-    }
-    scan = try DatasetSurvey(folder: folder.standardizedFileURL.path)
+    let architecture = try options.architecture(relativeTo: directory)
+    var settings = dataset
+    settings.patients = options.patients
+    scan = try DatasetSurvey(settings)
     self.name = name ?? Self.name(of: folder)
     command = Self.command(for: folder, options, in: directory)
     self.directory = directory
@@ -130,15 +130,16 @@ package struct StudyDraft: Sendable {
     if let model = options.model { words += ["--model", model] }
     if let epochs = options.epochs { words += ["--epochs", "\(epochs)"] }
     if let counterexamples = options.counterexamples { words += ["--counterexamples", counterexamples] }
+    if options.patients != .unstated { words += ["--patients", options.patients.patterns.first?.text ?? "none"] }
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  package var needsConfounderCheck: Bool { !scan.needsChoice && (needsBackgroundCheck || needsColumnCheck) }
+  package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
 
   /// Whether to check if the background predicts the class, which decides whether the slow robustness tests are worth
   /// running. Photographs need no such check, since the background swap test measures the effect of their backgrounds.
   package var needsBackgroundCheck: Bool {
-    regionSource == .objectMasks && scan.subject != .photographs && scan.labels.isEmpty
+    regionSource == .objectMasks && scan.subject != .photographs
   }
 
   /// Whether to check the metadata columns for a confounder. The check is skipped with `--counterexamples`, since the
@@ -149,7 +150,7 @@ package struct StudyDraft: Sendable {
 
   var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
-  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs && scan.labels.isEmpty }
+  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs }
 
   private func findRegionSource(for network: Network?) -> RegionSource {
     if hasMasks {
@@ -158,5 +159,35 @@ package struct StudyDraft: Sendable {
     }
     guard isPretrained else { return .unavailable }
     return network?.hasAttentionOverFeatureMap == true ? .attention : .unavailable
+  }
+}
+
+extension StudyDraft.Options {
+  /// - Throws: `HeatsweepError` if the model is unknown.
+  func architecture(relativeTo directory: URL) throws -> Architecture {
+    let model = model ?? "best"
+    guard
+      let architecture = try PretrainedModel(model)?.architecture(relativeTo: directory)
+        ?? StudyDraft.architecture(named: model)
+    else { throw HeatsweepError("--model: unknown model \(quoted(model))") }
+    return architecture
+  }
+
+  /// Returns the fields of a study file that select the network, and train its head.
+  func modelEntries(of architecture: Architecture) -> [YAMLEntry] {
+    // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
+    guard let weights = architecture.pretrainedWeights else { return [] }
+    let network: [YAMLEntry] =
+      weights == model
+      ? [.field("model", .text(weights), comment: "pretrained")]
+      : [.field("model", .text(architecture.name)), .field("weights", .text(weights), comment: "pretrained")]
+    return network + [
+      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer")
+    ]
+  }
+
+  /// The fields of a study file that `--epochs` sets.
+  var epochEntries: [YAMLEntry] {
+    epochs.map { [.field("optimizer", "adamw", comment: "gradient descent"), .field("epochs", .number($0))] } ?? []
   }
 }

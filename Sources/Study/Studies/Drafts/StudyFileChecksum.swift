@@ -7,26 +7,22 @@ import Foundation
 /// of the `heatsweep run` command line, so that the same command recognizes its file later. The second digest is a hash
 /// of all other lines of the file, and shows whether the user has edited the file. An edited file is never overwritten.
 package struct StudyFileChecksum {
-  /// Whether the file was generated without reading the images, because they were unreadable, or because the user must
-  /// first choose how to interpret the folder.
-  package let isProvisional: Bool
-
   /// Whether the file has been edited since heatsweep generated it.
   package let isEdited: Bool
 
   /// Parses the checksum line in the text of a study file; `nil` if there is no such line, or if a command other than
   /// `command` generated the file.
   package init?(in text: String, command: String) {
-    let line = /(?m)^# (?<provisional>provisional-)?draft (?<command>\w{8}):(?<contents>\w{8}).*\n?/
+    // Version 3.0 called some of its files provisional.
+    let line = /(?m)^# (?:provisional-)?draft (?<command>\w{8}):(?<contents>\w{8}).*\n?/
     guard let match = text.firstMatch(of: line), match.command == Self.digest(command) else { return nil }
-    isProvisional = match.provisional != nil
     isEdited = match.contents != Self.digest(text.replacingCharacters(in: match.range, with: ""))
   }
 
   /// Returns the text of a study file, followed by its checksum line.
-  static func appended(to text: String, command: String, isProvisional: Bool) -> String {
+  static func appended(to text: String, command: String) -> String {
     let body = text + "\n"
-    let checksum = "\(isProvisional ? "provisional-" : "")draft \(digest(command)):\(digest(body))"
+    let checksum = "draft \(digest(command)):\(digest(body))"
     return body + "# \(checksum) (keep this line: it identifies the command that generated this file)\n"
   }
 

@@ -3,7 +3,7 @@ import Documents
 import Images
 
 /// A summary of how an external test set is interpreted, such as which class is positive. The summary is shown before
-/// any result, since heatsweep may have guessed these choices.
+/// any result, since most choices follow from the study.
 package struct DataChoices: Codable, Sendable, Equatable {
   /// One line per choice. Each line begins with the name of the field with which the user can override the choice.
   package private(set) var lines: [String]

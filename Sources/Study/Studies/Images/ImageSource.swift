@@ -95,7 +95,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   func missingMasksError(for name: String) -> String? {
     guard !mayHaveMasks else { return nil }
     return """
-      `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or \
+      `\(name)` needs masks, and no image has one. Add `masks` (a folder or a pattern), `annotations` or \
       `irrelevant_boxes` to `data`, or remove `\(name)`
       """
   }

@@ -56,7 +56,6 @@ typedef struct {
   uint8_t palette[3 * 256];
   /* What the file states of its origin; empty if it states nothing. Identifiers are those of DICOM, and dates begin with the year. */
   char patient[72];
-  char study[72];
   char device[72];
   char date[12];
   char message[160]; /* the error if a function returned 0 */
