@@ -105,16 +105,15 @@ extension EndToEndTests {
     @Test(.needsSimulatedGPU) func `study that began on a GPU resumes on the CPU if its file allows that`() throws {
       let sandbox = try StudySandbox()
       try sandbox.write(TinyStudy.text + "device: gpu\n", to: "tiny.yaml")
+      let options = ["run", "tiny.yaml", "--output", "output", "--device", "cpu", "--trials", "1"]
+      try expectSingleLineError(sandbox.start(options), ["--device cpu", "`device: gpu`"])
+      try sandbox.write(TinyStudy.text + "device: any\n", to: "tiny.yaml")
       let run = try start(sandbox, on: [(0, 0)], ["--trials", "1"])
       let worker = try WorkerProcess.pausedWhileTraining(run, sandbox)
       for process in [run.identifier, worker.identifier] {
         kill(process, SIGKILL)
       }
       try run.waitForExit()
-      let options = ["run", "tiny.yaml", "--output", "output", "--device", "cpu", "--trials", "1"]
-      let refused = try sandbox.start(options)
-      try expectSingleLineError(refused, ["--device cpu", "`device: gpu`"])
-      try sandbox.write(TinyStudy.text + "device: any\n", to: "tiny.yaml")
       let resumed = try sandbox.start(options)
       #expect(try resumed.waitForExit() == 0, "\(resumed.errors)")
       let result = try sandbox.results()[worker.trial]

@@ -29,8 +29,9 @@ extension EndToEndTests {
 
     @Test func `study of a folder has the weights of a local run, whatever happens to its pods`() throws {
       try printManifestsOfGuide()
-      // Slow workers cannot finish these trials. More would have longer IDs, which the files of weights contain.
-      try setTrialCount(99)
+      // Slow workers finish about a quarter of these trials before they are stopped.
+      let count = 50
+      try setTrialCount(count)
       try failToStart()
       let slow = try patch("workers", "resources: {requests: {cpu: 100m}, limits: {cpu: 100m}}")
       let messages = try detach("heatsweep run output --kubernetes 6 \(Self.image) \(slow)")
@@ -39,9 +40,7 @@ extension EndToEndTests {
       try deletePods()
       try watchAndStop()
 
-      // The cancelled trial has a log, too. So at least one of these trials has not started.
-      let count = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs/trials").path).count
-      try setTrialCount(count)
+      try user.run("heatsweep run output --retry 49 --queue-only")
       try finishFromPython()
       try setTrialCount(count + 1)
       try finishUnattended()
@@ -153,10 +152,10 @@ extension EndToEndTests {
     }
 
     private func watchAndStop() throws {
-      try user.wait(for: "heatsweep logs output") { $0.contains(/(?s)stopping.*photos: 99 trials.* done in/) }
+      try user.wait(for: "heatsweep logs output") { $0.contains(/(?s)stopping.*photos: 50 trials.* done in/) }
       let status = try user.run("heatsweep status output")
       #expect(status.contains("photos: running") && status.contains("Kubernetes: workers, job "), "\(status)")
-      #expect(try user.run("heatsweep cancel output 98").contains("98: cancelled"))
+      #expect(try user.run("heatsweep cancel output 49").contains("49: cancelled"))
       #expect(try user.run("heatsweep run output --local", code: 1).contains("in Kubernetes's queue already"))
       #expect(try user.run("heatsweep stop output").contains("photos: stopped"))
       try user.wait(for: Self.allObjects, until: \.isEmpty)

@@ -270,7 +270,7 @@ extension EndToEndTests {
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "state/heatsweep/studies"))
       #expect(try cluster.run(SlurmCluster.program, "list").contains(/\nsmall +queued +0\/1\s/))
       #expect(status.contains("Slurm: coordinator, job \(study.coordinator): pending"), "\(status)")
-      try sandbox.write(Self.quick.replacing("name: a", with: "name: edited"), to: "small.yaml")
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 2), to: "small.yaml")
       for arguments in [Self.arguments, ["output"], ["output", "--local"]] {
         try expectSingleLineError(
           try cluster.attempt([SlurmCluster.program, "run"] + arguments),
@@ -285,7 +285,6 @@ extension EndToEndTests {
       #expect(try cluster.run("squeue", "--noheader") == "")
 
       // The command for more trials names no launcher.
-      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 2), to: "small.yaml")
       let extended = try cluster.submit(["small.yaml", "--output", "output"])
       try extended.waitForJobs()
       #expect(extended.workerLog(1).contains("starting size-a-01"))

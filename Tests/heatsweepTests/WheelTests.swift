@@ -220,7 +220,7 @@ extension EndToEndTests {
       try sandbox.write(long, to: "long.yaml")
       let output = try runWithProgram(
         """
-        running = heatsweep.start("long.yaml", "new", workers=2, tensorboard=False)
+        running = heatsweep.start("long.yaml", "new", workers=2, trials=12, tensorboard=False)
         while "done in" not in running.messages:
             try:
                 running.wait(timeout=0.05)
@@ -231,10 +231,10 @@ extension EndToEndTests {
             running.wait()
         except heatsweep.Error as error:
             print(error.exit_code, running.is_running, error.state, running.state, heatsweep.status("new")["state"])
-        study = heatsweep.run("long.yaml", "new", workers=2, trials=1, tensorboard=True)
+        study = heatsweep.run("long.yaml", "new", workers=2, trials=12, tensorboard=True)
         print(len(study.results), (study.directory / "tensorboard").exists(), study.state)
         """)
-      #expect(output == "130 False stopped stopped stopped\n4 True complete\n")
+      #expect(output == "130 False stopped stopped stopped\n48 True complete\n")
     }
 
     @Test func `curves grow while the first trial is running`() throws {
