@@ -47,11 +47,6 @@ package enum ClassName {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 
-  /// Returns whether a name is a known word for a diagnosis, as `malignant` and `normal` are, but not `normal_dose`.
-  package static func isDiagnosis(_ name: String) -> Bool {
-    Positivity(of: name, beside: "") == .finding || Positivity.isNormalWord(name)
-  }
-
   /// Guesses the index of the positive class in a binary task: that of the name that more clearly denotes a finding, or
   /// else 1.
   package static func positiveClass(among names: [String]) -> Int {

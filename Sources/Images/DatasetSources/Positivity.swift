@@ -48,10 +48,6 @@ enum Positivity: Comparable {
     }
   }
 
-  static func isNormalWord(_ name: String) -> Bool {
-    normalWords.contains(words(of: name).joined())
-  }
-
   private static func isFinding(_ word: String) -> Bool {
     findingStems.contains(where: word.hasPrefix)
   }

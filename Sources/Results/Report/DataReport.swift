@@ -148,7 +148,10 @@ extension DataReport.Item {
     let rows = pairs.enumerated().map { ["\($0 + 1)", $1.first, $1.second, "\($1.isDivided)"] }
     return Figure(
       name: "\(id)-duplicates", title: "Duplicates",
-      caption: "Images with equal or nearly equal pixels, \(shown) side by side. The figure’s data has their files.",
+      caption: """
+        Images that are treated as copies, \(shown) side by side. Images with little detail can be taken for copies by \
+        mistake. The figure’s data has their files.
+        """,
       panels: panels, data: DataTable(columns: ["pair", "first", "second", "in_two_splits"], rows: rows))
   }
 
