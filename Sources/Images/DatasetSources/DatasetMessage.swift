@@ -1,6 +1,6 @@
 import Documents
 
-/// A message about the files of a dataset. The terminal, the log and the page of `check` show `text`, which may name
+/// A message about the files of a dataset. The terminal and the page of `check` show `text`, which may name
 /// files and patients as examples. A report is meant to be shared, and shows `withoutNames`.
 package struct DatasetMessage: Sendable, Hashable, ExpressibleByStringInterpolation {
   package let text: String

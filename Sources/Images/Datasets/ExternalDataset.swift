@@ -79,8 +79,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     path == other.path && selection == other.selection
   }
 
-  /// Lists the images by the stated layout. Without one, a folder is read like the training images if it fits their
-  /// description, and otherwise by its `metadata.csv` or its class folders.
+  /// Lists the images by the stated layout. Without one, a folder is read by the first of these that fits: its
+  /// `metadata.csv`, the description of the training images, its class folders. A description with a table comes first.
   func manifest(for model: Preprocessing) throws -> DatasetManifest {
     guard let kind = PathKind(of: path) else { throw DatasetError(path, "no such folder") }
     if let layout { return try manifest(layout, for: model) }
@@ -95,7 +95,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
         // The patients are left aside here, so that an error in their rule does not lead to another layout.
         var plain = self
         plain.patients = .unstated
-        if (try? plain.manifest(layout, for: model)) != nil { return try manifest(layout, for: model) }
+        guard let listed = try? plain.manifest(layout, for: model) else { continue }
+        return try patients == .unstated ? listed : manifest(layout, for: model)
       }
     }
     if let metadata { return try manifest(metadata, for: model) }

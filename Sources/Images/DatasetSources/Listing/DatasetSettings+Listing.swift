@@ -163,9 +163,6 @@ extension DatasetManifest {
 
   /// Adds a note about the images that are neither listed nor masks, below the innermost folder that has all listed
   /// ones. If that folder is above the dataset, it may be as large as `/`, so that only their own are searched.
-  /// - Parameters:
-  ///   - root: the folder of the dataset.
-  ///   - maskFolders: the folders below it whose files are masks.
   package mutating func countUnlistedImages(of listing: ImageListing) {
     guard listing.layout.isTableOnly else { return }
     let root = listing.layout.rootFolder.url.path

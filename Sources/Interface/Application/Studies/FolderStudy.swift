@@ -41,8 +41,7 @@ struct FolderStudy {
     }
     guard !files.isEmpty else { throw DatasetError(folder.relativePath, "the folder contains no files") }
     guard let dataset = DatasetSettings(conventionalFolder: root.path, files: files) else {
-      let template = try StudyTemplate(folder: folder, name: name, directory: directory, options: options)
-      try DurableFile.write(Data(template.text.utf8), to: path)
+      try writeTemplate(named: name, for: nil, to: path)
       throw descriptionRequest(in: path, files: files)
     }
     if dataset.source.layout?.isFolder == true, let table = files.first(where: CSVTable.hasTableExtension) {
@@ -58,13 +57,17 @@ struct FolderStudy {
       }
     } catch let error as DatasetError {
       // The fix may be a setting, for which the user needs a study file.
-      let template = try StudyTemplate(
-        folder: folder, dataset: dataset, name: name, directory: directory, options: options)
-      try DurableFile.write(Data(template.text.utf8), to: path)
+      try writeTemplate(named: name, for: dataset, to: path)
       throw error.adding(details: ["The study file is \(path)."])
     }
     try write(draft, to: path, datasets: datasets)
     return try StudyFile(path: path)
+  }
+
+  private func writeTemplate(named name: String, for dataset: DatasetSettings?, to path: String) throws {
+    let template = try StudyTemplate(
+      folder: folder, dataset: dataset, name: name, directory: directory, options: options)
+    try DurableFile.write(Data(template.text.utf8), to: path)
   }
 
   private func editedFile(at path: String) throws -> StudyFile {

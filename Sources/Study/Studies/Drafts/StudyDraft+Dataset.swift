@@ -7,10 +7,10 @@ extension StudyDraft {
   package static let seed: UInt64 = 1
 
   /// The side in pixels of the square images that pretrained networks are designed for.
-  private static let pretrainedSide = 224.0
+  static let pretrainedSide = 224.0
 
   /// The maximum side of the images for a network that is trained from scratch.
-  private static let maxSideFromScratch = 128.0
+  static let maxSideFromScratch = 128.0
 
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
   private static let maxCrossValidationImages = 5_000

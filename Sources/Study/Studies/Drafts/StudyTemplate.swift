@@ -30,7 +30,8 @@ package struct StudyTemplate {
       .field("annotations", .text("\(root)/FILE.json"), comment: "instead of `masks`"),
       .field("patients", "none", comment: "if each file is another patient, instead of a field or a column"),
     ]
-    let side = YAMLValue.number(architecture.pretrainedWeights == nil ? 128 : 224)
+    let isPretrained = architecture.pretrainedWeights != nil
+    let side = YAMLValue.number(Int(isPretrained ? StudyDraft.pretrainedSide : StudyDraft.maxSideFromScratch))
     var data = dataset?.source.layout?.yamlEntries(formatPath: directory.abbreviating) ?? []
     if let masks = dataset?.maskFolder { data.append(.field("masks", .text(directory.abbreviating(masks)))) }
     data.append(.comment("Describe the dataset here. These lines only show the form:"))

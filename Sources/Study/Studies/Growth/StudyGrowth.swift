@@ -118,15 +118,15 @@ package struct StudyGrowth {
     let references = [before, after].map { planned in
       new.experiment.arms.first { $0.name == planned.first?.reference }?.baseName
     }
-    let remain =
+    let areUnchanged =
       ofOldArms == before && after.map(\.metric).uniqued() == before.map(\.metric).uniqued()
       && references[0] == references[1]
     guard old.study.comparisons.isEmpty, new.study.comparisons.isEmpty else {
       // Default comparisons are also made on further test sets, so that no list of comparisons can replace them.
-      return require("comparisons", remain && old.study.comparisons.isEmpty == new.study.comparisons.isEmpty)
+      return require("comparisons", areUnchanged && old.study.comparisons.isEmpty == new.study.comparisons.isEmpty)
     }
     let reference = old.experiment.arms[0].name
-    require("arms", remain, else: .described("the arms would no longer be compared with `\(reference)`"))
+    require("arms", areUnchanged, else: .described("the arms would no longer be compared with `\(reference)`"))
   }
 
   private mutating func compare(_ old: Arm, _ new: Arm) {
