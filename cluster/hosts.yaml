@@ -12,8 +12,8 @@
 # device: auto              # cpu: do not use GPUs
 # python: /opt/ml/bin/python   # the host's Python interpreter that can import PyTorch, which GPUs need
 # workers_per_gpu: 1        # more for small models
-# hours: 20:00-7:00         # times at which workers run, in the host's time zone; or a list: [20:00-7:00, 12:00-13:00]
-# idle_only: false          # true: workers run only while nobody uses the host
+# hours: 20:00-7:00         # times at which workers run, in the host's time zone; or a list: [Mon-Fri 20:00-7:00, Sat-Sun]
+# idle_only: false          # true: workers run only while nobody uses the host, and only on free cores
 # nice: 0                   # up to 19; higher values mean lower priority
 # directory: .local/share/heatsweep   # for the program and checkpoints; absolute, or relative to the home directory
 # environment:              # environment variables of the workers

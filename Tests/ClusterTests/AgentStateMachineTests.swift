@@ -1,8 +1,9 @@
+import Cluster
 import Launchers
 import Testing
 
 struct AgentStateMachineTests {
-  private var machine = AgentStateMachine()
+  private var machine = AgentStateMachine(workers: ["a", "b"], directory: "/d")
 
   private mutating func expect(
     _ input: AgentStateMachine.Input, at seconds: Int, gives expected: [AgentStateMachine.Action],
@@ -12,61 +13,128 @@ struct AgentStateMachineTests {
     #expect(actions == expected, sourceLocation: sourceLocation)
   }
 
-  @Test mutating func `previous agent is terminated, then killed, then given way to`() {
-    expect(.lockBusy, at: 0, gives: [.terminatePreviousAgent])
-    expect(.lockBusy, at: 2, gives: [.killPreviousAgent])
+  private func polled(_ availability: HostAvailability = .available, megabytes: Int = 1000) -> AgentStateMachine.Input {
+    var conditions = HostConditions()
+    conditions.availability = availability
+    conditions.freeBytes = megabytes * 1_000_000
+    return .hostPolled(conditions)
+  }
+
+  private func granted(_ count: Int = 2, excess: Int = 0, mustYield: Bool = false) -> AgentStateMachine.Input {
+    var grant = MachineShares.Grant()
+    grant.startCount = count
+    grant.excessCount = excess
+    grant.mustYield = mustYield
+    return .granted(grant)
+  }
+
+  /// Leaves both workers running, and reported.
+  private mutating func start(megabytes: Int = 1000) {
+    expect(.locked(current: [], outdated: []), at: 0, gives: [])
+    expect(.adopted, at: 0, gives: [])
+    expect(granted(), at: 0, gives: [])
+    expect(polled(megabytes: megabytes), at: 0, gives: [])
+    expect(granted(), at: 0, gives: [.start(worker: "a"), .start(worker: "b")])
+    expect(.tick, at: 0, gives: [.report(.available, workerCount: 2)])
+  }
+
+  @Test mutating func `previous agent is killed, and given way to if it survives`() {
+    expect(.lockBusy, at: 0, gives: [.killPreviousAgent])
     expect(.lockBusy, at: 10, gives: [])
     #expect(machine.phase == .ended(.lockTimedOut))
   }
 
   @Test mutating func `outdated worker ends before any starts, and current one keeps running`() {
     expect(.locked(current: ["a"], outdated: ["b"]), at: 0, gives: [.terminate(worker: "b")])
-    expect(.ready(worker: "c"), at: 1, gives: [])
-    expect(.exited(worker: "b"), at: 2, gives: [])
+    expect(polled(), at: 1, gives: [])
+    expect(granted(), at: 1, gives: [])
+    expect(.exited(worker: "b", .killed), at: 2, gives: [])
     expect(.adopted, at: 2, gives: [])
-    expect(.ready(worker: "a"), at: 2, gives: [])
-    expect(.ready(worker: "b"), at: 2, gives: [.start(worker: "b")])
-    expect(.tick, at: 14, gives: [])
+    expect(granted(), at: 2, gives: [.start(worker: "b")])
+    expect(.tick, at: 14, gives: [.report(.available, workerCount: 2)])
     expect(.tick, at: 15, gives: [.checkConnection])
     expect(.tick, at: 29, gives: [])
     expect(.tick, at: 30, gives: [.checkConnection])
-    expect(.disconnected, at: 31, gives: [])
-    #expect(machine.phase == .ended(.disconnected))
   }
 
-  @Test mutating func `worker that hangs is killed even if the host has become available again`() {
+  @Test mutating func `rules hold without a connection, and a worker that hangs is killed`() {
     let inUse = HostAvailability.inUse(user: "alice")
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [])
-    expect(.adopted, at: 0, gives: [])
-    expect(.hostPolled(inUse), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
-    expect(.hostPolled(inUse), at: 2, gives: [])
-    expect(.ready(worker: "b"), at: 2, gives: [])
-    expect(.hostPolled(.available), at: 3, gives: [.report(.available)])
-    expect(.ready(worker: "a"), at: 3, gives: [])
-    expect(.tick, at: 8, gives: [])
-    expect(.tick, at: 9, gives: [.kill(worker: "a")])
-    expect(.exited(worker: "a"), at: 9, gives: [])
-    expect(.ready(worker: "a"), at: 9, gives: [.start(worker: "a")])
+    start()
+    expect(.disconnected, at: 0, gives: [])
+    expect(polled(inUse), at: 1, gives: [.terminate(worker: "a"), .terminate(worker: "b")])
+    expect(.exited(worker: "b", .killed), at: 2, gives: [])
+    expect(polled(inUse), at: 2, gives: [])
+    expect(granted(), at: 2, gives: [])
+    expect(.tick, at: 2, gives: [.report(inUse, workerCount: 0)])
+    expect(polled(), at: 3, gives: [])
+    expect(granted(), at: 3, gives: [.start(worker: "b")])
+    expect(.tick, at: 31, gives: [.kill(worker: "a"), .report(.available, workerCount: 1)])
   }
 
-  @Test mutating func `after a failed report, no worker is started or reaped, and the agent ends`() {
-    expect(.locked(current: [], outdated: []), at: 0, gives: [])
-    expect(.adopted, at: 0, gives: [])
-    machine.reportDidFail()
-    expect(.ready(worker: "a"), at: 0, gives: [])
-    #expect(!machine.mayReapWorkers)
-    expect(.tick, at: 0, gives: [])
-    #expect(machine.phase == .ended(.disconnected))
+  @Test mutating func `worker is restarted after any number of signals`() {
+    start()
+    expect(.disconnected, at: 0, gives: [])
+    for second in 1...20 {
+      expect(.exited(worker: "a", .killed), at: second, gives: [])
+      expect(granted(), at: second + 1, gives: [.start(worker: "a")])
+    }
+  }
+
+  @Test mutating func `agent ends only when all workers keep failing`() {
+    start()
+    for (index, worker) in ["a", "b"].enumerated() {
+      for minute in 1...RestartPolicy.maxConsecutiveFailures {
+        #expect(machine.phase == .running)
+        _ = machine.step(granted(), at: .seconds(1000 * index + 60 * minute))
+        expect(.exited(worker: worker, .failed), at: 1000 * index + 60 * minute, gives: [])
+        _ = machine.step(.tick, at: .seconds(1000 * index + 60 * minute))
+      }
+    }
+    // The first worker was tried again in the meantime.
+    expect(.exited(worker: "a", .failed), at: 2000, gives: [])
+    expect(.tick, at: 2000, gives: [])
+    #expect(machine.phase == .ended(.noWorkerIsLeft))
+  }
+
+  @Test mutating func `dismissed worker is restarted only while the coordinator is connected`() {
+    start()
+    expect(.exited(worker: "a", .dismissed), at: 0, gives: [])
+    expect(granted(), at: 9, gives: [])
+    expect(granted(), at: 10, gives: [.start(worker: "a")])
+    expect(.disconnected, at: 10, gives: [])
+    expect(.exited(worker: "a", .dismissed), at: 10, gives: [])
+    expect(granted(), at: 100, gives: [])
+    expect(.exited(worker: "b", .dismissed), at: 100, gives: [])
+    expect(.tick, at: 100, gives: [])
+    #expect(machine.phase == .ended(.noWorkerIsLeft))
+  }
+
+  @Test(arguments: [(megabytes: 210, seconds: 3), (100, 601)])
+  mutating func `full disk pauses the host until it has more space, or for a while`(megabytes: Int, seconds: Int) {
+    start(megabytes: 100)
+    expect(.exited(worker: "a", .diskFull), at: 1, gives: [])
+    expect(granted(), at: 1, gives: [])
+    expect(polled(megabytes: 200), at: 2, gives: [.terminate(worker: "b")])
+    expect(.tick, at: 2, gives: [.report(.diskFull(directory: "/d"), workerCount: 0)])
+    expect(polled(megabytes: megabytes), at: seconds, gives: [])
+    expect(granted(), at: seconds, gives: [.start(worker: "a")])
+  }
+
+  @Test mutating func `workers make room for other studies and users`() {
+    start()
+    expect(granted(0, mustYield: true), at: 1, gives: [.yield(worker: "a"), .yield(worker: "b")])
+    expect(granted(0, excess: 1), at: 2, gives: [.terminate(worker: "b")])
+    // The same excess is counted until that worker has exited.
+    expect(granted(0, excess: 1), at: 3, gives: [])
   }
 
   @Test mutating func `stop outlasts the connection, but not a worker that cannot be killed`() {
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [])
-    expect(.adopted, at: 0, gives: [])
-    expect(.stopRequested(removesFiles: true), at: 1, gives: [.terminate(worker: "a")])
+    start()
+    expect(.exited(worker: "b", .yielded), at: 0, gives: [])
+    expect(.command(.stopAndCleanUp), at: 1, gives: [.terminate(worker: "a")])
     expect(.disconnected, at: 2, gives: [])
-    expect(.ready(worker: "b"), at: 3, gives: [])
-    #expect(machine.phase == .stopping(deadline: .seconds(10), removesFiles: true))
-    expect(.tick, at: 10, gives: [.kill(worker: "a")])
+    expect(granted(), at: 3, gives: [])
+    expect(.tick, at: 32, gives: [.kill(worker: "a")])
     #expect(machine.phase == .ended(.stopped(removesFiles: true)))
   }
 }

@@ -5,6 +5,8 @@ import Launchers
 import TestKit
 import Testing
 
+private let hoursHint = "times such as `20:00-7:00`, `Sat-Sun` or `Mon-Fri 12:00-13:00`"
+
 @Suite struct HostFileTests {
   @Test func `all fields are read`() throws {
     let hosts = try HostFile.parse(
@@ -95,15 +97,15 @@ import Testing
     ("workers: 0\nhosts: [a]", "hosts.yaml:1: workers: expected an integer from 1 to 1024, found `0`"),
     (
       "hours: 20-7\nhosts: [a]",
-      "hosts.yaml:1: hours: expected times of the day such as `20:00-7:00`, found `20-7`; write `20:00-7:00`"
+      "hosts.yaml:1: hours: expected \(hoursHint), found `20-7`; write `20:00-7:00`"
     ),
     (
       "hosts:\n  - {host: a, hours: [9:00-9:00]}",
-      "hosts.yaml:2: hosts[0].hours[0]: expected times of the day such as `20:00-7:00`, found `9:00-9:00`"
+      "hosts.yaml:2: hosts[0].hours[0]: expected \(hoursHint), found `9:00-9:00`"
     ),
     (
       "hours: 8pm - 7.30am\nhosts: [a]",
-      "hosts.yaml:1: hours: expected times of the day such as `20:00-7:00`, found `8pm - 7.30am`; write `20:00-7:30`"
+      "hosts.yaml:1: hours: expected \(hoursHint), found `8pm - 7.30am`; write `20:00-7:30`"
     ),
     ("nice: -5\nhosts: [a]", "hosts.yaml:1: nice: expected an integer from 0 to 19, found `-5`"),
     ("idel_only: true\nhosts: [a]", "hosts.yaml:1: idel_only: unknown field; did you mean `idle_only`?"),

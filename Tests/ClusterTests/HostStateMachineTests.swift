@@ -7,7 +7,7 @@ import ZeroMQ
 
 /// Tests the state machine with simulated ssh processes.
 @Suite struct HostStateMachineTests {
-  private static let bundle: Result<ProgramBundle, any Error> = Result {
+  static let bundle: Result<ProgramBundle, any Error> = Result {
     let file = FileManager.default.temporaryDirectory.appending(path: "machine-test-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: file) }
     try Data("program".utf8).write(to: file)
@@ -22,7 +22,7 @@ import ZeroMQ
       mayHaveWorkers: mayHaveWorkers)
   }
 
-  private func facts(program: Bool = true, extra: String = "") throws -> String {
+  func facts(program: Bool = true, extra: String = "") throws -> String {
     let digest = try #require(try Self.bundle.get().fileDigests["heatsweep"])
     return """
       heatsweep-host system Linux
@@ -55,18 +55,14 @@ import ZeroMQ
   /// A state machine whose agent has started both workers.
   private func running() throws -> HostStateMachine {
     var machine = try starting()
-    for worker in 1...2 {
-      _ = machine.handle(.started(worker: worker), at: .zero)
-    }
+    _ = machine.handle(.state(.available, workerCount: 2), at: .zero)
     #expect(machine.phaseName == "running")
     return machine
   }
 
-  /// The report that the agent no longer restarts a worker.
-  private func failed(_ worker: Int, crash: String? = nil, isClean: Bool = false) -> AgentReport {
-    .exited(
-      worker: worker, identity: "lab1-\(worker)-7", description: "ended", crash: crash, isClean: isClean,
-      willRestart: false)
+  /// Lets the agent confirm a stop, and exit.
+  @discardableResult private func confirmStop(_ machine: inout HostStateMachine, at now: Duration) -> [HostAction] {
+    machine.handle(.stopped, at: now) + machine.processExited(.exited(0), output: "", errors: "", at: now)
   }
 
   private func description(_ machine: HostStateMachine) -> String? {
@@ -80,8 +76,8 @@ import ZeroMQ
       host: machine.host, coordinatorAddress: ("0.0.0.0", 5555), clientAddress: "10.1.2.3", remotePort: 1)
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
     #expect(actions == [.startAgent(route, workers: 6)])
-    #expect(machine.handle(.started(worker: 1), at: .zero) == [.statusChanged])
-    #expect(machine.phaseName == "running" && machine.runningWorkers == [1])
+    #expect(machine.handle(.state(.available, workerCount: 1), at: .zero) == [.statusChanged])
+    #expect(description(machine) == "running 1 worker")
   }
 
   @Test func `the program is copied to a host without it`() throws {
@@ -136,8 +132,8 @@ import ZeroMQ
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(5)).isEmpty)
     #expect(machine.tick(at: .seconds(5)) == [.runPreflightCheck])
     _ = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(6))
-    #expect(machine.update(machine.host, at: .seconds(6)).isEmpty)
-    #expect(machine.update(settings, at: .seconds(6)) == [.kill] && machine.host.threads == 2)
+    #expect(machine.update(machine.host).isEmpty)
+    #expect(machine.update(settings) == [.kill] && machine.host.threads == 2)
     _ = machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(6))
     _ = machine.tick(at: .seconds(6))
     // A host without a valid key is retried at once when it gets one.
@@ -242,11 +238,11 @@ import ZeroMQ
   @Test func `a blocked host that refuses three tunnels cannot start`() throws {
     var machine = try running()
     _ = machine.handle(.unreachable(reason: "blocked"), at: .zero)
-    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
+    confirmStop(&machine, at: .zero)
     for attempt in 1...3 {
       let port = try #require(try nextRoute(of: &machine)?.tunnel?.remotePort)
-      _ = machine.processExited(
-        .exited(0), output: "", errors: "port forwarding failed for listen port \(port)", at: .zero)
+      _ = machine.handle(errors: "port forwarding failed for listen port \(port)", at: .zero)
+      confirmStop(&machine, at: .zero)
       #expect(machine.cannotStart == (attempt == 3))
     }
     #expect(!machine.mayHaveWorkers)
@@ -254,8 +250,7 @@ import ZeroMQ
   }
 
   @Test func `a lost connection is restored`() throws {
-    var machine = try starting()
-    _ = machine.handle(.started(worker: 1), at: .zero)
+    var machine = try running()
     #expect(machine.processExited(.exited(255), output: "", errors: "", at: .seconds(100)) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason == "the connection was lost")
     #expect(machine.tick(at: .seconds(102)) == [.runPreflightCheck])
@@ -268,7 +263,7 @@ import ZeroMQ
     #expect(blocked.handle(.unreachable(reason: "cannot reach\ttcp"), at: .zero).first == .notify(notice))
     #expect(
       machine.processExited(.exited(1), output: "", errors: "Error: no\u{1B}[2J room\n", at: .zero) == [.statusChanged])
-    #expect(machine.phaseName == "waiting" && machine.reason == "Error: no [2J room")
+    #expect(machine.phaseName == "waiting" && machine.reason == "no [2J room")
   }
 
   @Test func `established connections are found in the kernel table`() {
@@ -304,67 +299,53 @@ import ZeroMQ
     }
   }
 
-  @Test func `a host whose workers have all failed is checked again`() throws {
+  @Test func `an agent that has ended by itself is started again`() throws {
     var machine = try running()
-    let restarted = AgentReport.exited(
-      worker: 1, identity: "lab1-1-7", description: "ended", crash: "a\nb\u{1B}", isClean: false, willRestart: true)
     #expect(
-      machine.handle(restarted, at: .zero) == [
-        .workerExited(identity: "lab1-1-7", description: "ended", crash: "a\nb ")
+      machine.handle(.exited(identity: "lab1-1-7", description: "ended\t", crash: "a\nb\u{1B}"), at: .zero) == [
+        .workerExited(identity: "lab1-1-7", description: "ended ", crash: "a\nb ")
       ])
-    #expect(machine.runningWorkers == [2])
-    _ = machine.handle(failed(1, crash: "a"), at: .zero)
-    #expect(machine.phaseName == "running")
-    #expect(machine.handle(failed(2, crash: "a"), at: .zero).last == .send(.stop))
-    #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero) == [.statusChanged])
+    let errors = "Error: all its workers have failed: ended\n"
+    #expect(machine.processExited(.exited(0), output: "", errors: errors, at: .zero) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason == "all its workers have failed: ended")
     #expect(machine.tick(at: .seconds(2)) == [.runPreflightCheck])
-  }
-
-  @Test func `a host is checked again if one of its workers has failed`() throws {
-    var machine = try running()
-    _ = machine.handle(failed(1), at: .seconds(5))
-    #expect(machine.phaseName == "running" && machine.tick(at: .seconds(64)).isEmpty)
-    #expect(machine.tick(at: .seconds(65)) == [.kill])
-    #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(65)).isEmpty)
-    #expect(machine.tick(at: .seconds(65)) == [.runPreflightCheck])
-  }
-
-  @Test func `workers that were told to exit are not restarted`() throws {
-    var machine = try running()
-    for worker in 1...2 {
-      _ = machine.handle(failed(worker, isClean: true), at: .zero)
-    }
-    #expect(machine.phaseName == "failed" && machine.tick(at: .seconds(10_000)).isEmpty)
-    #expect(machine.reason == "all its workers were told to exit: ended")
   }
 
   @Test func `restrictions of the agent are displayed`() throws {
     var machine = try running()
     #expect(description(machine) == "running 2 workers")
-    #expect(machine.handle(.availability(.inUse(user: "alice")), at: .zero) == [.statusChanged])
-    #expect(description(machine) == "alice is using it" && !machine.status(at: .zero).isRunning)
-    let stopped = AgentReport.exited(
-      worker: 1, identity: "w", description: "ended", crash: nil, isClean: true, willRestart: true)
-    // The exit is expected, so it is not displayed.
-    #expect(machine.handle(stopped, at: .zero) == [.workerExited(identity: "w", description: nil, crash: nil)])
-    _ = machine.handle(
-      .exited(worker: 2, identity: "w", description: "", crash: nil, isClean: true, willRestart: true), at: .zero)
-    #expect(machine.handle(.availability(.available), at: .zero).isEmpty)
-    #expect(machine.handle(.started(worker: 1), at: .zero) == [.statusChanged])
-    #expect(description(machine) == "running 1 worker")
+    let pause = HostAvailability.paused(user: "bob\u{1B}", until: "2027-01-04 18:00")
+    #expect(machine.handle(.state(pause, workerCount: 0), at: .zero) == [.statusChanged])
+    #expect(description(machine) == "paused by bob  until 2027-01-04 18:00")
+    #expect(machine.isPaused && !machine.status(at: .zero).isRunning)
   }
 
-  @Test func `reports about unknown workers are ignored`() throws {
+  @Test func `logs of unknown workers are ignored`() throws {
     var machine = try starting()
     for worker in [0, -1, 3, Int.max, Int.min] {
-      #expect(machine.handle(.started(worker: worker), at: .zero).isEmpty)
       #expect(machine.handle(.log(worker: worker, bytes: Data([1])), at: .zero).isEmpty)
-      let ended = AgentReport.exited(
-        worker: worker, identity: "", description: "", crash: nil, isClean: false, willRestart: false)
-      #expect(machine.handle(ended, at: .zero).isEmpty)
     }
     #expect(machine.handle(.log(worker: 2, bytes: Data([1])), at: .zero) == [.log(worker: 2, Data([1]))])
+  }
+
+  @Test func `a host gets no trials if it is removed, or if new settings cannot reach it`() throws {
+    var machine = try running()
+    _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
+    #expect(machine.mayGetTrials)
+    var removed = machine
+    _ = removed.setGoal(.remove, at: .zero)
+    #expect(!removed.mayGetTrials)
+
+    var settings = machine.host
+    settings.isIdleOnly = true
+    _ = machine.update(settings) + machine.tick(at: .zero)
+    #expect(machine.mayGetTrials)
+    _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
+    #expect(!machine.mayGetTrials)
+    _ = try nextRoute(of: &machine)
+    #expect(!machine.mayGetTrials)
+    _ = machine.handle(.state(.available, workerCount: 2), at: .zero)
+    #expect(machine.mayGetTrials)
   }
 
   @Test func `the end of a launch notifies the agent before the connection is killed`() throws {
@@ -372,10 +353,10 @@ import ZeroMQ
     var machine = try running()
     #expect(machine.setGoal(end, at: .zero) == [.send(.stopAndCleanUp)])
     #expect(machine.setGoal(end, at: .zero).isEmpty && machine.setGoal(.run, at: .zero).isEmpty)
-    #expect(machine.tick(at: .seconds(11)).isEmpty)
-    #expect(machine.tick(at: .seconds(12)) == [.kill])
+    #expect(machine.tick(at: .seconds(59)).isEmpty)
+    #expect(machine.tick(at: .seconds(60)) == [.kill])
     #expect(
-      machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(12)).isEmpty
+      machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(60)).isEmpty
         && machine.phase == .stopped)
 
     var waiting = try self.machine()
@@ -397,11 +378,10 @@ import ZeroMQ
     #expect(machine.phase == .stopped && machine.mayHaveWorkers)
   }
 
-  @Test func `a failed worker before a failed stop does not discard the next check`() throws {
+  @Test func `a stop that the agent has not confirmed is repeated`() throws {
     var machine = try running()
-    _ = machine.handle(failed(1), at: .zero)
     _ = machine.setGoal(.remove, at: .zero)
-    _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
+    _ = machine.processExited(.exited(0), output: "", errors: "", at: .zero)
     #expect(machine.tick(at: machine.nextAttempt) == [.runPreflightCheck])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
     #expect(actions.contains(.send(.stopAndCleanUp)))
@@ -411,7 +391,7 @@ import ZeroMQ
     var machine = try running()
     #expect(machine.setGoal(.remove, at: .zero) == [.send(.stopAndCleanUp), .statusChanged])
     #expect(description(machine) == "stopping its workers")
-    #expect(machine.processExited(.exited(0), output: "", errors: "", at: .seconds(3)) == [.statusChanged])
+    #expect(confirmStop(&machine, at: .seconds(3)) == [.statusChanged])
     #expect(machine.phase == .stopped)
     #expect(machine.tick(at: .seconds(10_000)).isEmpty)
     #expect(machine.setGoal(.run, at: .seconds(10_000)) == [.statusChanged])
@@ -428,7 +408,7 @@ import ZeroMQ
     #expect(machine.tick(at: machine.nextAttempt) == [.runPreflightCheck])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
     #expect(actions == [.startAgent(nil, workers: 0), .send(.stopAndCleanUp), .statusChanged])
-    _ = machine.processExited(.exited(0), output: "", errors: "", at: .seconds(9))
+    confirmStop(&machine, at: .seconds(9))
     #expect(machine.phase == .stopped)
   }
 
@@ -442,19 +422,6 @@ import ZeroMQ
     // Without the program there, no worker can be running.
     _ = resumed.processExited(.exited(0), output: try facts(program: false), errors: "", at: .zero)
     #expect(resumed.phase == .stopped)
-  }
-
-  @Test func `a host with a new address first stops the workers at the old one`() throws {
-    var machine = try running()
-    var moved = machine.host
-    moved.address = "lab1.example.org"
-    #expect(machine.update(moved, at: .zero) == [.send(.stopAndCleanUp), .statusChanged])
-    #expect(machine.host.address == "lab1")
-    #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero).isEmpty)
-    #expect(machine.host == moved && machine.tick(at: .zero) == [.runPreflightCheck])
-    // Nothing runs at an address that was never reached.
-    moved.address = "lab2"
-    #expect(machine.update(moved, at: .zero) == [.kill] && machine.host == moved)
   }
 
   /// Lets the next check succeed, and returns the route of the agent; `nil` if none is started.

@@ -160,8 +160,8 @@ final class PendingResultFileTests {
     let slot = WorkerSlot(name: "w", in: logs)
     let first = "Fatal error: no memory\n"
     try first.write(toFile: slot.logPath, atomically: false, encoding: .utf8)
-    #expect(slot.recordExit(.signalled(SIGILL), at: .zero).description.hasSuffix(": no memory"))
+    #expect(slot.recordExit(.signalled(SIGILL)).description.hasSuffix(": no memory"))
     try (first + "0 heatsweep\n").write(toFile: slot.logPath, atomically: false, encoding: .utf8)
-    #expect(slot.recordExit(.signalled(SIGILL), at: .zero).description.hasSuffix("its log ends: 0 heatsweep"))
+    #expect(slot.recordExit(.signalled(SIGILL)).description.hasSuffix("its log ends: 0 heatsweep"))
   }
 }

@@ -28,6 +28,26 @@ struct WorkerStateMachineTests {
     return machine
   }
 
+  @Test(arguments: [(9, true), (2, false)])
+  func `yielding worker finishes its trial, and exits unless the request has expired`(second: Int, exits: Bool) {
+    var machine = trainingWorker()
+    machine.yield(at: .seconds(second))
+    #expect(!machine.tick(at: .seconds(10)).contains(.cancel(attempt)))
+    _ = machine.didFinish(report, at: .seconds(10))
+    let actions = machine.receive(.acknowledge(Acknowledgement(attempt: attempt, status: .accepted)), at: .seconds(10))
+    #expect(actions.contains(.exit(.yielded)) == exits)
+  }
+
+  @Test func `yielding worker that has just started gets time to take a trial`() {
+    var machine = machine()
+    machine.yield(at: .seconds(9))
+    #expect(!machine.tick(at: .seconds(10)).contains(.exit(.yielded)))
+    _ = machine.receive(.welcome(welcome), at: .seconds(10))
+    machine.yield(at: .seconds(14))
+    #expect(!machine.tick(at: .seconds(14)).contains(.exit(.yielded)))
+    #expect(machine.tick(at: .seconds(15)).contains(.exit(.yielded)))
+  }
+
   @Test func `hello is repeated with exponential backoff`() {
     var machine = machine()
     var times: [Double] = []

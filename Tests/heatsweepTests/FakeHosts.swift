@@ -4,7 +4,8 @@ import Testing
 /// Hosts of `heatsweep run --hosts` on this machine, which are reached through a fake `ssh`.
 enum FakeHosts {
   /// The host name is the second to last argument, the remote command the last one. The hosts `here` and `noisy` can
-  /// run workers. So can `full`, unless the sandbox contains a file `disk-is-full`.
+  /// run workers. So can `full`, unless the sandbox contains a file `disk-is-full`, and `desktop`, unless it contains
+  /// a file `logins-fail`. The latter needs root, and has the folder `desktop-tmp` of the sandbox as its `/tmp`.
   private static let ssh = """
     #!/bin/sh
     for word; do before=$last; last=$word; done
@@ -15,6 +16,14 @@ enum FakeHosts {
       full)
         test -e "$TMPDIR/disk-is-full" || exec /bin/sh -c "$last"
         /bin/sh -c "$last" | sed "s|^heatsweep-host free .*|heatsweep-host free disk 1000000 999000 1000 99% /home|" ;;
+      desktop)
+        test ! -e "$TMPDIR/logins-fail" || { echo "ssh: the ticket has expired" >&2; exit 255; }
+        exec unshare --mount /bin/sh -ec '
+          for path in "$TMPDIR" "\(directory.path)"; do
+            case $path in /tmp/*) mkdir -p "$0${path#/tmp}"; mount --bind "$path" "$0${path#/tmp}" ;; esac
+          done
+          mount --rbind "$0" /tmp
+          exec /bin/sh -c "$1"' "$TMPDIR/desktop-tmp" "$last" ;;
       down) echo "ssh: connect to host down port 22: No route to host" >&2; exit 255 ;;
       refuses) echo "alice@refuses: Permission denied (publickey)." >&2; exit 255 ;;
       unknown) echo "Host key verification failed." >&2; exit 255 ;;

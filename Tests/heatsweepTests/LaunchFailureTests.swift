@@ -240,14 +240,14 @@ extension EndToEndTests {
       try LabStudy.expectMatchesReference(sandbox)
     }
 
-    @Test func `killed worker on a host is restarted`() throws {
+    @Test(arguments: [SIGKILL, SIGTERM]) func `killed worker on a host is restarted`(signal: Int32) throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n")
       let run = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the worker trains: \(run.errors)") { sandbox.log("here-1").contains("starting ") }
       let process = try #require(sandbox.log("here-1").firstMatch(of: /process=(\d+)/).flatMap { pid_t($0.1) })
-      kill(process, SIGKILL)
+      kill(process, signal)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(run.errors.contains("here-1 ended with signal 9"))
+      #expect(run.errors.contains("here-1 ended with signal \(signal)"))
       try sandbox.expectMatchesReference()
     }
 

@@ -214,6 +214,8 @@ extension String {
       process.executableURL = ProgramRun.program
       process.arguments = ["agent"]
       process.currentDirectoryURL = directory
+      process.environment = ProcessInfo.processInfo.environment.merging(["TMPDIR": directory.path]) { $1 }
+      process.standardError = FileHandle.nullDevice
       process.standardInput = input
       process.standardOutput = try FileHandle(forWritingTo: file)
       try process.run()
@@ -222,11 +224,14 @@ extension String {
         "studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": key, "workers": [worker],
         "threads": 1, "device": "cpu", "python": "python3", "environment": [String: String](), "isIdleOnly": false,
         "nice": 0,
+        "share": ["study": "s", "resource": "cores", "capacity": 1, "unitsPerWorker": 1, "isRequired": false],
       ]
       input.fileHandleForWriting.write(try JSONSerialization.data(withJSONObject: object) + Data("\n".utf8))
     }
 
     var reports: String { (try? String(contentsOf: file, encoding: .utf8)) ?? "" }
+
+    var isRunning: Bool { process.isRunning }
 
     func stop() throws {
       input.fileHandleForWriting.write(Data("stop\n".utf8))
@@ -244,7 +249,8 @@ extension String {
       """
       {"studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": "", "threads": 1, \
       "workers": [{"number": 1, "name": "lab1-1", "logOffset": 0}], "device": "cpu", "python": "python3", \
-      "environment": {}, "isIdleOnly": false, "nice": 0}
+      "environment": {}, "isIdleOnly": false, "nice": 0, \
+      "share": {"study": "s", "resource": "cores", "capacity": 1, "unitsPerWorker": 1, "isRequired": false}}
       finish
 
       """, to: "input")
@@ -255,22 +261,6 @@ extension String {
     #expect(!FileManager.default.fileExists(atPath: files.path), "\(shell.errors)")
   }
 
-  @Test func `agent that cannot report starts no worker, and does not confirm a stop`() throws {
-    let sandbox = try StudySandbox()
-    try sandbox.write(
-      """
-      {"studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": "", "threads": 1, \
-      "workers": [{"number": 1, "name": "lab1-1", "logOffset": 0}], "device": "cpu", "python": "python3", \
-      "environment": {}, "isIdleOnly": false, "nice": 0}
-
-      """, to: "input")
-    let shell = try ProgramRun(
-      ["-c", #""$0" agent <input >/dev/full"#, ProgramRun.program.path], in: sandbox.root,
-      program: URL(filePath: "/bin/sh"))
-    #expect(try shell.waitForExit() == EX_IOERR, "\(shell.errors)")
-    #expect(!FileManager.default.fileExists(atPath: sandbox.root.path + "/sweeps/s/lab1/lab1-1.process"))
-  }
-
   @Test func `coordinator is reported as unreachable only if the network blocks a running worker`() throws {
     let sandbox = try StudySandbox()
     let path = try sandbox.run("keys", "make", "lab1").output.trimmingCharacters(in: .newlines)
@@ -278,13 +268,10 @@ extension String {
       key: String(contentsOfFile: path, encoding: .utf8), in: sandbox.root.appending(path: "a"))
     let crashing = try Agent(key: "damaged", in: sandbox.root.appending(path: "b"))
     try eventually("it is reported: \(isolated.reports)") { isolated.reports.contains("unreachable") }
-    try eventually("the crashing worker is not restarted: \(crashing.reports)") {
-      crashing.reports.contains("\"willRestart\":false")
-    }
+    try eventually("the agent of the crashing worker ends: \(crashing.reports)") { !crashing.isRunning }
     #expect(!crashing.reports.contains("unreachable"))
-    for agent in [isolated, crashing] {
-      try agent.stop()
-    }
+    try isolated.stop()
+    #expect(isolated.reports.contains("stopped") && !crashing.reports.contains("\"stopped"))
   }
 
   @Test func `worker reports why it cannot connect, and retries`() throws {

@@ -8,8 +8,6 @@ struct HostAgentCommand: ParsableCommand {
     commandName: "agent", abstract: "Manage the workers of a host for 'heatsweep run --hosts'.", shouldDisplay: false)
 
   func run() throws {
-    let agent = try HostAgent.awaitConfiguration(directory: URL(filePath: FileManager.default.currentDirectoryPath))
-    // The status 0 would tell the coordinator that the workers were stopped.
-    if try agent?.run() == .disconnected { throw ExitCode(EX_IOERR) }
+    try HostAgent.awaitConfiguration(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
   }
 }

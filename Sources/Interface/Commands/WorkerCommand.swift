@@ -46,6 +46,8 @@ struct WorkerCommand: ParsableCommand {
 
   @Flag(help: .hidden) var supervised = false
 
+  @Option(help: .hidden) var agentLock: String?
+
   // The batch script of `run --slurm` passes a file that the worker creates when it gets a trial.
   @Option(name: .customLong("batch-job"), help: .hidden) var trialStartedFile: String?
 
@@ -73,13 +75,19 @@ struct WorkerCommand: ParsableCommand {
     try runUntilExit(worker)
   }
 
-  /// Runs the worker. Throws an exit code for the batch system if the worker has failed or should be restarted.
+  /// Runs the worker. Throws an exit code for its launcher if the worker has failed or should be restarted.
   private func runUntilExit(_ worker: Worker) throws {
     switch try worker.run() {
     case .drained:
       // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.
       let isPreemptible = trialStartedFile != nil || isPod
-      if isPreemptible, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
+      if isPreemptible, worker.stopSignal == SIGTERM { throw ExitCode(EX_TEMPFAIL) }
+      // Other launchers recognize by the signal that the coordinator still needs the worker.
+      if identity != nil, let signal = worker.stopSignal { raise(signal) }
+    case .yielded: throw ExitCode(WorkerEnding.yieldedCode)
+    case .fault(let reason) where identity != nil && worker.isDiskFull:
+      Logger.console.error("\(reason)")
+      throw ExitCode(WorkerEnding.diskFullCode)
     case .coordinatorLost where isPod && !worker.hasJoined:
       Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
       // This exit code counts toward the Job's `backoffLimit`, so that the pod is not replaced forever.
@@ -118,6 +126,7 @@ struct WorkerCommand: ParsableCommand {
     options.identity = identity
     options.threads = threads
     options.isSupervised = supervised
+    options.agentLock = agentLock
     options.trialMarker = trialStartedFile.map { URL(filePath: $0) }
     if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
     return options

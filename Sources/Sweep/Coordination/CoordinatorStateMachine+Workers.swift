@@ -47,6 +47,7 @@ extension CoordinatorStateMachine {
     }
     send(.welcome(configuration.welcome), to: identity)
     if let drainReason { send(.drain(Reason(drainReason)), to: identity) }
+    if excludedKeyNames.contains(keyName) { dismiss(identity) }
     // A status without a trial is ignored: an idle worker requests a trial after the welcome.
     if hello.status.attempt != nil { handle(hello.status, from: identity) }
   }
@@ -149,12 +150,16 @@ extension CoordinatorStateMachine {
       surplus.remove(at: matching.first { surplus[$0].domain != owner.domain } ?? matching.first ?? 0)
     }
     for worker in surplus {
-      workers.update(worker.identity) {
-        $0.isWaiting = false
-        $0.isDismissed = true
-      }
-      send(.drain(Reason(Self.dismissalReason)), to: worker.identity)
+      dismiss(worker.identity)
     }
+  }
+
+  mutating func dismiss(_ identity: PeerIdentity) {
+    workers.update(identity) {
+      $0.isWaiting = false
+      $0.isDismissed = true
+    }
+    send(.drain(Reason(Self.dismissalReason)), to: identity)
   }
 
   /// Checks all workers for timeouts, and sends heartbeats.

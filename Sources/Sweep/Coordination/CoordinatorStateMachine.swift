@@ -47,6 +47,9 @@ package struct CoordinatorStateMachine: Sendable {
 
     case accessRevoked(PeerIdentity, reason: String)
 
+    /// The workers with these keys get no trials from now on, save their checkpoints and exit. Replaces earlier keys.
+    case exclude(keyNames: Set<String>)
+
     /// No more trials are assigned, and workers save their checkpoints and exit.
     case drain(reason: String)
 
@@ -108,6 +111,8 @@ package struct CoordinatorStateMachine: Sendable {
 
   /// The files that hosts share, by key.
   var sharedFiles: [String: SharedFile]
+
+  var excludedKeyNames: Set<String> = []
 
   /// The numbers of the trials, in the order in which they are assigned.
   private(set) var order: [Int]
@@ -204,6 +209,11 @@ package struct CoordinatorStateMachine: Sendable {
       send(.reject(Reason(reason)), to: identity)
       deregister(lost: worker, reason: reason)
       workers.recordDeparture(from: worker.domain)
+    case .exclude(let keyNames):
+      excludedKeyNames = keyNames
+      for worker in workers where keyNames.contains(worker.domain.keyName) {
+        dismiss(worker.identity)
+      }
     case .drain(let reason): drain(reason)
     case .drainWhenIdle(let reason): deferredDrainReason = reason
     case .cancel(let number): cancel(number, because: .request)

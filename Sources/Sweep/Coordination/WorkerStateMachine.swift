@@ -40,6 +40,12 @@ package struct WorkerStateMachine: Sendable {
   /// The time at which the worker exits even if the trainer is still running.
   private var stopDeadline: Duration = .zero
 
+  /// The time at which a request to yield expires.
+  private var yieldEnd: Duration = .zero
+
+  /// The time after which a worker without a trial no longer expects one.
+  private var idleDeadline: Duration
+
   private var deliveryTimer = RetryTimer()
   private var pendingProgress: ProgressReport?
   private var nextProgress: Duration = .zero
@@ -55,6 +61,7 @@ package struct WorkerStateMachine: Sendable {
     lastSeen = now
     nextHello = now
     nextHeartbeat = now
+    idleDeadline = now + timing.leaseDuration
   }
 
   /// The attempt that is in training or waiting to be acknowledged.
@@ -114,6 +121,7 @@ package struct WorkerStateMachine: Sendable {
       return finishLeaving()
     }
     if case .handingOver = task, !canHandOver(at: now) { return finishTask(at: now) }
+    if task == .idle, now >= idleDeadline, now < yieldEnd { return leave(.yielded, at: now) }
     if !isRegistered, now >= nextHello { actions += sendHello(at: now) }
     if isRegistered, now >= nextHeartbeat {
       nextHeartbeat = now + timing.heartbeatInterval
@@ -125,6 +133,11 @@ package struct WorkerStateMachine: Sendable {
     if isRegistered { actions += sendDueTransfers(at: now) }
     if now - lastSeen >= timing.coordinatorTimeout { actions += leave(.coordinatorLost, at: now) }
     return actions
+  }
+
+  /// Makes the worker exit when its trial ends, or if it gets none. The request expires unless it is repeated.
+  package mutating func yield(at now: Duration) {
+    yieldEnd = now + timing.suspectTimeout
   }
 
   /// Sends `hello` immediately, since earlier messages went to another address.
@@ -236,6 +249,7 @@ package struct WorkerStateMachine: Sendable {
     welcome = new
     isRegistered = true
     helloAttempts = 0
+    idleDeadline = now + timing.suspectTimeout
     nextHeartbeat = now + timing.heartbeatInterval
     var actions: [WorkerAction] = profile.crash == nil ? [] : [.clearCrashReport]
     profile.crash = nil
@@ -295,6 +309,8 @@ package struct WorkerStateMachine: Sendable {
     if task != .idle {
       task = .idle
       requestNumber += 1
+      idleDeadline = now + timing.suspectTimeout
+      if now < yieldEnd { exitReason = exitReason ?? .yielded }
     }
     if exitReason != nil { return finishLeaving() }
     return isRegistered ? [.send(.heartbeat(status))] : []
@@ -306,6 +322,7 @@ package struct WorkerStateMachine: Sendable {
     let reason =
       switch exitReason {
       case .drained: "drained"
+      case .yielded: "yielded"
       case .rejected: "rejected"
       case .coordinatorLost: "coordinator lost"
       case .fault(let reason): reason.sanitized()
@@ -352,6 +369,9 @@ package enum WorkerAction: Sendable, Equatable {
 package enum WorkerExit: Sendable, Equatable {
   case drained(reason: String)
   case rejected(reason: String)
+
+  /// Another study needs the machine.
+  case yielded
 
   /// The coordinator was silent for `Timing.coordinatorTimeout`.
   case coordinatorLost

@@ -211,10 +211,10 @@ extension EndToEndTests {
       try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "second.yaml")
       // One worker takes all cores.
       let options = ["--threads", "\(ProcessInfo.processInfo.activeProcessorCount)", "--device", "cpu"]
-      let first = try sandbox.start(["run", "small.yaml", "--output", "first"] + options)
+      _ = try sandbox.start(["run", "small.yaml", "--output", "first"] + options)
       try sandbox.waitForTraining(of: "size-endless-00", in: "first")
       let second = try sandbox.start(["run", "second.yaml", "--output", "output"] + options)
-      let message = "another study (process \(first.identifier)) is using its cores; waiting to start 1 worker"
+      let message = "the study in \(sandbox.root.path)/first is using its cores; waiting to start 1 worker"
       try eventually("the second study waits: \(second.errors)") { second.errors.contains(message) }
       try eventually("its status says so") { try sandbox.run("status", "output").output.contains(message) }
       #expect(!sandbox.exists("logs/worker-1.log"))
@@ -229,13 +229,13 @@ extension EndToEndTests {
       try sandbox.write(hosts, to: "hosts.yaml")
       try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1), to: "small.yaml")
       try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
-      let first = try sandbox.start([
+      _ = try sandbox.start([
         "run", "small.yaml", "--output", "first", "--threads", "\(threads)", "--device", "cpu",
       ])
       try sandbox.waitForTraining(of: "size-endless-00", in: "first")
       let second = try sandbox.start(FakeHosts.arguments, environment: environment)
       try eventually("the host waits: \(second.errors)") {
-        second.errors.contains("here: waiting, since another study (process \(first.identifier)) is using its cores")
+        second.errors.contains("here: waiting, since the study in \(sandbox.root.path)/first is using its cores")
       }
       try sandbox.succeed(["stop", "first"])
       #expect(try second.waitForExit() == 0, "\(second.errors)")

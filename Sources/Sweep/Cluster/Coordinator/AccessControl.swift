@@ -25,7 +25,7 @@ final class AccessControl {
     let coordinatorKeyPair = try keyDirectory.coordinatorKeyPair()
     let localKey = try workerKeyFile.map { file in
       let worker = WorkerKey(
-        name: "local", keyPair: try CurveKeyPair.make(), coordinatorKey: coordinatorKeyPair.publicKey)
+        name: LocalLauncher.namePrefix, keyPair: try CurveKeyPair.make(), coordinatorKey: coordinatorKeyPair.publicKey)
       try worker.write(to: file)
       return AllowedKey(name: worker.name, publicKey: worker.keyPair.publicKey)
     }

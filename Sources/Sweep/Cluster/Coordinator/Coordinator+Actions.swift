@@ -57,7 +57,7 @@ extension Coordinator {
       observer.handle(event, status: status)
     }
     for launcher in launchers {
-      launcher.handle(event)
+      launcher.handle(event, status: status)
     }
     // Local workers share the coordinator's disk and executable: another local worker would fail in the same way.
     switch event {

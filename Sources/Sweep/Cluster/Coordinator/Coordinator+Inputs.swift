@@ -79,6 +79,7 @@ extension Coordinator {
         case .workerExited(let identity, let description, let crash):
           step(.workerExited(identity, description: description, crash: crash))
         case .previousRunWorkerExited(let name): step(.previousRunWorkerExited(name: name))
+        case .excludedKeysChanged(let names): step(.exclude(keyNames: names))
         case .notification(let event): pendingActions.events.append(event)
         }
       }

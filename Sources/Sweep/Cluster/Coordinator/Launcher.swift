@@ -23,7 +23,8 @@ package protocol Launcher: WorkerMonitor {
 
   /// Handles an event of the study. The launcher stops restarting a worker only if it keeps exiting before it gets a
   /// trial.
-  func handle(_ event: Event)
+  /// - Parameter status: includes the event.
+  func handle(_ event: Event, status: StudyStatus)
 
   var isRunning: Bool { get }
   var hasWorkers: Bool { get }
@@ -35,6 +36,9 @@ package enum LauncherEvent {
 
   /// No process with this worker's name is left from the time of earlier coordinators.
   case previousRunWorkerExited(name: String)
+
+  /// The names of the keys whose workers must get no trials have changed.
+  case excludedKeysChanged(Set<String>)
 
   case notification(Event)
 }

@@ -15,12 +15,17 @@ package final class LocalLauncher: Launcher {
   private var endpoint = ""
   private let slots: [WorkerSlot]
 
+  /// The policies of the `slots`.
+  private var restarts: [RestartPolicy]
+
   /// A pipe without data. Workers have one end as their standard input, and exit when the system closes the other one,
   /// even after a crash.
   private let lifeline: (readEnd: Int32, writeEnd: Int32)
 
-  private let share: ResourceReservation?
-  private var nextShareCheck: Duration = .zero
+  /// `nil` if other studies are disregarded.
+  private var shares: MachineSharesFile?
+
+  private var hasPendingTrials = true
 
   /// The state that was shown last; `nil` unless another study competes.
   private var sharingState: String?
@@ -33,7 +38,9 @@ package final class LocalLauncher: Launcher {
   ///   are appended.
   package init(command: [String], count: Int, logs: URL, share: ResourceReservation? = nil) throws {
     self.command = command
-    self.share = share
+    let directory = logs.deletingLastPathComponent().absoluteURL.path
+    shares = count == 0 ? nil : share.map { MachineSharesFile(id: directory, reservation: $0.naming(directory)) }
+    restarts = Array(repeating: RestartPolicy(), count: count)
     logDirectory = logs
     lifeline = try makePipe()
     if count > 0 { try logs.makeDirectory() }
@@ -53,36 +60,43 @@ package final class LocalLauncher: Launcher {
     // The local workers of earlier coordinators have exited with them.
     var events: [LauncherEvent] = hasPolled ? [] : slots.map { .previousRunWorkerExited(name: $0.name) }
     hasPolled = true
-    events += updateShares(at: now)
-    for slot in slots {
-      if let process = slot.processID, let status = ChildProcess.exitStatus(of: process) {
-        let report = slot.recordExit(status, at: now)
-        lastExit = report.description
-        events.append(.workerExited(report.identity, description: report.description, crash: report.crash))
-      }
-      guard mayStart, slot.isStartDue(at: now), slot.hasShare || share?.isRequired != true else { continue }
-      let identity = slot.makeIdentity()
-      let arguments = ["--connect", endpoint, "--name", slot.name, "--identity", identity.description, "--supervised"]
-      let process = try ChildProcess.spawn(
-        command: command + arguments, standardInput: lifeline.readEnd, log: slot.logPath)
-      slot.recordStart(of: process, as: identity)
+    for (index, slot) in slots.enumerated() {
+      guard let process = slot.processID, let status = ChildProcess.exitStatus(of: process) else { continue }
+      let report = slot.recordExit(status)
+      if report.ending != .yielded { restarts[index].recordFailure(at: now) }
+      lastExit = report.description
+      events.append(.workerExited(report.identity, description: report.description, crash: report.crash))
     }
+    guard mayStart else { return events }
+    let running = slots.compactMap(\.processID)
+    var ready = zip(slots, restarts).filter { $0.processID == nil && !$1.hasFailed && $1.isStartDue(at: now) }.map(\.0)
+    if shares != nil {
+      let demand = MachineShares.Demand(
+        runningCount: running.count, readyCount: ready.count, hasPendingTrials: hasPendingTrials)
+      guard let grant = shares?.update(demand) else { return events }
+      for process in running where grant.mustYield {
+        Glibc.kill(process, Worker.yieldSignal)
+      }
+      events += sharingEvents(grant.competition, waitingCount: ready.count - grant.startCount)
+      ready = Array(ready.prefix(grant.startCount))
+    }
+    try ready.forEach(startProcess)
     return events
   }
 
-  /// Acquires the parts of the machine that have become free, and tells the user about other studies.
-  private func updateShares(at now: Duration) -> [LauncherEvent] {
-    guard let share, mayStart, now >= nextShareCheck else { return [] }
-    nextShareCheck = now + .seconds(1)
-    let waitingCount = slots.count { !$0.acquire(share) }
-    var state: String?
-    if !slots.allSatisfy(\.hasShare), let use = share.occupancyDescription {
-      if waitingCount > 0 {
-        state = "\(use); waiting to start \(waitingCount.counted("worker")) (a run with --workers N does not wait)"
-      } else {
-        state = "\(use); both studies run more slowly"
-      }
-    }
+  private func startProcess(of slot: WorkerSlot) throws {
+    let identity = slot.makeIdentity()
+    let arguments = ["--connect", endpoint, "--name", slot.name, "--identity", identity.description, "--supervised"]
+    let process = try ChildProcess.spawn(
+      command: command + arguments, standardInput: lifeline.readEnd, log: slot.logPath)
+    slot.recordStart(of: process, as: identity)
+  }
+
+  /// Tells the user about another study that slows this one down.
+  private func sharingEvents(_ competition: String?, waitingCount: Int) -> [LauncherEvent] {
+    let consequence =
+      waitingCount > 0 ? "waiting to start \(waitingCount.counted("worker"))" : "both studies run more slowly"
+    let state = waitingCount > 0 && !hasPendingTrials ? nil : competition.map { "\($0); \(consequence)" }
     guard state != sharingState else { return [] }
     sharingState = state
     let name = "this machine"
@@ -92,9 +106,7 @@ package final class LocalLauncher: Launcher {
 
   package func stop(isComplete: Bool, at now: Duration) {
     mayStart = false
-    for slot in slots {
-      slot.releaseReservation()
-    }
+    shares?.release()
   }
 
   package func kill() {
@@ -104,9 +116,11 @@ package final class LocalLauncher: Launcher {
     }
   }
 
-  package func handle(_ event: Event) {
-    guard case .assigned(_, let worker, _) = event else { return }
-    slots.first { $0.name == worker.name }?.resetFailures()
+  package func handle(_ event: Event, status: StudyStatus) {
+    hasPendingTrials = status.trials.pending > 0
+    guard case .assigned(_, let worker, _) = event, let index = slots.firstIndex(where: { $0.name == worker.name })
+    else { return }
+    restarts[index].resetFailures()
   }
 
   package var isRunning: Bool { slots.contains { $0.processID != nil } }
@@ -114,7 +128,7 @@ package final class LocalLauncher: Launcher {
   package var hasWorkers: Bool { !slots.isEmpty }
 
   package var failure: String? {
-    guard mayStart, hasWorkers, slots.allSatisfy({ $0.processID == nil && $0.nextStart == nil }) else { return nil }
+    guard mayStart, hasWorkers, restarts.allSatisfy(\.hasFailed) else { return nil }
     return "local workers keep exiting before they get a trial: \(lastExit); see their logs in \(logDirectory.path)"
   }
 

@@ -19,6 +19,7 @@ package final class TrialSession: Sendable {
     var resultPayload: Data?
 
     var isCancelled = false
+    var isDiskFull = false
 
     /// The path of the latest shared file that the trainer has computed.
     var sharedFilePath = ""
@@ -168,6 +169,8 @@ package final class TrialSession: Sendable {
 
   // MARK: Called by the worker
 
+  var isDiskFull: Bool { state.withLock { $0.isDiskFull } }
+
   var resultPayload: Data? { state.withLock { $0.resultPayload } }
 
   func path(of offer: FileOffer) -> String {
@@ -230,6 +233,7 @@ package final class TrialSession: Sendable {
       return { $0.didStop(attempt, at: $1) }
     } catch {
       let isFull = error.isDiskFull
+      state.withLock { $0.isDiskFull = isFull }
       let reason = isFull ? HeatsweepError.diskFull(at: directory.path).description : "\(error)"
       let cause: FailureReport.Cause = isFull || error is WorkerFault ? .worker : .trial
       logger.error("trial \(trialNumber) failed: \(reason)")

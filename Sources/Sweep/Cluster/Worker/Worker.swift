@@ -27,6 +27,10 @@ package struct WorkerOptions: Sendable {
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   package var isSupervised = false
 
+  /// A file that the agent of the worker's host keeps locked; `nil` without an agent. The agent enforces the rules of
+  /// the host, so the worker does not train without one.
+  package var agentLock: String?
+
   /// A file that the worker creates when it gets a trial, for a script that restarts it; `nil` for none.
   package var trialMarker: URL?
 
@@ -45,6 +49,12 @@ package struct WorkerOptions: Sendable {
 
 /// A worker process: owns the connection to the coordinator, and runs trials. One instance per process.
 package final class Worker {
+  /// The signal by which a launcher calls `WorkerStateMachine.yield(at:)`. A process that is still starting ignores it.
+  package static let yieldSignal = SIGURG
+
+  /// The time that a worker waits for a new agent.
+  package static let agentTimeout = Duration.seconds(10)
+
   private let options: WorkerOptions
   private let runner: any TrialRunner
   private let log: Logger
@@ -77,8 +87,13 @@ package final class Worker {
   /// created.
   private let crashLog: CrashLog?
 
-  /// Whether SIGTERM has asked the worker to exit.
-  package private(set) var wasTerminated = false
+  /// The signal that has asked the worker to exit, if any.
+  package private(set) var stopSignal: Int32?
+
+  /// Whether the latest trial has ended because a disk is full.
+  package var isDiskFull: Bool { session?.isDiskFull == true }
+
+  private var agentLastSeen: Duration = .zero
 
   /// Whether any coordinator has answered.
   package var hasJoined: Bool { stateMachine.welcome != nil }
@@ -125,7 +140,7 @@ package final class Worker {
 
   package func run() throws -> WorkerExit {
     defer { crashLog?.remove() }
-    let signals = try SignalPipe([SIGINT, SIGTERM])
+    let signals = try SignalPipe([SIGINT, SIGTERM, Self.yieldSignal])
     var poller = makePoller(signals)
     log.info("started", metadata: ["endpoint": "\(options.endpoint)", "process": "\(getpid())"])
     while true {
@@ -167,6 +182,7 @@ package final class Worker {
       try perform(call(&stateMachine, now))
     }
     try handle(signals)
+    try checkAgent()
     if endpoint != nil {
       try perform(stateMachine.tick(at: now))
     } else if now >= options.timing.coordinatorTimeout {
@@ -176,12 +192,25 @@ package final class Worker {
 
   private func handle(_ signals: SignalPipe) throws {
     for number in signals.receiveSignals() {
+      guard number != Self.yieldSignal else {
+        stateMachine.yield(at: now)
+        continue
+      }
       log.notice("stopping after signal \(number)")
       try perform(stateMachine.leave(.drained(reason: "signal \(number)"), at: now))
-      if number == SIGTERM { wasTerminated = true }
+      if stopSignal != SIGTERM { stopSignal = number }
       // A second Ctrl-C exits immediately. A second SIGTERM does not, because Slurm may send several.
       if number == SIGINT { signals.restore(number) }
     }
+  }
+
+  private func checkAgent() throws {
+    guard let path = options.agentLock, now - agentLastSeen >= Self.agentTimeout / 4 else { return }
+    if FileLock.holder(path) != nil { agentLastSeen = now }
+    guard now - agentLastSeen >= Self.agentTimeout else { return }
+    log.notice("stopping, since the agent of this host has ended")
+    agentLastSeen = now
+    try perform(stateMachine.leave(.drained(reason: "no agent"), at: now))
   }
 
   private func updateEndpoint() throws {

@@ -8,4 +8,8 @@ package enum AgentCommand: String {
 
   /// Reset the failure counts of the workers. It is sent when a worker of the host gets a trial.
   case resetFailures = "reset-failures"
+
+  /// Trials wait for a worker, which is assumed at first, or no longer do; see `MachineShares.Demand`.
+  case trialsPending = "trials-pending"
+  case noTrialsPending = "no-trials-pending"
 }

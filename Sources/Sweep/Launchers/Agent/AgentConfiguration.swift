@@ -39,13 +39,16 @@ struct AgentConfiguration: Codable {
   /// The hours in which workers may run; `nil` for always.
   var hours: WorkingHours?
 
-  /// Whether workers run only while the host has no active user.
+  /// Whether workers run only while the host has no active user, and only on cores that other users leave free.
   var isIdleOnly = false
 
   var nice = 0
 
   /// Each worker's share of the host: the cores or the part of a GPU that it reserves.
-  var share: ResourceReservation?
+  var share: ResourceReservation
+
+  /// A `share` that stands for any.
+  static let noShare = ResourceReservation(of: .cores, capacity: 1, unitsPerWorker: 1, isRequired: false)
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
@@ -67,7 +70,7 @@ struct AgentConfiguration: Codable {
     // The agent applies these settings while workers are running.
     configuration.hours = nil
     configuration.isIdleOnly = false
-    configuration.share = nil
+    configuration.share = Self.noShare
     return sha256(try JSONEncoder.stable.encode(configuration) + Data(Self.programPath.utf8))
   }
 }

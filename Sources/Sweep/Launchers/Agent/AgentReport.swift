@@ -2,11 +2,8 @@ import Foundation
 
 /// A line of a `HostAgent`'s standard output, as JSON. `worker` is the worker's number in the configuration.
 package enum AgentReport: Codable, Equatable {
-  /// The host's availability has changed.
-  case availability(HostAvailability)
-
-  /// A worker is running. It may have been running before the agent was started.
-  case started(worker: Int)
+  /// The host's availability or its number of workers has changed. The first one shows that the agent has started.
+  case state(HostAvailability, workerCount: Int)
 
   /// A worker is not running. It is identified by name, since the configuration may no longer contain it. `identity` is
   /// the `PeerIdentity` of the last process that an earlier agent started for it, if known.
@@ -14,8 +11,11 @@ package enum AgentReport: Codable, Equatable {
 
   case log(worker: Int, bytes: Data)
 
-  /// A worker has exited. `WorkerSlot.ExitReport` documents the values from `identity` to `isClean`.
-  case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
+  /// A worker has exited; see `WorkerSlot.ExitReport`. The description is `nil` if the agent has expected that.
+  case exited(identity: String, description: String?, crash: String?)
+
+  /// The workers were stopped as requested, and the agent exits.
+  case stopped
 
   /// The workers keep running, but cannot connect to the coordinator's endpoint.
   case unreachable(reason: String)

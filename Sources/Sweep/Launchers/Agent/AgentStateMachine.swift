@@ -1,34 +1,40 @@
+import Cluster
+
 /// Decides what a `HostAgent` does, without processes, files or a clock: gets an input and the time, and returns
 /// actions. Workers are identified by their names.
 ///
 /// Invariants:
 /// - A worker is started only in the phase `running`, and never while its previous process runs.
-/// - No worker is started outside the host's working hours, while a user is active on the host, or after a write to
-///   the coordinator has failed.
+/// - While the host is not available, no worker is started, and all have been told to exit.
 /// - A process is terminated once, and killed only after `gracePeriod`, then at every tick until it exits.
-/// - A lost connection stops no worker, and does not abort a shutdown in progress.
+/// - All of this holds without a connection, too. The agent then ends once the coordinator has dismissed its workers.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
-    /// Waits for `agent.lock`. A previous agent with a lost connection may still hold it, and can be killed safely.
+    /// Waits for `agent.lock`. A previous agent that holds it is killed, and its workers keep running.
     case locking
 
     /// Waits until the workers that were started with another configuration have exited.
     case stoppingOutdatedWorkers(deadline: Duration)
 
-    /// Tells the coordinator which workers have kept running.
+    /// Tells the coordinator which workers have not kept running.
     case adoptingWorkers
 
     case running
-    case stopping(deadline: Duration, removesFiles: Bool)
+    case stopping(deadline: Duration, ExitReason)
     case ended(ExitReason)
   }
 
   package enum ExitReason: Equatable {
     case lockTimedOut
-    case disconnected
 
     /// The workers were stopped on request. Their files are the checkpoints and logs on the host.
     case stopped(removesFiles: Bool)
+
+    /// Somebody on the host has told the agent to exit.
+    case terminated
+
+    /// All workers keep failing or, without a connection, were dismissed.
+    case noWorkerIsLeft
   }
 
   package enum Input {
@@ -38,22 +44,26 @@ package struct AgentStateMachine {
     case locked(current: [String], outdated: [String])
 
     case adopted
-    case hostPolled(HostAvailability)
+    case hostPolled(HostConditions)
 
-    /// The worker's restart delay has passed, and its cores or GPUs are reserved.
-    case ready(worker: String)
+    /// The answer to `demand(at:)`.
+    case granted(MachineShares.Grant)
 
-    case exited(worker: String)
-    case stopRequested(removesFiles: Bool)
+    case exited(worker: String, WorkerEnding)
+    case command(AgentCommand)
+    case terminated
     case disconnected
     case tick
   }
 
   package enum Action: Equatable {
-    case terminatePreviousAgent
     case killPreviousAgent
-    case report(HostAvailability)
+    case report(HostAvailability, workerCount: Int)
     case start(worker: String)
+
+    /// Ask the worker to exit when its trial ends.
+    case yield(worker: String)
+
     case terminate(worker: String)
     case kill(worker: String)
 
@@ -61,13 +71,13 @@ package struct AgentStateMachine {
     case checkConnection
   }
 
-  private enum WorkerState {
+  private enum ProcessState {
     case running(since: Duration)
     case terminating(killTime: Duration)
   }
 
-  /// The time that a worker has to save a checkpoint.
-  private static let gracePeriod = Duration.seconds(8)
+  /// The time that a worker has to save a checkpoint, and to upload it.
+  private static let gracePeriod = Duration.seconds(30)
 
   /// The time limit for stopping workers: a process that waits for a disk or a file server survives even SIGKILL.
   private static let stopTimeout = gracePeriod + .seconds(1)
@@ -76,86 +86,165 @@ package struct AgentStateMachine {
   /// The check is repeated at this interval, since a firewall may begin to block the port at any time.
   private static let connectionTimeout = Duration.seconds(15)
 
-  /// The time that a previous agent has to exit before it is killed.
-  private static let agentGracePeriod = Duration.seconds(2)
-
   private static let lockTimeout = Duration.seconds(10)
 
+  /// The delay before a dismissed worker is restarted, within which the coordinator usually stops the agent.
+  private static let dismissalDelay = Duration.seconds(10)
+
+  /// The time after which a full disk is tried again without more free space, since a quota may be the cause.
+  private static let fullDiskDelay = Duration.seconds(600)
+
   package private(set) var phase = Phase.locking
-  private var processes: [String: WorkerState] = [:]
-  private var availability = HostAvailability.available
+  private let workers: [String]
+  private let directory: String
+  private var restarts: [String: RestartPolicy] = [:]
+  private var processes: [String: ProcessState] = [:]
+  private var dismissedWorkers: Set<String> = []
+
+  /// `nil` until the host was polled.
+  private var conditions: HostConditions?
+
+  /// What ends the pause after a worker has found the disk full.
+  private var fullDisk: (requiredBytes: Int, retryTime: Duration)?
+
+  private var competition: String?
+  private var lastReport: Action?
+  private var isConnected = true
+  private var hasPendingTrials = true
   private var lastConnectionCheck = Duration.zero
 
-  /// Whether a report could not be written. The agent ends at the next tick, unless a pending command starts a
-  /// shutdown.
-  private var hasReportFailed = false
-
-  package init() {}
-
-  var isRunning: Bool { phase == .running }
-  var mayRestartWorkers: Bool { if case .stopping = phase { false } else { true } }
-
-  /// Reaping deletes a worker's PID file, which the next agent needs to report an exit that this one cannot.
-  package var mayReapWorkers: Bool { !(isRunning && hasReportFailed) }
-
-  package mutating func reportDidFail() {
-    hasReportFailed = true
+  /// - Parameter directory: the workers' directory, for messages.
+  package init(workers: [String], directory: String) {
+    self.workers = workers
+    self.directory = directory
   }
 
   package func isTerminating(_ worker: String) -> Bool {
     if case .terminating = processes[worker] { true } else { false }
   }
 
+  /// Returns what the study asks of the machine. Without a connection, it may have ended, and so takes no precedence.
+  package func demand(at now: Duration) -> MachineShares.Demand {
+    MachineShares.Demand(
+      runningCount: processes.count, readyCount: readyWorkers(at: now).count,
+      hasPendingTrials: hasPendingTrials && isConnected, maxWorkers: conditions?.maxWorkers ?? .max)
+  }
+
   /// Handles an input, and returns the actions to perform. `now` is the time since the agent was started.
   package mutating func step(_ input: Input, at now: Duration) -> [Action] {
     defer { advancePhase(at: now) }
     switch (input, phase) {
-    case (.lockBusy, .locking) where now < Self.lockTimeout:
-      return [now < Self.agentGracePeriod ? .terminatePreviousAgent : .killPreviousAgent]
-    case (.lockBusy, .locking):
-      phase = .ended(.lockTimedOut)
+    case (.lockBusy, .locking) where now < Self.lockTimeout: return [.killPreviousAgent]
+    case (.lockBusy, .locking): phase = .ended(.lockTimedOut)
     case (.locked(let current, let outdated), .locking):
       phase = .stoppingOutdatedWorkers(deadline: now + Self.stopTimeout)
       for worker in current + outdated {
         processes[worker] = .running(since: now)
       }
       return terminate(outdated, at: now)
-    case (.adopted, .adoptingWorkers):
-      phase = .running
-    case (.hostPolled(let observed), .running):
-      let reports: [Action] = observed == availability ? [] : [.report(observed)]
-      availability = observed
-      return observed == .available ? reports : reports + terminate(processes.keys.sorted(), at: now)
-    case (.ready(let worker), .running)
-    where processes[worker] == nil && availability == .available && !hasReportFailed:
-      processes[worker] = .running(since: now)
-      return [.start(worker: worker)]
-    case (.exited(let worker), _):
-      processes[worker] = nil
-    case (.stopRequested(let removesFiles), .running):
-      phase = .stopping(deadline: now + Self.stopTimeout, removesFiles: removesFiles)
-      return terminate(processes.keys.sorted(), at: now)
-    case (.disconnected, .stopping), (.disconnected, .ended):
-      break
-    case (.disconnected, _):
-      phase = .ended(.disconnected)
-    case (.tick, .running) where hasReportFailed:
-      phase = .ended(.disconnected)
-    case (.tick, _):
-      return expireTimers(at: now)
-    // Stop requests are read only after the startup, so one that is ignored here has followed another.
-    case (.lockBusy, _), (.locked, _), (.adopted, _), (.hostPolled, _), (.ready, _), (.stopRequested, _):
-      break
+    case (.adopted, .adoptingWorkers): phase = .running
+    case (.hostPolled(let observed), _): return apply(observed, at: now)
+    case (.granted(let grant), .running): return apply(grant, at: now)
+    case (.exited(let worker, let ending), _): recordExit(of: worker, ending, at: now)
+    case (.command(.stop), .running): return stop(.stopped(removesFiles: false), at: now)
+    case (.command(.stopAndCleanUp), .running): return stop(.stopped(removesFiles: true), at: now)
+    case (.command(.resetFailures), _):
+      for worker in workers {
+        restarts[worker]?.resetFailures()
+      }
+    case (.command(.trialsPending), _): hasPendingTrials = true
+    case (.command(.noTrialsPending), _): hasPendingTrials = false
+    case (.terminated, .locking), (.terminated, .stoppingOutdatedWorkers), (.terminated, .running):
+      return stop(.terminated, at: now)
+    case (.disconnected, _): isConnected = false
+    case (.tick, .running)
+    where processes.isEmpty && workers.allSatisfy(isGivenUp) && (!workers.isEmpty || !isConnected):
+      phase = .ended(.noWorkerIsLeft)
+    case (.tick, _): return expireTimers(at: now) + reportIfChanged()
+    // Commands are read only after the startup, so a stop that is ignored here has followed another.
+    case (.lockBusy, _), (.locked, _), (.adopted, _), (.granted, _), (.command, _), (.terminated, _): break
     }
     return []
   }
 
+  private var activeWorkers: [String] { processes.keys.sorted().filter { !isTerminating($0) } }
+
+  private func isGivenUp(_ worker: String) -> Bool {
+    restarts[worker]?.hasFailed == true || (!isConnected && dismissedWorkers.contains(worker))
+  }
+
+  /// Returns the workers that start if the machine has room. One that keeps failing is still tried now and then.
+  private func readyWorkers(at now: Duration) -> [String] {
+    guard phase == .running, conditions?.availability == .available else { return [] }
+    return workers.filter { worker in
+      processes[worker] == nil && restarts[worker]?.isStartDue(at: now) != false && (isConnected || !isGivenUp(worker))
+    }
+  }
+
+  private mutating func apply(_ observed: HostConditions, at now: Duration) -> [Action] {
+    if let fullDisk, observed.freeBytes >= fullDisk.requiredBytes || now >= fullDisk.retryTime { self.fullDisk = nil }
+    conditions = observed
+    if observed.availability == .available, fullDisk != nil || observed.freeBytes < HostFacts.minFreeBytes {
+      conditions?.availability = .diskFull(directory: directory)
+    }
+    return conditions?.availability == .available ? [] : terminate(activeWorkers, at: now)
+  }
+
+  private mutating func apply(_ grant: MachineShares.Grant, at now: Duration) -> [Action] {
+    competition = grant.competition
+    let excess = activeWorkers.dropFirst(max(0, processes.count - grant.excessCount))
+    var actions = terminate(Array(excess), at: now)
+    if grant.mustYield { actions += activeWorkers.map(Action.yield) }
+    for worker in readyWorkers(at: now).prefix(grant.startCount) {
+      processes[worker] = .running(since: now)
+      dismissedWorkers.remove(worker)
+      actions.append(.start(worker: worker))
+    }
+    return actions
+  }
+
+  private mutating func recordExit(of worker: String, _ ending: WorkerEnding, at now: Duration) {
+    let wasTerminated = isTerminating(worker)
+    processes[worker] = nil
+    var policy = restarts[worker] ?? RestartPolicy()
+    switch ending {
+    case .dismissed:
+      dismissedWorkers.insert(worker)
+      policy.postponeStart(until: now + Self.dismissalDelay)
+    case .diskFull:
+      // The space that was too little is unknown, but it was at least the space that is free now.
+      let freeBytes = min(conditions?.freeBytes ?? 0, .max / 4)
+      fullDisk = (2 * freeBytes + HostFacts.minFreeBytes, now + Self.fullDiskDelay)
+      conditions?.availability = .diskFull(directory: directory)
+    case .killed where !wasTerminated: policy.postponeStart(until: now + .seconds(1))
+    case .failed where !wasTerminated: policy.recordFailure(at: now)
+    case .yielded, .killed, .failed: break
+    }
+    restarts[worker] = policy
+  }
+
+  private mutating func stop(_ reason: ExitReason, at now: Duration) -> [Action] {
+    phase = .stopping(deadline: now + Self.stopTimeout, reason)
+    return terminate(activeWorkers, at: now)
+  }
+
   private mutating func terminate(_ workers: [String], at now: Duration) -> [Action] {
-    let running = workers.filter { !isTerminating($0) }
-    for worker in running {
+    for worker in workers {
       processes[worker] = .terminating(killTime: now + Self.gracePeriod)
     }
-    return running.map(Action.terminate)
+    return workers.map(Action.terminate)
+  }
+
+  private mutating func reportIfChanged() -> [Action] {
+    guard phase == .running, var availability = conditions?.availability else { return [] }
+    if availability == .available, activeWorkers.isEmpty {
+      // Unless another study is the reason, workers are about to start.
+      guard let competition else { return [] }
+      availability = .occupied(competition: competition)
+    }
+    let report = Action.report(availability, workerCount: activeWorkers.count)
+    defer { lastReport = report }
+    return report == lastReport ? [] : [report]
   }
 
   private mutating func expireTimers(at now: Duration) -> [Action] {
@@ -164,7 +253,7 @@ package struct AgentStateMachine {
       switch process {
       case .terminating(let killTime) where now >= killTime:
         actions.append(.kill(worker: worker))
-      case .running(let start) where now - max(start, lastConnectionCheck) >= Self.connectionTimeout:
+      case .running(let start) where isConnected && now - max(start, lastConnectionCheck) >= Self.connectionTimeout:
         lastConnectionCheck = now
         actions.append(.checkConnection)
       case .terminating, .running: break
@@ -178,8 +267,8 @@ package struct AgentStateMachine {
     switch phase {
     case .stoppingOutdatedWorkers(let deadline) where areStopped || now >= deadline:
       phase = .adoptingWorkers
-    case .stopping(let deadline, let removesFiles) where areStopped || now >= deadline:
-      phase = .ended(.stopped(removesFiles: removesFiles))
+    case .stopping(let deadline, let reason) where areStopped || now >= deadline:
+      phase = .ended(reason)
     case .locking, .stoppingOutdatedWorkers, .adoptingWorkers, .running, .stopping, .ended: break
     }
   }

@@ -4,8 +4,8 @@ import Files
 import Foundation
 import Processes
 
-/// A worker process that a `HostAgent` started. It keeps running when the agent exits, and the host's next agent finds
-/// it by its `Record`.
+/// A worker process that a `HostAgent` started. It keeps running when the host's next agent takes over, which finds it
+/// by its `Record`.
 final class AgentWorker {
   /// Identifies a running process, and what it was started with. Stored in a file next to the worker's log.
   struct Record: Codable {
@@ -29,8 +29,7 @@ final class AgentWorker {
   private let directory: URL
   var log: LogReader
 
-  /// The worker's restart delay, failure count and reserved cores or GPU.
-  let slot: WorkerSlot
+  private let slot: WorkerSlot
 
   /// The running process; `nil` if there is none.
   private(set) var record: Record?
@@ -43,7 +42,6 @@ final class AgentWorker {
 
   var name: String { slot.name }
   var isRunning: Bool { record != nil }
-  var isConfigured: Bool { settings != nil }
 
   /// Returns the configured workers, followed by all others that have a record in the directory.
   static func load(_ configured: [AgentConfiguration.Worker], in directory: URL) throws -> [AgentWorker] {
@@ -77,13 +75,13 @@ final class AgentWorker {
     return try record.configurationDigest == configuration.digest(of: settings)
   }
 
-  /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
-  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String) throws {
+  /// Starts the process in a new Unix session, which the kernel schedules as a group.
+  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, lockFile: String) throws {
     let identity = slot.makeIdentity()
     var command = [AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint]
     command += ["--threads", "\(configuration.threads)", "--device", configuration.device.rawValue]
     command += ["--python", configuration.python, "--name", name, "--identity", identity.description]
-    command += ["--directory", directory.path, "--key", keyFile]
+    command += ["--directory", directory.path, "--key", keyFile, "--agent-lock", lockFile]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
     // without a record.
@@ -107,21 +105,18 @@ final class AgentWorker {
   }
 
   /// Returns how the process has ended; `nil` if it is running, or if there is none.
-  /// - Parameter wasStopped: whether the agent has told it to exit. One that exits with 0 on its own is not restarted.
-  func reap(at now: Duration, mayRestart: Bool, wasStopped: Bool) -> WorkerSlot.ExitReport? {
+  func reap() -> WorkerSlot.ExitReport? {
     guard let record else { return nil }
     // The status is `nil` while the process is running, and always for a process that a previous agent started.
     let status = ChildProcess.exitStatus(of: record.processID)
     guard status != nil || (!isChild && !record.isAlive) else { return nil }
     self.record = nil
     try? FileManager.default.removeItem(atPath: recordPath)
-    return slot.recordExit(
-      status, at: now, mayRestart: mayRestart && (wasStopped || status != .exited(0)), wasStopped: wasStopped)
+    return slot.recordExit(status)
   }
 
-  /// Tells the process to save a checkpoint and exit.
-  func terminate() {
-    if let record, record.isAlive { Glibc.kill(record.processID, SIGTERM) }
+  func signal(_ number: Int32) {
+    if let record, record.isAlive { Glibc.kill(record.processID, number) }
   }
 
   /// Kills the process and its children.
@@ -132,12 +127,6 @@ final class AgentWorker {
   /// Returns the time at which a process started, in clock ticks; `nil` if the process has exited, even if it is still
   /// a zombie.
   private static func startTicks(of process: pid_t) -> String? {
-    let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-    // The first two fields are skipped, since the second one, `(NAME)`, may itself contain spaces and parentheses.
-    let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
-    let startTimeIndex = 19  // Field 22 of proc(5), `starttime`.
-    guard fields.count > startTimeIndex else { return nil }
-    let isZombie = fields[0] == "Z"
-    return isZombie ? nil : String(fields[startTimeIndex])
+    ProcessStatus(process).flatMap { $0.isZombie ? nil : $0.startTicks }
   }
 }

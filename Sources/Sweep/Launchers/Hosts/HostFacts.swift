@@ -9,7 +9,7 @@ package struct HostFacts {
   }
 
   private static let megabyte = 1_000_000
-  private static let minFreeBytes = 10 * megabyte
+  static let minFreeBytes = 10 * megabyte
   private static let minFreeBytesAfterCopy = 200 * megabyte
   private static let yes = ["yes"]
 

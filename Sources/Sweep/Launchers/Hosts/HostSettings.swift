@@ -45,10 +45,10 @@ package struct HostSettings: Sendable, Equatable {
 
   package var environment: [String: String] = [:]
 
-  /// The times of the day at which workers run, in the host's time zone; `nil` for always.
+  /// The times at which workers run, in the host's time zone; `nil` for always.
   package var hours: WorkingHours?
 
-  /// Whether workers run only while the host has no active user; see `UserActivity`.
+  /// Whether workers run only while the host has no active user; see `UserActivity` and `ForeignLoad`.
   package var isIdleOnly = false
 
   /// The niceness of the workers, from 0 to 19.
@@ -82,9 +82,10 @@ package struct HostSettings: Sendable, Equatable {
     return host
   }
 
-  /// Returns whether both have the same ssh destination and directory, so that a `HostAgent` finds the same workers.
-  func hasSameDestination(as other: HostSettings) -> Bool {
-    (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
+  /// Returns whether both have the same name, ssh destination and directory, so that agents find the same workers.
+  func isSameHost(as other: HostSettings) -> Bool {
+    name == other.name
+      && (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
   }
 }
 
@@ -132,8 +133,16 @@ extension HostSettings {
       "environment", "Environment variables of the workers. Workers of `local` inherit those of `heatsweep run`."),
     FieldDefinition(
       "hours",
-      "Times of the day at which workers run, in the host's time zone: `20:00-7:00`, or a list; always by default."),
-    FieldDefinition("idle_only", "Whether workers run only while nobody uses the host; `false` by default."),
+      """
+      When workers run, in the host's time zone: `20:00-7:00`, `Sat-Sun`, `Mon-Fri 12:00-13:00`, or a list of these; \
+      always by default. An interval over midnight belongs to the day on which it begins.
+      """),
+    FieldDefinition(
+      "idle_only",
+      """
+      Whether workers run only while nobody uses the host, and only on the cores that the programs of other users \
+      leave free; `false` by default.
+      """),
     FieldDefinition(
       "nice", "The `nice` value of the workers, 0 (default) to 19. Higher values mean lower priority."),
   ]

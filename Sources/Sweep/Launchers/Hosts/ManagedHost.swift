@@ -7,7 +7,6 @@ import Processes
 /// The ssh process of one host. Passes its output to a `HostStateMachine`, and carries out the resulting actions.
 final class ManagedHost {
   private(set) var state: HostStateMachine
-  private(set) var finishedTrials = 0
 
   /// The running ssh process, if any. Releasing it kills the process.
   private var process: SSHProcess?
@@ -19,6 +18,9 @@ final class ManagedHost {
   private let emit: (LauncherEvent) -> Void
   private var reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
   private var lastStatus: Event?
+
+  /// What the current agent takes `SSHLauncher.hasPendingTrials` to be.
+  private var hasPendingTrials = true
 
   /// Limits the number of messages that a faulty host can cause.
   private var noticeLimiter = LogRateLimiter()
@@ -50,11 +52,17 @@ final class ManagedHost {
   func handle(_ event: Event) {
     switch event {
     case .joined: state.workerDidConnect()
-    case .finished: finishedTrials += 1
     // A worker that gets a trial has started successfully, so earlier failures no longer count against its restarts.
-    case .assigned where state.isRunning: send(AgentCommand.resetFailures.rawValue)
+    case .assigned where state.availability != nil: send(AgentCommand.resetFailures.rawValue)
     default: break
     }
+  }
+
+  /// Tells the agent whether the study needs more workers, if that has changed.
+  func update(hasPendingTrials new: Bool) {
+    guard new != hasPendingTrials, state.availability != nil else { return }
+    hasPendingTrials = new
+    send((new ? AgentCommand.trialsPending : .noTrialsPending).rawValue)
   }
 
   /// Reconnects if the workers' key was replaced or revoked.
@@ -172,7 +180,9 @@ final class ManagedHost {
       key: key?.text ?? "", workers: workers, threads: settings.threads, device: settings.device,
       python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimitGB,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
-      share: state.facts?.reservation(for: settings))
+      share: state.facts?.reservation(for: settings).naming(context.outputDirectory.absoluteURL.path)
+        ?? AgentConfiguration.noShare)
+    hasPendingTrials = true
     try start(.agent, tunnel: route?.tunnel)
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }

@@ -118,11 +118,14 @@ package enum RemoteScript: String {
 
   /// Runs the `HostAgent`, which starts the workers. Swift's backtraces need a program that the bundle does not
   /// contain. The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
+  ///
+  /// The agent may outlive the ssh session, so it runs in the background, and the script ends with its output.
   private static let agentScript = """
     cd "$dir" || exit 1;
     export SWIFT_BACKTRACE=enable=no \(originalLibraryPath)="$LD_LIBRARY_PATH";
     export LD_LIBRARY_PATH="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
-    exec "$PWD/programs/$digest/\(ProgramBundle.programName)" agent;
+    exec 3<&0;
+    { "$PWD/programs/$digest/\(ProgramBundle.programName)" agent <&3 3<&- & } | LD_LIBRARY_PATH= cat;
     """
 
   /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the

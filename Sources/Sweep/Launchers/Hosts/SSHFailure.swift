@@ -27,9 +27,9 @@ package struct SSHFailure: Error {
   }
 
   init(_ status: ExitStatus, standardError: String, host: HostSettings) {
-    let lines = RemoteScript.errorLines(in: standardError).map { String($0).sanitized() }
-    // If the connection is lost, a script exits with 0, ssh with 255, and `HostAgent` with `EX_IOERR`.
-    let isConnectionLost = [.exited(0), .exited(255), .exited(EX_IOERR)].contains(status)
+    let lines = RemoteScript.errorLines(in: standardError).map { String($0.trimmingPrefix("Error: ")).sanitized() }
+    // If the connection is lost, a script exits with 0, and ssh with 255.
+    let isConnectionLost = [.exited(0), .exited(255)].contains(status)
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
     needsUserAction = lines.contains { $0.contains(Self.hostKeyRejected) || $0.contains(Self.loginDenied) }

@@ -25,8 +25,13 @@ package final class SSHLauncher: Launcher {
   /// `nil` before `start` and after `stop`, when no hosts may be added.
   private var context: HostContext?
 
-  /// All hosts, including those that were removed from the host file.
+  /// All hosts, including those that were removed from the host file. A host whose destination has changed counts as
+  /// removed, and as a new one with the same name.
   private var hosts: [ManagedHost] = []
+
+  private var finishedCounts: [String: Int] = [:]
+  private var excludedNames: Set<String> = []
+  private var hasPendingTrials = true
 
   private var events: [LauncherEvent] = []
   private var nextPoll: Duration = .zero
@@ -68,7 +73,7 @@ package final class SSHLauncher: Launcher {
   }
 
   package var summary: [String] {
-    hosts.map { "\($0.settings.name): finished \($0.finishedTrials.counted("trial"))" }
+    hosts.map(\.settings.name).uniqued().map { "\($0): finished \(finishedCounts[$0, default: 0].counted("trial"))" }
   }
 
   package func start(endpoint: String) throws {
@@ -78,8 +83,13 @@ package final class SSHLauncher: Launcher {
     let setup = HostContext.WorkerSetup(coordinatorAddress: (address, port), keys: keys, cacheLimitGB: cacheLimit)
     let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
-    hosts = listedHosts.map { makeHost($0, context) }
-    try ActiveHostsFile(directory: directory).write(listedHosts)
+    // Hosts that were removed since the previous run may still have its workers.
+    let previousHosts = (try? ActiveHostsFile(directory: directory).read()) ?? []
+    hosts = (listedHosts + previousHosts.filter { !isListed($0) }).map { makeHost($0, context) }
+    for host in hosts.dropFirst(listedHosts.count) {
+      host.step(at: .zero) { $0.setGoal(.remove, at: .zero) }
+    }
+    try writeActiveHosts()
   }
 
   package func poll(at now: Duration) -> [LauncherEvent] {
@@ -92,17 +102,27 @@ package final class SSHLauncher: Launcher {
       checkHostFile(context, at: now)
       checkKeys(at: now)
     }
-    for host in hosts {
+    // Two destinations may be the same machine, so a new one waits while the old one is cleaned up.
+    let busyNames = hosts.filter { $0.isRemoved && $0.hasProcess }.map(\.settings.name)
+    for host in hosts where host.isRemoved || host.hasProcess || !busyNames.contains(host.settings.name) {
       host.step(at: now) { $0.tick(at: now) }
+      host.update(hasPendingTrials: hasPendingTrials)
     }
+    let excluded = Set(hosts.map(\.settings.name)).subtracting(hosts.filter(\.state.mayGetTrials).map(\.settings.name))
+    if excluded != excludedNames { events.append(.excludedKeysChanged(excluded)) }
+    excludedNames = excluded
     defer { events = [] }
     return events
   }
 
-  package func handle(_ event: Event) {
+  package func handle(_ event: Event, status: StudyStatus) {
+    hasPendingTrials = status.trials.pending > 0
     switch event {
-    case .joined(let worker), .finished(_, let worker, _, _), .assigned(_, let worker, _):
-      hosts.first { $0.settings.hasWorker(named: worker.name) }?.handle(event)
+    case .joined(let worker), .assigned(_, let worker, _):
+      hosts.first { !$0.isRemoved && $0.settings.hasWorker(named: worker.name) }?.handle(event)
+    case .finished(_, let worker, _, _):
+      let host = hosts.first { $0.settings.hasWorker(named: worker.name) }
+      if let name = host?.settings.name { finishedCounts[name, default: 0] += 1 }
     default: break
     }
   }
@@ -127,6 +147,16 @@ package final class SSHLauncher: Launcher {
       host.workerMemory = memory
       return host
     }
+  }
+
+  private func isListed(_ host: HostSettings) -> Bool {
+    listedHosts.contains(where: host.isSameHost)
+  }
+
+  private func writeActiveHosts() throws {
+    var names: Set<String> = []
+    let all = listedHosts + hosts.filter { $0.isRemoved && $0.state.mayHaveWorkers }.map(\.settings)
+    try ActiveHostsFile(directory: directory).write(all.filter { names.insert($0.name.lowercased()).inserted })
   }
 
   private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
@@ -159,8 +189,12 @@ package final class SSHLauncher: Launcher {
   }
 
   private func applyHostFile(_ context: HostContext, at now: Duration) {
+    for host in hosts where !host.isRemoved && !isListed(host.settings) {
+      notify("host file: removed \(host.settings.name)")
+      host.step(at: now) { $0.setGoal(.remove, at: now) }
+    }
     for settings in listedHosts {
-      guard let host = hosts.first(where: { $0.settings.name == settings.name }) else {
+      guard let host = hosts.first(where: { $0.settings.isSameHost(as: settings) }) else {
         hosts.append(makeHost(settings, context))
         notify("host file: added \(settings.name)")
         continue
@@ -168,16 +202,11 @@ package final class SSHLauncher: Launcher {
       if host.isRemoved || settings != host.settings {
         notify("host file: \(host.isRemoved ? "added" : "changed") \(settings.name)")
       }
-      host.step(at: now) { $0.update(settings, at: now) }
+      host.step(at: now) { $0.update(settings) }
       host.step(at: now) { $0.setGoal(.run, at: now) }
     }
-    let names = listedHosts.map(\.name)
-    for host in hosts where !host.isRemoved && !names.contains(host.settings.name) {
-      notify("host file: removed \(host.settings.name)")
-      host.step(at: now) { $0.setGoal(.remove, at: now) }
-    }
     do {
-      try ActiveHostsFile(directory: directory).write(listedHosts + hosts.filter(\.isRemoved).map(\.settings))
+      try writeActiveHosts()
     } catch {
       notify("\(error)")
     }

@@ -1,21 +1,25 @@
 import Documents
 import Foundation
 
-/// Times of the day at which a host runs workers, in its own time zone, such as `20:00-7:00`.
+/// Times of the week at which a host runs workers, in its own time zone, such as `20:00-7:00` or `Sat-Sun`.
 package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertible {
-  /// Minutes since midnight. If the end is before the start, it is on the next day.
   private struct Interval: Codable, Equatable {
-    var start: Int
-    var end: Int
+    /// The days on which the interval begins, from 0 for Monday.
+    var days = Array(0..<7)
+
+    /// Minutes since midnight. If the end is before the start, it is on the next day.
+    var start = 0
+    var end = WorkingHours.minutesPerDay
   }
 
   private static let minutesPerDay = 24 * 60
+  private static let dayNames = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"]
 
   private var intervals: [Interval]
 
   /// Parses an interval or a list of intervals. Throws `DocumentError`.
   init(_ field: DocumentField) throws {
-    let expected = "times of the day such as `20:00-7:00`"
+    let expected = "times such as `20:00-7:00`, `Sat-Sun` or `Mon-Fri 12:00-13:00`"
     intervals = try field.itemOrItems(expected: expected).map { item in
       let text = item.node.text ?? ""
       guard let interval = Self.interval(text) else {
@@ -26,6 +30,21 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
   }
 
   private static func interval(_ text: String) -> Interval? {
+    guard let match = text.wholeMatch(of: /(?<first>[A-Za-z]+)(?: *[-–] *(?<last>[A-Za-z]+))? *(?<times>.*)/) else {
+      return dailyInterval(text[...])
+    }
+    guard let first = day(match.first), let last = day(match.last ?? match.first),
+      var interval = match.times.isEmpty ? Interval() : dailyInterval(match.times)
+    else { return nil }
+    interval.days = (0...(last - first + 7) % 7).map { (first + $0) % 7 }
+    return interval
+  }
+
+  private static func day(_ name: Substring) -> Int? {
+    name.count < 3 ? nil : dayNames.firstIndex { $0.lowercased().hasPrefix(name.lowercased()) }
+  }
+
+  private static func dailyInterval(_ text: Substring) -> Interval? {
     let pattern = /(?<startHour>\d\d?):(?<startMinute>\d\d) *[-–] *(?<endHour>\d\d?):(?<endMinute>\d\d)/
     guard let match = text.wholeMatch(of: pattern), let start = minutes(match.startHour, match.startMinute),
       let end = minutes(match.endHour, match.endMinute), start < minutesPerDay, start != end
@@ -48,27 +67,38 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
       if let period { hour = hour % 12 + (period == "pm" ? 12 : 0) }
       return "\(hour):\(minuteDigits ?? "00")"
     }
-    let correction = times.joined(separator: "-")
-    return interval(correction) == nil ? "" : "; write `\(correction)`"
+    let correction = text.prefix { !$0.isNumber } + times.joined(separator: "-")
+    return interval(String(correction)) == nil ? "" : "; write `\(correction)`"
   }
 
-  /// Returns whether a time, in minutes since midnight, is within one of the intervals.
-  package func contains(minute: Int) -> Bool {
-    intervals.contains { interval in
-      if interval.start < interval.end { return (interval.start..<interval.end).contains(minute) }
-      return minute >= interval.start || minute < interval.end
+  /// Returns whether a time, in minutes since the start of Monday, is within one of the intervals.
+  package func contains(minute minuteOfWeek: Int) -> Bool {
+    let (day, minute) = minuteOfWeek.quotientAndRemainder(dividingBy: Self.minutesPerDay)
+    return intervals.contains { interval in
+      let hasBegun = interval.days.contains(day) && minute >= interval.start
+      if interval.start < interval.end { return hasBegun && minute < interval.end }
+      return hasBegun || (interval.days.contains((day + 6) % 7) && minute < interval.end)
     }
   }
 
+  /// The minutes since the start of Monday.
   static var currentMinute: Int {
     var now = time(nil)
     var parts = tm()
     localtime_r(&now, &parts)
-    return Int(parts.tm_hour) * 60 + Int(parts.tm_min)
+    // The C library counts the days from Sunday.
+    return (Int(parts.tm_wday) + 6) % 7 * minutesPerDay + Int(parts.tm_hour) * 60 + Int(parts.tm_min)
   }
 
   package var description: String {
-    intervals.map { String(format: "%d:%02d-%d:%02d", $0.start / 60, $0.start % 60, $0.end / 60, $0.end % 60) }
-      .joined(separator: ", ")
+    intervals.map(Self.text).joined(separator: ", ")
+  }
+
+  private static func text(of interval: Interval) -> String {
+    let (start, end) = (interval.start, interval.end)
+    let times = String(format: "%d:%02d-%d:%02d", start / 60, start % 60, end / 60, end % 60)
+    guard interval.days.count < 7 else { return times }
+    let days = [interval.days.first, interval.days.last].compactMap(\.self).uniqued().map { dayNames[$0].prefix(3) }
+    return "\(days.joined(separator: "-")) \(times)"
   }
 }

@@ -89,7 +89,7 @@ extension KubernetesManifests {
   private var workersSpec: [String] {
     [
       "suspend: true", "completionMode: Indexed", "completions: \(workerCount)", "parallelism: \(workerCount)",
-      "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",
+      "backoffLimitPerIndex: \(RestartPolicy.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",
     ]
   }
 

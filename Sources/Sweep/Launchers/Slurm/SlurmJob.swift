@@ -43,7 +43,7 @@ package struct SlurmJob {
       heatsweep_workers_job_name=\(jobs.name(of: .workers))
       heatsweep_requeue_codes='^(\(requeueCodes.map { "\($0)" }.joined(separator: "|")))$'
       heatsweep_normal_end_codes='^(\(normalEndCodes.map { "\($0)" }.joined(separator: "|")))$'
-      heatsweep_max_failures=\(WorkerSlot.maxConsecutiveFailures)
+      heatsweep_max_failures=\(RestartPolicy.maxConsecutiveFailures)
       \(slurmScriptBody)
 
       """

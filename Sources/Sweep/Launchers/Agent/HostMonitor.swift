@@ -1,0 +1,43 @@
+import Foundation
+
+/// Observes the `HostConditions` of this machine, without blocking.
+struct HostMonitor {
+  private static let interval = Duration.seconds(1)
+
+  private let configuration: AgentConfiguration
+  private let directory: URL
+  private var userActivity = UserActivity()
+  private var load = ForeignLoad()
+  private var nextPoll = Duration.zero
+
+  /// - Parameter directory: the directory in which the workers save their checkpoints.
+  init(_ configuration: AgentConfiguration, directory: URL) {
+    self.configuration = configuration
+    self.directory = directory
+  }
+
+  /// Returns the conditions about once per second; `nil` in between, and while a measurement is in progress.
+  mutating func poll(at now: Duration) -> HostConditions? {
+    guard now >= nextPoll, var conditions = ownersConditions(at: now) else { return nil }
+    nextPoll = now + Self.interval
+    let disk = try? FileManager.default.attributesOfFileSystem(forPath: directory.path)
+    conditions.freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
+    return conditions
+  }
+
+  private mutating func ownersConditions(at now: Duration) -> HostConditions? {
+    var conditions = HostConditions()
+    if configuration.isIdleOnly { load.sample(at: now) }
+    if let pause = HostPause.latest(in: HostPause.directory, at: time(nil)) {
+      conditions.availability = .paused(user: pause.user, until: pause.endText)
+    } else if let hours = configuration.hours, !hours.contains(minute: WorkingHours.currentMinute) {
+      conditions.availability = .outside(hours: hours)
+    } else if configuration.isIdleOnly {
+      guard let usage = load.usage, let activity = userActivity.poll(at: now) else { return nil }
+      conditions.maxWorkers = usage.maxWorkers(
+        threads: configuration.threads, cores: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+      conditions.availability = conditions.maxWorkers == 0 ? .loaded(user: usage.userName) : activity
+    }
+    return conditions
+  }
+}
