@@ -259,7 +259,8 @@ let tests: [Target] = [
     dependencies: ["Cluster", "Coordination", "Files", "Processes", "Terminal", "ZeroMQ", logging],
     path: "Tests/Fixtures/SweepFixture"),
   .executableTarget(
-    name: "pausing-worker", dependencies: ["Cluster", "Kernels", "Studies", "StudyRuns", "Training", logging],
+    name: "pausing-worker",
+    dependencies: ["Cluster", "Files", "Kernels", "Studies", "StudyRuns", "Training", logging],
     path: "Tests/Fixtures/PausingWorker"),
   .executableTarget(name: "library-fixture", dependencies: ["HeatsweepKit"], path: "Tests/Fixtures/LibraryFixture"),
   // The example is a package of its own, but building it as one would compile all modules a second time.

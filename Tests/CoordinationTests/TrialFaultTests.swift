@@ -72,6 +72,30 @@ struct TrialFaultTests {
     #expect(lab.machine.trials[0].stored.failures == 0 && lab.attempt("a") != nil)
   }
 
+  @Test(arguments: [true, false])
+  func `killed workers of a trial without checkpoints are counted unless it gets further`(getsFurther: Bool) throws {
+    var lab = CoordinatorLab(trials: 1)
+    lab.join("a")
+    for number in 1...3 {
+      let fraction = getsFurther ? Double(number) / 10 : 0.1
+      let report = ProgressReport(attempt: try #require(lab.attempt("a")), fraction: fraction, description: "")
+      lab.send(.progress(report), from: "a")
+      lab.end("a")
+    }
+    #expect(lab.machine.trials[0].stored.failures == (getsFurther ? 0 : 1))
+  }
+
+  @Test func `trial that waits for the coordinator neither stalls nor gets a backup`() {
+    var lab = CoordinatorLab(trials: 1)
+    lab.join("a")
+    lab.join("b")
+    for _ in 0..<70 {
+      lab.wait(30, heartbeats: ["a", "b"], reportsProgress: false)
+      _ = lab.machine.step(.repliesDelayed([PeerIdentity("a")]), at: lab.now)
+    }
+    #expect(lab.machine.trials[0].stored.failures == 0 && lab.machine.trials[0].stored.attempts == 1)
+  }
+
   @Test func `worker that returns every trial does not keep one from failing`() throws {
     var lab = CoordinatorLab(trials: 1)
     lab.join("a", keyName: "a")

@@ -136,6 +136,20 @@ struct WorkerStateMachineTests {
     #expect(machine.tick(at: .seconds(5)).contains(exit))
   }
 
+  @Test(arguments: [true, false]) func `drained worker stays as long as its upload advances`(advances: Bool) {
+    var machine = trainingWorker()
+    let file = TrialFile(name: "checkpoint-1", digest: "d", size: 1000)
+    _ = machine.leave(.drained(reason: "r"), at: .zero)
+    _ = machine.didSaveFile(
+      FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: false), at: .zero)
+    _ = machine.didStop(attempt, at: .zero)
+    let actions = (1...300).flatMap { second in
+      let request = ChunkRequest(digest: "d", offset: advances ? second : 0)
+      return machine.receive(.chunkRequest(request), at: .seconds(second)) + machine.tick(at: .seconds(second))
+    }
+    #expect(actions.contains(.exit(.drained(reason: "r"))) == !advances)
+  }
+
   @Test func `drained worker delivers its result before it exits`() {
     var machine = trainingWorker()
     _ = machine.didFinish(report, at: .zero)

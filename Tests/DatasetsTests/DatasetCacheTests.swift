@@ -30,10 +30,10 @@ private struct CachedFolder {
     return (dataset, lines)
   }
 
-  /// The cached files, without links.
+  /// The cached files, without their keys.
   var files: [URL] {
     let urls = (try? FileManager.default.contentsOfDirectory(at: cache, includingPropertiesForKeys: nil)) ?? []
-    return urls.filter { (try? FileManager.default.destinationOfSymbolicLink(atPath: $0.path)) == nil }
+    return urls.filter { $0.pathExtension != "key" }
   }
 }
 
@@ -129,21 +129,22 @@ private func expectEqual(
       let contents = try Data(contentsOf: file)
       for damaged in [
         Data(), contents.prefix(100), contents.prefix(contents.count - 1), Data(repeating: 0, count: 500),
+        contents.prefix(200) + Data(count: 100) + contents.dropFirst(300),
       ] {
-        try damaged.write(to: file)
+        try damaged.write(to: try #require(folder.files.first))
         let again = try folder.prepare()
         #expect(again.dataset.digest == digest && !again.progress.isEmpty, "\(damaged.count)")
       }
     }
   }
 
-  @Test func `file with other images than its name says is removed`() throws {
+  @Test func `key that leads to other images is removed`() throws {
     try inTemporaryDirectory { url in
       let folder = try CachedFolder(url)
       _ = try folder.prepare()
       let digest = String(repeating: "0", count: 64)
-      let copy = folder.cache.appending(path: "\(digest).images")
-      try FileManager.default.copyItem(at: try #require(folder.files.first), to: copy)
+      let copy = folder.cache.appending(path: "\(digest).key")
+      try CacheDirectory(url: folder.cache, kind: .images).setKey(digest, to: try #require(folder.files.first).path)
       let store = DatasetStore(cache: DatasetCache(url: folder.cache) { "1" })
       #expect(store.dataset(digest: digest) == nil)
       #expect(!FileManager.default.fileExists(atPath: copy.path))

@@ -169,7 +169,9 @@ import TrialTestKit
   @Test func `checkpoint of another trial is renamed and not resumed`() throws {
     let directory = try TrialDirectory()
     let other = TrainingSamples.trials([TrainingSamples.light()], trials: 2)[1]
-    #expect(throws: CancellationError.self) { try directory.train(other, cancelAfter: 5) }
+    for steps in [4, 1] {
+      #expect(throws: CancellationError.self) { try directory.train(other, cancelAfter: steps) }
+    }
     try expectSame(directory, setAside: 2, steps: 8)
   }
 }
@@ -242,13 +244,30 @@ import TrialTestKit
     #expect(try disturbed.weights() == undisturbed.weights())
   }
 
-  @Test func `finished trial is not trained again`() throws {
-    let directory = try TrialDirectory()
+  @Test func `trial that is stopped after its last epoch saves its first checkpoint`() throws {
+    let undisturbed = try TrialDirectory()
     let trial = TrainingSamples.trial(TrainingSamples.light())
-    let result = try directory.train(trial)
-    let weights = try directory.weights()
-    #expect(try directory.train(trial, cancelAfter: 0) == result)
-    #expect(try directory.weights() == weights)
+    let result = try undisturbed.train(trial, checkpointInterval: .seconds(3600))
+    #expect(Checkpoints(directory: undisturbed.url).all.isEmpty)
+
+    let disturbed = try TrialDirectory()
+    var large = trial
+    large.experiment.images = ImageCounts(training: 32, validation: 8, test: 24)
+    var trainer = TrialTrainer(trial: large, images: try ImageCache().images(for: large), directory: disturbed.url)
+    var isTesting = false
+    trainer.checkpointInterval = .seconds(3600)
+    trainer.delegate = TestDelegate(
+      isCancelled: { isTesting }, didProgress: { isTesting = isTesting || $0.description.contains("on test images") })
+    #expect(throws: CancellationError.self) { try trainer.run() }
+    #expect(Checkpoints(directory: disturbed.url).all.count == 1)
+    #expect(try Checkpoint(url: disturbed.checkpoint).load(large).epochs.count == result.epochs.count)
+  }
+
+  @Test func `checkpoints of a ResNet-18 are more than ten epochs of 11 seconds apart`() {
+    var trial = TrainingSamples.trial(TrainingSamples.light())
+    #expect(Checkpoint.interval(for: trial) < .seconds(1))
+    trial.arm.model = .named("resnet18")
+    #expect((.seconds(260)...Duration.seconds(280)).contains(Checkpoint.interval(for: trial)))
   }
 
   @Test func `different trials give different results`() throws {

@@ -176,7 +176,7 @@ import TrialTestKit
     let values = try request.values(from: sandbox.cache())
     let file = try #require(sandbox.files().first)
     let contents = try Data(contentsOf: file)
-    #expect(contents.count == 128 + 4 * values.count)
+    #expect(contents.count == 4 * values.count)
     var flipped: [Data] = [0, 30, 127, 128, contents.count / 2, contents.count - 1].map { position in
       var bytes = contents
       bytes[position] ^= 1
@@ -191,7 +191,7 @@ import TrialTestKit
       #expect(try Data(contentsOf: file) == contents)
     }
     #expect(try request.values(from: sandbox.cache()) == values)
-    #expect(sandbox.warnings == [])
+    #expect(sandbox.warnings.map { $0.hasPrefix(file.path) } == flipped.map { _ in true })
   }
 
   /// A renamed file has the right size, but the features of other images.
@@ -217,7 +217,7 @@ import TrialTestKit
   }
 
   @Test func `least recently used files are evicted`() throws {
-    let size = 128 + 4 * 32 * 6 * 8 * 64
+    let size = 4 * 32 * 6 * 8 * 64
     let requests = (0..<4).map { FeatureRequest(parameters: Network.compact.initialParameters(seed: $0)) }
 
     func use(_ number: Int) throws -> Bool {

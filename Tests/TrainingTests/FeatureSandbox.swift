@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Images
 import Networks
@@ -18,8 +19,11 @@ final class FeatureSandbox: Sendable {
   var warnings: [String] { lines.withLock { $0 } }
 
   /// A new cache, as in another process.
-  func cache(at other: URL? = nil, limit: Int = FeatureCache.defaultMaxBytes) -> FeatureCache {
-    FeatureCache(directory: other ?? url, maxBytes: limit) { line in self.lines.withLock { $0.append(line) } }
+  func cache(at other: URL? = nil, limit: Int = CacheDirectory.defaultMaxBytes) -> FeatureCache {
+    let directory = CacheDirectory(url: other ?? url, kind: .features, maxBytes: limit) { line in
+      self.lines.withLock { $0.append(line) }
+    }
+    return FeatureCache(directory: directory)
   }
 
   func files(_ suffix: String = ".features") -> [URL] {

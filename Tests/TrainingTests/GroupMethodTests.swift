@@ -53,16 +53,17 @@ import TrialTestKit
     return trial
   }
 
-  private func train(_ kind: MitigationKind?, interruptingAfter steps: Int? = nil) throws -> TrialResult {
+  private func train(_ kind: MitigationKind?, interruptingInEpoch epoch: Int? = nil) throws -> TrialResult {
     let directory = try TrialDirectory()
     defer { withExtendedLifetime(directory) {} }
     let trainer = TrialTrainer(trial: trial(kind), images: TrialImages(Self.sets), directory: directory.url)
-    if let steps {
-      var saved = 0
+    if let epoch {
+      var isReached = false
       var first = trainer
-      first.checkpointInterval = .zero
-      first.delegate = TestDelegate(isCancelled: { saved >= steps }, didSaveCheckpoint: { _ in saved += 1 })
+      first.delegate = TestDelegate(
+        isCancelled: { isReached }, didProgress: { isReached = $0.description.hasPrefix("epoch \(epoch)/") })
       #expect(throws: CancellationError.self) { try first.run() }
+      #expect(FileManager.default.fileExists(atPath: directory.checkpoint.path))
     }
     return try trainer.run()
   }
@@ -97,7 +98,7 @@ import TrialTestKit
   }
 
   @Test func `GroupDRO resumes with its weights`() throws {
-    #expect(try train(.groupDRO, interruptingAfter: 2).reproduciblePart == train(.groupDRO).reproduciblePart)
+    #expect(try train(.groupDRO, interruptingInEpoch: 2).reproduciblePart == train(.groupDRO).reproduciblePart)
   }
 
   @Test(arguments: [MitigationKind.groupDRO, .lastLayerRetraining]) func `worst group and validation score rise`(

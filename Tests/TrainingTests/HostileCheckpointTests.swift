@@ -4,7 +4,6 @@ import Foundation
 import Kernels
 import Networks
 import Studies
-import Synchronization
 import TestKit
 import Testing
 import Training
@@ -94,23 +93,17 @@ struct HostileFeatureTests {
   /// Offers a forged file with a valid digest for whichever key is asked for.
   private final class Forger: FileExchange {
     private let features: Data
-    private let key = Mutex("")
 
     init(_ features: [Float]) {
       self.features = features.withUnsafeBytes { Data($0) }
     }
 
     func nextStep(toGet keys: [String]) -> FileExchangeStep {
-      key.withLock { $0 = keys[0] }
-      return .download(key: keys[0], digest: "", size: 128 + features.count)
+      .download(key: keys[0], digest: "", size: features.count)
     }
 
     func download(digest: String, size: Int, _ receive: (Data) throws -> Void) throws -> Bool {
-      var hash = BLAKE2b()
-      hash.update(key.withLock { $0 })
-      hash.update(features)
-      let header = "heatsweep features 2\n\(hash.hexDigest)\n".padding(toLength: 128, withPad: " ", startingAt: 0)
-      try receive(Data(header.utf8) + features)
+      try receive(features)
       return true
     }
 

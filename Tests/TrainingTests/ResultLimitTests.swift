@@ -166,6 +166,7 @@ final class TrialFileLimitTests {
     let trial = TrainingSamples.trial(TrainingSamples.arm(optimizer: optimizer, hasHeatmap: true))
     var checkpointSizes: [Int] = []
     var trainer = TrialTrainer(trial: trial, images: TrainingSamples.images, directory: directory)
+    trainer.checkpointInterval = .zero
     trainer.delegate = TestDelegate(didSaveCheckpoint: { [directory] name in
       checkpointSizes.append(try Data(contentsOf: directory.appending(path: name)).count)
     })

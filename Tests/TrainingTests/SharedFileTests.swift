@@ -28,9 +28,7 @@ import TrialTestKit
   @Test func `crops are written once whatever the limit, and again if they are damaged`() throws {
     let expected = try #require(try croppedModel(with: FeatureCache(directory: nil)))
     #expect(try croppedModel(with: sandbox.cache(limit: 1)) == expected)
-    let folder = sandbox.url.appending(path: "crops")
-    let file = try #require(
-      try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil).first)
+    let file = try #require(sandbox.files(".crops").first)
     let contents = try Data(contentsOf: file)
 
     // The handle damages the cached file only if the second worker has not replaced it.

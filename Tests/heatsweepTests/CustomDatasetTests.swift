@@ -272,7 +272,7 @@ extension EndToEndTests {
       #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
       #expect(try worker.waitForExit() == 0, "\(worker.errors)")
       let files = try FileManager.default.contentsOfDirectory(atPath: cache.appending(path: "datasets").path)
-      #expect(files.count == 1 && files[0].hasSuffix(".images"), "\(files)")
+      #expect(files.count { $0.hasSuffix(".images") } == 1, "\(files)")
       let digests = Set(try sandbox.results().values.map { $0["image_digest"] })
       #expect(try sandbox.results().count == 4 && digests.count == 1)
     }

@@ -33,6 +33,23 @@ struct WorkerProcess {
     return try #require(found)
   }
 
+  /// Waits until all threads of a worker sleep, and its trainer has not run since the last look.
+  static func waitUntilTrainerWaits(in process: pid_t) throws {
+    func read(_ thread: pid_t, _ name: String) -> String? {
+      try? String(contentsOfFile: "/proc/\(process)/task/\(thread)/\(name)", encoding: .utf8)
+    }
+
+    var previous: [String?] = []
+    try eventually("the trainer waits") {
+      let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task").compactMap {
+        pid_t($0)
+      }
+      let switches = threads.filter { read($0, "comm") == "trainer\n" }.map { read($0, "status") }
+      defer { previous = switches }
+      return switches == previous && threads.allSatisfy { state(of: $0) == "S" }
+    }
+  }
+
   /// Whether a process has ended, including zombies.
   static func hasEnded(_ process: pid_t) -> Bool {
     state(of: process).map { $0 == "Z" } ?? true
@@ -51,7 +68,7 @@ struct WorkerProcess {
     return trial
   }
 
-  /// Whether a file of features is incomplete. If its writer were paused, the other workers would wait for it.
+  /// Whether a file of features is incomplete. If its writer were paused, the other workers would wait a minute.
   private static func areFeaturesBeingWritten(in sandbox: StudySandbox) -> Bool {
     let files = try? FileManager.default.contentsOfDirectory(atPath: sandbox.root.path + "/cache/features")
     return files?.contains { $0.hasSuffix(".partial") } ?? false

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Images
 import Studies
@@ -6,10 +7,13 @@ import Testing
 
 /// Downloads the weights of the pretrained network, unless they are there.
 let hasPatchWeights: Bool = {
-  if HubWeights(repository: "facebook/dinov2-small")?.isDownloaded == true { return true }
+  let download = UserDirectory.data.appending(path: "weights/facebook/dinov2-small/\(HubWeights.weightsFileName)")
+  if download.fileStatus != nil { return true }
   guard let sandbox = try? StudySandbox() else { return false }
+  // The download must outlast the sandbox's cache.
+  let run = try? sandbox.start(["fetch", "facebook/dinov2-small"], environment: ["HEATSWEEP_CACHE": ""])
   // A sandbox ends its processes when it is released.
-  return withExtendedLifetime(sandbox) { (try? sandbox.start(["fetch", "facebook/dinov2-small"]).waitForExit()) == 0 }
+  return withExtendedLifetime(sandbox) { (try? run?.waitForExit()) == 0 }
 }()
 
 extension EndToEndTests {

@@ -13,7 +13,9 @@ private let datasets: [URL] = {
 
 extension EndToEndTests {
   @Suite(
-    .enabled(if: isThorough && !datasets.isEmpty, "needs --thorough and the images of scripts/bench-peers/nature.py"))
+    .enabled(
+      if: isThorough && !datasets.isEmpty && hasPatchWeights,
+      "needs --thorough, DINOv2, and the images of scripts/bench-peers/nature.py"))
   struct NaturalShortcutTests {
     /// The standard error of an accuracy on the test images of three models, about 90, which can be correlated.
     private static let samplingError = 0.07

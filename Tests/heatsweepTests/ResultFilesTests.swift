@@ -200,7 +200,7 @@ extension EndToEndTests {
     /// The hub is a local directory.
     @Test func `study uses weights downloaded from the hub`() throws {
       let hub = sandbox.root.appending(path: "hub")
-      let data = sandbox.root.appending(path: "data")
+      let data = sandbox.root.appending(path: "cache/weights")
       let repository = hub.appending(path: "timm/tiny.test/resolve/main")
       try FileManager.default.createDirectory(at: repository, withIntermediateDirectories: true)
 
@@ -209,7 +209,7 @@ extension EndToEndTests {
       }
 
       func start(_ arguments: String...) throws -> ProgramRun {
-        try sandbox.start(arguments, environment: ["HF_ENDPOINT": "file://\(hub.path)", "XDG_DATA_HOME": data.path])
+        try sandbox.start(arguments, environment: ["HF_ENDPOINT": "file://\(hub.path)"])
       }
 
       try sandbox.write("weights: timm/tiny.test\n" + TinyStudy.text, to: "tiny.yaml")
@@ -229,8 +229,14 @@ extension EndToEndTests {
       let warning = "does not state the preprocessing"
       let check = try start("check", "tiny.yaml")
       #expect(try check.waitForExit() == 0 && !check.output.contains(warning), "\(check.errors)")
+      let download = data.appending(path: "timm/tiny.test/model.safetensors")
+      let weights = try Data(contentsOf: download)
+      try (weights.dropLast(4096) + Data(repeating: 1, count: 4096)).write(to: download)
+      let repair = try start("check", "tiny.yaml")
+      #expect(try repair.waitForExit() == 0 && repair.errors.contains("is damaged"), "\(repair.errors)")
+      #expect(try Data(contentsOf: download) == weights)
       // The preprocessing is that of config.json.
-      try FileManager.default.removeItem(at: data.appending(path: "heatsweep/weights/timm/tiny.test/config.json"))
+      try FileManager.default.removeItem(at: data.appending(path: "timm/tiny.test/config.json"))
       let other = try start("check", "tiny.yaml")
       #expect(try other.waitForExit() == 0 && other.output.contains(warning), "\(other.errors)")
     }
@@ -239,6 +245,7 @@ extension EndToEndTests {
     func `linked weights in the cache of Hugging Face are found offline`(variable: String, path: String) throws {
       var environment = ["HF_HOME": "", "HF_HUB_CACHE": "", "HUGGINGFACE_HUB_CACHE": "", "HF_HUB_OFFLINE": "1"]
       environment["XDG_DATA_HOME"] = sandbox.root.path
+      environment["HEATSWEEP_CACHE"] = ""
       environment[variable] = sandbox.root.appending(path: path).path
       let arguments = ["fetch", "timm/tiny.test"]
       try expectSingleLineError(try sandbox.start(arguments, environment: environment), ["unset HF_HUB_OFFLINE"])

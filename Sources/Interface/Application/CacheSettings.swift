@@ -6,7 +6,7 @@ import Studies
 import Terminal
 import Training
 
-/// The location of the cache for preprocessed images and features of frozen layers, and the size limit of the features.
+/// The location and the size limit of the cache for images, pretrained weights and features of frozen layers.
 package struct CacheSettings {
   /// The directory that the user has set; `nil` for the default.
   private let path: String?
@@ -20,15 +20,14 @@ package struct CacheSettings {
     explicitLimit = limit
   }
 
-  private var limitInGB: Double { explicitLimit ?? Double(FeatureCache.defaultMaxBytes) / 1e9 }
+  private var limitInGB: Double { explicitLimit ?? Double(CacheDirectory.defaultMaxBytes) / 1e9 }
 
   var maxFeatureBytes: Int { Int(limitInGB * 1e9) }
 
   /// The cache directory; `nil` if a limit of 0 disables the cache.
   var directory: URL? {
     guard limitInGB > 0 else { return nil }
-    let path = path ?? ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"] ?? ""
-    return path.isEmpty ? UserDirectory.cache : URL(filePath: path)
+    return path.map { URL(filePath: $0) } ?? UserDirectory.chosenCache ?? UserDirectory.cache
   }
 
   /// Throws `UsageError` if the limit is out of range.
@@ -82,47 +81,23 @@ package struct CacheSettings {
   package func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
     let progress = ProgressLine()
     let warn = warn ?? { progress.print("warning: \($0)") }
-    let folder = directory?.perUserFolder("datasets", warn: warn)
     // Other builds of the program may preprocess images differently.
     let build = { @Sendable in (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version }
     return DatasetStore(
-      cache: folder.map { DatasetCache(url: $0, build: build) },
+      cache: folder(for: .images, warn: warn).map { DatasetCache($0, build: build) },
       report: { progress.update($0) }, warn: warn)
   }
 
-  /// Returns the cache of features, which calls `warn` at most once, with one line, if it cannot store them.
+  /// Returns the cache of features, which calls `warn` with one line if it cannot store them, or finds damaged ones.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
-    FeatureCache(directory: directory?.perUserFolder("features", warn: warn), maxBytes: maxFeatureBytes, warn: warn)
-  }
-}
-
-extension URL {
-  /// Returns a folder in this cache directory. If the directory or the folder belongs to another user, the current user
-  /// gets a separate one beside it, so that they do not share images, or train on each other's features.
-  /// - Returns: `nil`, after a warning, if the separate folder belongs to another user as well.
-  fileprivate func perUserFolder(_ name: String, warn: (String) -> Void) -> URL? {
-    let defaultFolder = appending(path: name)
-    // A folder that does not exist yet counts as that of the directory's owner.
-    let owner = (defaultFolder.fileStatus ?? fileStatus)?.st_uid ?? geteuid()
-    if owner == geteuid(), !defaultFolder.belongsToAnotherUser { return defaultFolder }
-    let userFolder = appending(path: "\(name)-\(geteuid())")
-    guard userFolder.belongsToAnotherUser else { return userFolder }
-    warn("\(userFolder.path): belongs to another user, and is not used; choose another directory with --cache")
-    return nil
+    FeatureCache(directory: folder(for: .features, warn: warn))
   }
 
-  /// Whether the file exists and is another user's. For a symbolic link, the link and its target both count.
-  private var belongsToAnotherUser: Bool {
-    var link = stat()
-    guard lstat(path, &link) == 0 else { return false }
-    let owners: Set<uid_t?> = [link.st_uid, (fileStatus ?? link).st_uid]
-    return owners != [geteuid()] && owners != [deletingLastPathComponent().ownerOfNewFiles]
-  }
-
-  /// The owner that this process's files get in this directory, which NFS and CIFS may map to another user ID.
-  private var ownerOfNewFiles: uid_t? {
-    let probe = appending(path: ".owner-\(UUID())")
-    defer { rmdir(probe.path) }
-    return mkdir(probe.path, 0o700) == 0 ? probe.fileStatus?.st_uid : nil
+  /// Returns the folder for a kind of entries, which shares the limit with the others; `nil` if there is no cache.
+  package func folder(for kind: CacheDirectory.Kind, warn: @escaping @Sendable (String) -> Void) -> CacheDirectory? {
+    let names: [CacheDirectory.Kind: String] = [.images: "datasets", .features: "features", .data: "received"]
+    guard let directory, let url = names[kind].flatMap({ directory.perUserFolder($0, warn: warn) }) else { return nil }
+    let others = names.filter { $0.key != kind }.compactMap { directory.perUserFolder($0.value) { _ in } }
+    return CacheDirectory(url: url, kind: kind, maxBytes: maxFeatureBytes, otherFolders: others, warn: warn)
   }
 }

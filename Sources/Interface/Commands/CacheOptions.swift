@@ -7,15 +7,15 @@ struct CacheOptions: ParsableArguments {
     help: .value(
       "directory",
       """
-      Cache directory for preprocessed images and features of frozen layers (default: $HEATSWEEP_CACHE, or \
-      ~/.cache/heatsweep).
+      Cache directory for preprocessed images, features of frozen layers, and weights from the coordinator (default: \
+      $HEATSWEEP_CACHE, or ~/.cache/heatsweep).
       """))
   var cache: String?
 
   @Option(
     name: .customLong("cache-limit"),
     help: .value(
-      "gigabytes", "Maximum size of the layer features in the cache, in GB (default: 8); 0 disables the whole cache."))
+      "gigabytes", "Maximum size of the cache without the images in use, in GB (default: 8); 0 disables the cache."))
   var limit: Double?
 
   var settings: CacheSettings { CacheSettings(path: cache, limit: limit) }

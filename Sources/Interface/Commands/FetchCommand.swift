@@ -9,7 +9,7 @@ struct FetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fetch", abstract: "Download pretrained weights.",
     discussion: """
-      Stores the files in ~/.local/share/heatsweep, or in $XDG_DATA_HOME/heatsweep if that variable is set.
+      Stores the files in $HEATSWEEP_CACHE, or else in $XDG_DATA_HOME/heatsweep, or else in ~/.local/share/heatsweep.
 
       The name is that of a repository of the Hugging Face Hub, with the weights of an image classifier and their \
       preprocessing. 'heatsweep run' automatically downloads the weights of a study. timm/NAME.TAG contains \

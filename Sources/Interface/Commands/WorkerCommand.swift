@@ -104,8 +104,9 @@ struct WorkerCommand: ParsableCommand {
   private func makeWorker(keyFile: URL?) throws -> Worker {
     let python = device.python.path ?? TrainingDevice.defaultPython
     let (trainingDevice, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
-    let options = try workerOptions(keyFile: keyFile, gpu: trainingDevice.gpu)
     let warnings = MachineWarningForwarder()
+    var options = try workerOptions(keyFile: keyFile, gpu: trainingDevice.gpu)
+    options.cache = cache.settings.folder(for: .data, warn: warnings.warn)
     let runner = StudyTrialRunner(
       datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
       features: cache.settings.makeFeatureCache(warn: warnings.warn), device: trainingDevice, build: options.build,

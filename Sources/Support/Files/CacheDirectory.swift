@@ -1,87 +1,203 @@
 import Foundation
 
-/// A directory of files that can be created again, shared by several processes. The least recently used ones are
-/// removed when it becomes too large. While a file is being written, it is a draft with a temporary name.
+/// A folder of a host's cache, which its processes share. An entry is named by the digest of its contents, and is
+/// verified whenever it is opened. It is found through a key, which is a small file with its own name and that digest.
+/// While an entry is being written, it is a draft, whose lock tells other processes to wait.
 package struct CacheDirectory: Sendable {
+  /// The extension of the entries.
+  package enum Kind: String, CaseIterable, Sendable {
+    case images, features, crops, data
+  }
+
+  package static let defaultMaxBytes = 8_000_000_000
+
+  /// The seconds after which an unchanged draft is no longer waited for. Its process may be suspended or stuck.
+  private static let patience = 60
+
   package let url: URL
-  private let fileExtension: String
-  private let mode: Int
+  package var kind: Kind
 
-  package init(url: URL, fileExtension: String, mode: Int = 0o755) {
+  /// The limit of the entries in this folder and in `otherFolders`. Entries that are locked do not count.
+  package let maxBytes: Int
+
+  private let otherFolders: [URL]
+
+  /// Receives a line about each damaged file.
+  package let warn: @Sendable (String) -> Void
+
+  package init(
+    url: URL, kind: Kind, maxBytes: Int = defaultMaxBytes, otherFolders: [URL] = [],
+    warn: @escaping @Sendable (String) -> Void = { _ in }
+  ) {
     self.url = url
-    self.fileExtension = fileExtension
-    self.mode = mode
+    self.kind = kind
+    self.maxBytes = maxBytes
+    self.otherFolders = otherFolders
+    self.warn = warn
   }
 
-  package func path(_ key: String) -> String {
-    url.appending(path: "\(key).\(fileExtension)").path
+  private func path(_ name: String, _ fileExtension: String) -> String {
+    url.appending(path: "\(name).\(fileExtension)").path
   }
 
-  private func draftPath(_ key: String) -> String {
-    url.appending(path: "\(key).partial").path
+  /// Returns the files, by name, that make up an entry in a folder on another machine.
+  package func files(of contents: Data, key: String) -> [String: Data] {
+    let name = "\(blake2b(contents)).\(kind.rawValue)"
+    return [name: contents, "\(key).key": Self.record(key, name)]
   }
 
-  package func touch(_ path: String) {
-    utimes(path, nil)
+  private static func record(_ key: String, _ name: String) -> Data {
+    Data("\(key) \(name)".utf8)
   }
 
-  /// The exclusive right to write the file of a key; `nil` if another process holds it.
+  /// Returns the name of the entry in the file of a key; `nil` if that file is damaged.
+  private static func name(in record: Data, key: String) -> String? {
+    let match = String(decoding: record, as: UTF8.self).wholeMatch(of: /(\S+) ([0-9a-f]{64}\.[a-z]+)/)
+    return match.flatMap { $0.1 == key ? String($0.2) : nil }
+  }
+
+  /// Lets a key lead to the entry at a path.
+  package func setKey(_ key: String, to entryPath: String) throws {
+    let record = Self.record(key, URL(filePath: entryPath).lastPathComponent)
+    guard FileManager.default.contents(atPath: path(key, "key")) != record else { return }
+    try DurableFile.write(record, to: path(key, "key"))
+  }
+
+  package func removeKey(_ key: String) {
+    unlink(path(key, "key"))
+  }
+
+  /// Returns the verified entry of a key, and marks it as used; `nil` if it is missing, or was damaged and is removed.
+  /// - Throws: `FileError`, and the errors of `progress`.
+  package func entry(_ key: String, progress: (String) throws -> Void = { _ in }) throws -> CacheEntry? {
+    guard let record = FileManager.default.contents(atPath: path(key, "key")) else { return nil }
+    guard let name = Self.name(in: record, key: key) else { return try removeDamaged(path(key, "key")) }
+    let file = url.appending(path: name)
+    let descriptor = open(file.path, O_RDONLY | O_CLOEXEC)
+    if descriptor < 0, errno == ENOENT { return nil }
+    guard descriptor >= 0 else { throw FileError(path: file.path, action: "open", code: errno) }
+    let entry = CacheEntry(descriptor: descriptor, path: file.path)
+    flock(descriptor, LOCK_SH | LOCK_NB)
+    utimes(file.path, nil)
+    if try entry.digest(progress: progress) == file.deletingPathExtension().lastPathComponent { return entry }
+    // Another process may have replaced the file in the meantime.
+    return file.fileStatus?.st_ino == entry.status.st_ino ? try removeDamaged(file.path) : nil
+  }
+
+  private func removeDamaged(_ path: String) throws -> CacheEntry? {
+    if unlink(path) == 0 {
+      warn("\(path): this file of the cache is damaged, and is replaced; if that happens again, check the disk")
+    } else if errno != ENOENT {
+      throw FileError(path: path, action: "remove", code: errno)
+    }
+    return nil
+  }
+
+  /// Returns the entry of a key. If there is none, one process calls `write`, and the others wait for it.
+  /// - Parameter progress: receives a line from time to time. Its errors end the wait.
+  package func entry(
+    _ key: String, isContinued: Bool = false, progress: (String) throws -> Void, write: (DraftFile) throws -> Void
+  ) throws -> CacheEntry {
+    let start = ContinuousClock.now
+    while true {
+      if let entry = try entry(key, progress: progress) { return entry }
+      if let draft = try acquire(key, isContinued: isContinued) {
+        // Another process may have published the entry in the meantime.
+        if let entry = try entry(key, progress: progress) { return entry }
+        try write(draft)
+        return try publish(draft, key: key, progress: progress)
+      }
+      // The coordinator takes only a line that changes for progress.
+      try progress("Waiting for another process that writes the same file (\((.now - start).components.seconds) s)")
+      usleep(100_000)
+    }
+  }
+
+  /// The right to write the entry of a key; `nil` if another process holds it, and makes progress.
   /// - Parameter isContinued: whether to keep the part of the file that another process has written.
   /// - Throws: `FileError` if the directory cannot be used.
   package func acquire(_ key: String, isContinued: Bool = false) throws -> DraftFile? {
     do {
       try FileManager.default.createDirectory(
-        at: url, withIntermediateDirectories: true, attributes: [.posixPermissions: mode])
+        at: url, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch {
       throw FileError(path: url.path, action: "create", code: (error as? CocoaError)?.underlyingErrno ?? EACCES)
     }
-    return try DraftFile.acquire(path: draftPath(key), isContinued: isContinued)
+    let path = path(key, "partial")
+    if let draft = try DraftFile.acquire(path: path, isContinued: isContinued) {
+      draft.touch()
+      return draft
+    }
+    guard let lastChange = URL(filePath: path).fileStatus?.st_mtim.tv_sec, time(nil) - lastChange > Self.patience
+    else { return nil }
+    // The holder may still continue. That does no harm, since each draft is published under its own digest.
+    return try acquire(key + "+", isContinued: isContinued)
   }
 
-  /// Removes abandoned drafts, and the least recently used files until the rest has at most `maxBytes`. Keeps locked
-  /// files.
-  /// - Parameter key: the key of the draft that this process holds.
-  package func evict(maxBytes: Int, excluding key: String) {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: url.path)) ?? []
-    let paths = names.map { url.appending(path: $0).path }
-    for path in paths where path.hasSuffix(".partial") && path != draftPath(key) {
-      // Acquires the draft unless a process is still writing it. The deinitializer of `DraftFile` then removes the
-      // file.
-      _ = try? DraftFile.acquire(path: path)
-    }
-    let finished = paths.filter { $0.hasSuffix(".\(fileExtension)") }
-    let files = finished.compactMap(File.init).sorted { ($0.lastUse, $0.path) < ($1.lastUse, $1.path) }
-    var total = files.reduce(0) { $0 + $1.size }
-    for file in files where total > maxBytes {
-      if file.remove() { total -= file.size }
-    }
-    // Removes links to files that no longer exist.
-    for path in finished where !FileManager.default.fileExists(atPath: path) {
-      unlink(path)
-    }
+  package func publish(
+    _ draft: DraftFile, key: String, progress: (String) throws -> Void = { _ in }
+  ) throws -> CacheEntry {
+    let digest = try draft.digest(progress: progress)
+    let path = path(digest, kind.rawValue)
+    // The key comes first, since other processes stop waiting as soon as the draft is gone.
+    try setKey(key, to: path)
+    return CacheEntry(descriptor: try draft.publish(as: path), path: path)
   }
 
-  private struct File {
+  /// Removes abandoned drafts, and the least recently used entries until a new one fits into the limit and onto the
+  /// disk. An entry that exceeds the limit by itself may be written nevertheless.
+  /// - Throws: `FileError` if the disk is too small.
+  package func makeRoom(for size: Int) throws {
+    let files = Set(otherFolders + [url]).flatMap { folder in
+      ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).map { folder.appending(path: $0) }
+    }
+    for file in files where file.path == path(file.deletingPathExtension().lastPathComponent, "partial") {
+      // Acquires the draft unless a process is still writing it. The deinitializer of `DraftFile` then removes it.
+      _ = try? DraftFile.acquire(path: file.path)
+    }
+    let unused = files.compactMap(UnusedFile.init).sorted { ($0.lastUse, $0.path) < ($1.lastUse, $1.path) }
+    var total = unused.reduce(size) { $0 + $1.size }
+    for file in unused where total > maxBytes || freeBytes < size {
+      if unlink(file.path) == 0 { total -= file.size }
+    }
+    for file in files where Self.isObsoleteKey(file) {
+      unlink(file.path)
+    }
+    guard freeBytes > size else { throw FileError(path: url.path, action: "write", code: ENOSPC) }
+  }
+
+  private var freeBytes: Int {
+    let attributes = try? FileManager.default.attributesOfFileSystem(forPath: url.path)
+    // If the free space is unknown, a full disk is noticed when the file is written.
+    return (attributes?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
+  }
+
+  /// Whether a file is a key whose entry neither exists nor is being written.
+  private static func isObsoleteKey(_ file: URL) -> Bool {
+    let stem = file.deletingPathExtension()
+    guard file.pathExtension == "key", stem.appendingPathExtension("partial").fileStatus == nil,
+      let name = name(in: FileManager.default.contents(atPath: file.path) ?? Data(), key: stem.lastPathComponent)
+    else { return false }
+    return file.deletingLastPathComponent().appending(path: name).fileStatus == nil
+  }
+
+  private struct UnusedFile {
     let path: String
     let size: Int
-    let lastUse: Date
+    let lastUse: Double
 
-    /// - Returns: `nil` for links and directories.
-    init?(path: String) {
-      let attributes = try? FileManager.default.attributesOfItem(atPath: path)
-      guard attributes?[.type] as? FileAttributeType == .typeRegular, let size = attributes?[.size] as? Int,
-        let lastUse = attributes?[.modificationDate] as? Date
+    /// - Returns: `nil` unless the file is an entry that no process has locked.
+    init?(_ file: URL) {
+      path = file.path
+      guard Kind(rawValue: file.pathExtension) != nil, file.lastPathComponent.prefix(64).allSatisfy(\.isHexDigit),
+        let status = file.fileStatus
       else { return nil }
-      self.path = path
-      self.size = size
-      self.lastUse = lastUse
-    }
-
-    func remove() -> Bool {
-      let descriptor = open(path, O_RDWR | O_CLOEXEC)
-      guard descriptor >= 0 else { return false }
+      let descriptor = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW)
+      guard descriptor >= 0 else { return nil }
       defer { close(descriptor) }
-      return flock(descriptor, LOCK_EX | LOCK_NB) == 0 && unlink(path) == 0
+      guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else { return nil }
+      size = Int(status.st_size)
+      lastUse = Double(status.st_mtim.tv_sec) + Double(status.st_mtim.tv_nsec) / 1e9
     }
   }
 }

@@ -83,6 +83,23 @@ package final class DraftFile: Sendable {
     try Data(mappingFileAt: path)
   }
 
+  /// Shows waiting processes that the holder makes progress, as every write does.
+  package func touch() {
+    futimens(descriptor, nil)
+  }
+
+  /// Returns the BLAKE2b digest of what has been written; see `CacheEntry.digest(progress:)`.
+  func digest(progress: (String) throws -> Void) throws -> String {
+    let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+    guard copy >= 0 else { throw error("read", errno) }
+    let digest = try CacheEntry(descriptor: copy, path: path).digest { line in
+      touch()
+      try progress(line)
+    }
+    guard let digest else { throw error("read", EIO) }
+    return digest
+  }
+
   /// Flushes and renames the file. Its exclusive lock becomes a shared one. Returns the descriptor, for the caller.
   package func publish(as path: String) throws -> Int32 {
     guard fsync(descriptor) == 0 else { throw error("flush", errno) }

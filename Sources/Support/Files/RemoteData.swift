@@ -16,16 +16,54 @@ package struct RemoteData {
   /// The bytes are valid only if it throws no error.
   package let transfer: Transfer
 
+  /// The cache through which `contents` gets the data, so that it reaches a host only once; `nil` for none.
+  package var cache: CacheDirectory?
+
+  /// Receives a line from time to time while `contents` waits for the cache. Its errors end the wait.
+  package var progress: (String) throws -> Void = { _ in }
+
   package init(digest: String, size: Int, transfer: @escaping Transfer) {
     self.digest = digest
     self.size = size
     self.transfer = transfer
   }
 
-  /// Returns all of the data in memory.
+  /// Returns all of the data, in memory if no cache can be used.
   package func contents() throws -> Data {
+    do {
+      if let cache { return try entry(digest, in: cache, progress: progress).contents() }
+    } catch let error as FileError {
+      cache?.warn("\(error); each worker downloads its own copy instead")
+    }
     var contents = Data(capacity: size)
     try transfer(Data()) { contents.append($0) }
     return contents
+  }
+
+  /// Returns the entry of a key. If the cache has none, downloads the data, or completes an interrupted download.
+  package func entry(_ key: String, in cache: CacheDirectory, progress: (String) throws -> Void) throws -> CacheEntry {
+    try cache.entry(key, isContinued: true, progress: progress) { file in
+      let contents = try file.contents()
+      let received = contents.count <= size ? contents : Data()
+      var end = received.count
+      try cache.makeRoom(for: size - end)
+      var failure: (any Error)?
+      // Keeps the file of an interrupted transfer, so that the next transfer continues it.
+      defer {
+        if end < size, failure == nil { file.keep() }
+      }
+      try transfer(received) { part in
+        // A transfer that has begun cannot be stopped: after an error, the remaining bytes are ignored.
+        guard failure == nil else { return }
+        do {
+          try part.withUnsafeBytes { try file.write($0, at: end) }
+        } catch {
+          failure = error
+        }
+        end += part.count
+      }
+      if let failure { throw failure }
+      try file.truncate(to: size)
+    }
   }
 }

@@ -20,6 +20,11 @@ package enum UserDirectory {
 
   package static var cache: URL { directory("XDG_CACHE_HOME", default: ".cache") }
 
+  /// The directory in `$HEATSWEEP_CACHE`, which replaces `cache`; `nil` if that variable is not set.
+  package static var chosenCache: URL? {
+    ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"].flatMap { $0.isEmpty ? nil : URL(filePath: $0) }
+  }
+
   package static var state: URL { directory("XDG_STATE_HOME", default: ".local/state") }
 
   private static func directory(_ variable: String, default path: String) -> URL {

@@ -114,6 +114,7 @@ extension CoordinatorStateMachine {
   mutating func handle(_ chunk: FileChunk, from identity: PeerIdentity) {
     guard uploads[identity]?.receiver?.receive(chunk, at: now) == true else { return }
     actions.fileTasks.append(.write(chunk, from: identity))
+    lastUploadTime = now
     recordTransfer(from: identity)
     continueUpload(from: identity)
   }
@@ -163,7 +164,11 @@ extension CoordinatorStateMachine {
   mutating func checkUploads() {
     // The uploads are sorted, so that simulations are reproducible.
     for identity in uploads.keys.sorted() {
-      guard let receiver = uploads[identity]?.receiver, !receiver.isComplete else { continue }
+      guard let receiver = uploads[identity]?.receiver, !receiver.isComplete else {
+        // The worker waits while the coordinator opens or verifies the file.
+        recordTransfer(from: identity)
+        continue
+      }
       if now >= receiver.nextRequest { continueUpload(from: identity) }
     }
   }

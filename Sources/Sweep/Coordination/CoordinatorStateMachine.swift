@@ -39,6 +39,9 @@ package struct CoordinatorStateMachine: Sendable {
     /// An upload has ended. A damaged file is not stored, and the worker offers it again.
     case uploadFinished(Upload, from: PeerIdentity, isIntact: Bool)
 
+    /// These workers wait for the coordinator, which is preparing their replies or waits for disk space.
+    case repliesDelayed([PeerIdentity])
+
     /// `crash` describes a crash caused by the trial; `nil` if the process was killed or exited by itself.
     case workerExited(PeerIdentity, description: String = "its process exited", crash: String?)
 
@@ -108,6 +111,9 @@ package struct CoordinatorStateMachine: Sendable {
   package internal(set) var trials: [ScheduledTrial]
   package internal(set) var workers = WorkerTable()
   var uploads: [PeerIdentity: Upload] = [:]
+
+  /// The time at which the latest chunk of an upload has arrived.
+  package internal(set) var lastUploadTime: Duration = .zero
 
   /// The files that hosts share, by key.
   var sharedFiles: [String: SharedFile]
@@ -199,6 +205,10 @@ package struct CoordinatorStateMachine: Sendable {
     case .uploadOpened(let upload, let identity, let offset): didOpen(upload, from: identity, offset: offset)
     case .uploadFinished(let upload, let identity, let isIntact):
       completeUpload(upload, from: identity, isIntact: isIntact)
+    case .repliesDelayed(let identities):
+      for identity in identities {
+        recordTransfer(from: identity)
+      }
     case .workerExited(let identity, let description, let crash):
       guard let worker = workers[identity] else { break }
       recordExit(of: worker, description: description, crash: crash)

@@ -22,8 +22,11 @@ package struct ScheduledTrial: Sendable, Equatable {
   /// Two if an idle worker also runs the trial as a backup. None after a restart, until the worker reconnects.
   package internal(set) var leases: [Lease] = []
 
-  /// Workers that exited for an unknown reason since the last uploaded file; see `Timing.maxWorkerLosses`.
+  /// Workers that exited for an unknown reason since the trial last advanced; see `Timing.maxWorkerLosses`.
   var workerLosses = 0
+
+  /// The largest fraction that any attempt has reported.
+  var furthestFraction = 0.0
 
   /// Whether the trial is retried only in a failure domain in which it has not failed yet, if there is one.
   var avoidsFailedDomains = true
@@ -81,6 +84,10 @@ package struct ScheduledTrial: Sendable, Equatable {
         lease.lastProgress = time
       }
       lease.lastProgress = lease.lastProgress ?? time
+    }
+    if let report, report.fraction > furthestFraction {
+      furthestFraction = report.fraction
+      workerLosses = 0
     }
     if state == .leased { state = .running }
   }

@@ -21,14 +21,14 @@ package struct Timing: Sendable, Equatable {
   /// Time without progress after which a trial is also assigned to an idle worker, if there is one.
   package var backupDelay: Duration = .seconds(60)
 
-  /// Time after which a worker exits if training does not stop on request.
+  /// Time after which a worker exits if training does not stop on request, or its last upload does not advance.
   package var stopTimeout: Duration = .seconds(120)
 
   /// Failures after which a trial is not retried. Three times as many if all machines that tried it may be at fault.
   package var maxFailures = 3
 
   /// The number of unexplained exits of workers during a trial at which such exits begin to count as failures. A stored
-  /// file resets the count.
+  /// file resets the count, and so does an attempt that gets further than all earlier ones.
   package var maxWorkerLosses = 3
 
   /// Time during which a machine (`FailureDomain`) gets no trials after several failures.

@@ -43,6 +43,10 @@ extension WorkerStateMachine {
       return []
     }
     uploads.postponeRetry(at: now, timing)
+    if case .handingOver = task, lastChunkRequest?.isForSameChunk(as: request) != true {
+      stopDeadline = now + timing.stopTimeout
+    }
+    lastChunkRequest = request
     return [.sendChunk(request, offer)]
   }
 

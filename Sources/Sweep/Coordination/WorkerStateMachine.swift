@@ -38,7 +38,10 @@ package struct WorkerStateMachine: Sendable {
   private var helloAttempts = 0
 
   /// The time at which the worker exits even if the trainer is still running.
-  private var stopDeadline: Duration = .zero
+  var stopDeadline: Duration = .zero
+
+  /// The latest request for a chunk of an upload.
+  var lastChunkRequest: ChunkRequest?
 
   /// The time at which a request to yield expires.
   private var yieldEnd: Duration = .zero

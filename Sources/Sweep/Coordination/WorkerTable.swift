@@ -36,7 +36,7 @@ package struct WorkerEntry: Sendable {
   var requestNumber: Int
 
   /// Whether the worker has been silent for `Timing.suspectTimeout`.
-  var isSuspect = false
+  package internal(set) var isSuspect = false
 
   /// The number of the trial that the worker holds, if any. It is changed only together with `ScheduledTrial.leases`.
   package internal(set) var trialNumber: Int?

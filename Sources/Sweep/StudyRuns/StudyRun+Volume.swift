@@ -23,10 +23,15 @@ extension StudyRun {
   package func filesToUpload() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
     // Synthetic datasets are also generated on the user's machine, since some are derived from downloaded files.
+    var names: Set<String> = []
     for source in trials.map(ImageSets.Source.init) {
-      let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
-      let path = "\(PodFiles.imageDirectoryName)/\(cached?.lastPathComponent ?? source.fileName)"
-      if inputs[path] == nil { inputs[path] = try source.encodedImages(from: datasets).bytes }
+      let digest = source.imageSource.customDataset?.fileDigest
+      guard names.insert(digest ?? source.fileName).inserted else { continue }
+      let bytes = try source.encodedImages(from: datasets).bytes
+      let files = digest.map { Self.volumeCache.directory.files(of: bytes, key: $0) } ?? [source.fileName: bytes]
+      for (name, contents) in files {
+        inputs["\(PodFiles.imageDirectoryName)/\(name)"] = contents
+      }
     }
     for weights in Set(trials.compactMap(\.arm.weights)) {
       inputs["\(PodFiles.dataDirectoryName)/\(try weights.pathOfCopy())"] = try weights.contents()

@@ -71,10 +71,7 @@ package struct StudyTrialRunner: TrialRunner {
     do {
       let weights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
       let start = ContinuousClock.now
-      let images = try imageCache.images(for: trial, remoteData: session.remoteData) { line in
-        if session.isCancelled { throw CancellationError() }
-        session.report(fraction: 0, description: line, setupFraction: 0)
-      }
+      let images = try imageCache.images(for: trial, remoteData: session.remoteData, progress: session.reportSetup)
       let duration = ContinuousClock.now - start
       return (TrialTrainer(trial: trial, images: images, pretrained: weights, directory: session.directory), duration)
     } catch let error where error is WeightsError || error is ImagesUnavailableError {

@@ -15,7 +15,7 @@ struct BranchTrainer {
   private let network: Network
   private let features: StoredFeatures
   private let probe: LinearProbe
-  private let recorder: TrainingRecorder
+  let recorder: TrainingRecorder
 
   private let validator: Validator
 
@@ -72,7 +72,7 @@ struct BranchTrainer {
     let result = try evaluator.validate(state.parameters, training)
     // Stored results have their validation metrics in their learning curve, which here is a single point.
     state.epochs = [try validate(on: validation, trainingLoss: result.loss, trainingAccuracy: result.accuracy)]
-    try recorder.save(state)
+    try recorder.didFinishEpoch(state)
   }
 
   private mutating func trainEpochs(in loop: TrainingLoop, validation: ModelInput) throws {
@@ -96,7 +96,7 @@ struct BranchTrainer {
       if trial.arm.keep == .best, trial.arm.keptEpoch(of: state.epochs) == epoch {
         state.bestParameters = state.evaluatedParameters
       }
-      try recorder.save(state)
+      try recorder.didFinishEpoch(state)
       try reportEpochs()
     }
   }
@@ -120,7 +120,7 @@ struct BranchTrainer {
     }
   }
 
-  /// Reports the saved epochs, and throws `Pruning` if the search stops the training after them.
+  /// Reports the finished epochs, and throws `Pruning` if the search stops the training after them.
   private func reportEpochs() throws {
     let arm = trial.arm
     recorder.report(state.epochs)

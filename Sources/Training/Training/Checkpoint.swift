@@ -10,6 +10,9 @@ import TrialResults
 package struct Checkpoint {
   private static let bestPrefix = "best/"
 
+  /// The traffic that a worker's checkpoints may cause. Ten workers then take 4 % of a gigabit link.
+  private static let bytesPerSecond = 500_000.0
+
   private struct Metadata: Codable {
     let trialID: String
 
@@ -52,10 +55,22 @@ package struct Checkpoint {
   /// Returns the size in bytes that the checkpoints of a trial cannot exceed.
   package static func maxSize(for trial: Trial) -> Int {
     let branch = trial.branches[0]
-    // The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.
-    let copies = 3 + (branch.arm.keep == .best ? 1 : 0) + (branch.arm.averageDecay > 0 ? 1 : 0)
-    return branch.maxFileSize(copies: copies) + branch.arm.epochs * 2000 + branch.experiment.source.format.subgroupCount
-      * 20
+    let metadataSize = branch.arm.epochs * 2000 + branch.experiment.source.format.subgroupCount * 20
+    return branch.maxFileSize(copies: copies(for: branch.arm)) + metadataSize
+  }
+
+  /// Returns the time between the checkpoints of a trial at which they amount to `bytesPerSecond`.
+  package static func interval(for trial: Trial) -> Duration {
+    let branch = trial.branches[0]
+    let network = branch.network
+    let names = Set(branch.arm.updatedParameterNames(of: network))
+    let count = network.parameterDeclarations.filter { names.contains($0.name) }.reduce(0) { $0 + $1.shape.count }
+    return .seconds(Double(count * MemoryLayout<Float>.size * copies(for: branch.arm)) / bytesPerSecond)
+  }
+
+  /// The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.
+  private static func copies(for arm: Arm) -> Int {
+    3 + (arm.keep == .best ? 1 : 0) + (arm.averageDecay > 0 ? 1 : 0)
   }
 
   package func save(_ state: TrainingState, of trial: Trial) throws {

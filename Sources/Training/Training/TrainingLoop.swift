@@ -42,6 +42,7 @@ struct TrainingLoop {
         try recorder.save(state, during: progress)
       }
       if isCancelled { throw CancellationError() }
+      recorder?.willTrain()
       if index == 0, recorder != nil { progress.gradientNorms = step.gradientNorms(state, on: batch) }
       unread.append(step.run(&state, on: batch))
       if index.isMultiple(of: Self.stepsPerReading) {

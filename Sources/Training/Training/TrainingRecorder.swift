@@ -4,9 +4,12 @@ import TrialResults
 
 /// Saves the checkpoints of a branch's training, and reports its progress and its epochs.
 final class TrainingRecorder {
-  /// The time between checkpoints within an epoch, as a multiple of the time for saving one, so that saving takes at
-  /// most 1 % of the time.
+  /// The shortest time between checkpoints, as a multiple of the time for saving one, so that saving takes at most 1 %
+  /// of the time.
   private static let intervalPerSaveTime = 100
+
+  /// The first checkpoint is this much earlier, so that a small model has one from its first step on.
+  private static let headStart = Duration.seconds(5)
 
   private let branch: Trial
   private let reporter: ProgressReporter
@@ -20,12 +23,15 @@ final class TrainingRecorder {
   private let minInterval: Duration
   private var nextCheckpoint: ContinuousClock.Instant
 
+  /// The state after the latest epoch, as long as it is neither saved nor trained further.
+  private var unsaved: TrainingState?
+
   init(branch index: Int, of trial: Trial, checkpoints: Checkpoints, minInterval: Duration, reporter: ProgressReporter)
   {
     let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)
     branch = trial.branches[index]
     fractions = Double(index) * fractionPerBranch...Double(index + 1) * fractionPerBranch
-    nextCheckpoint = .now + minInterval
+    nextCheckpoint = .now + minInterval - Self.headStart
     self.checkpoints = index == 0 ? checkpoints : nil
     self.minInterval = minInterval
     self.reporter = reporter
@@ -50,10 +56,26 @@ final class TrainingRecorder {
     return state
   }
 
+  /// Saves the state after an epoch if a checkpoint is due, and otherwise keeps it for `saveLatestEpoch`.
+  func didFinishEpoch(_ state: TrainingState) throws {
+    unsaved = state
+    if isCheckpointDue { try saveLatestEpoch() }
+  }
+
+  func willTrain() {
+    unsaved = nil
+  }
+
+  /// Saves the work of a trial that stops between two epochs, or after the last one.
+  func saveLatestEpoch() throws {
+    if let unsaved { try save(unsaved) }
+  }
+
   /// - Parameter epoch: the progress of an epoch that has not been validated; `nil` between epochs.
   func save(_ state: TrainingState, during epoch: EpochProgress? = nil) throws {
     guard let checkpoints else { return }
     let start = ContinuousClock.now
+    unsaved = nil
     var saved = state
     saved.currentEpoch = epoch
     saved.trainingSeconds = reporter.timer[.training]

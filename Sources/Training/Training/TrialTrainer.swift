@@ -25,8 +25,8 @@ package struct TrialTrainer {
 
   package var delegate: any TrainerDelegate = SilentDelegate()
 
-  /// The shortest time between checkpoints within an epoch.
-  package var checkpointInterval: Duration = .seconds(30)
+  /// The shortest time between checkpoints.
+  package var checkpointInterval: Duration
 
   package init(trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights? = nil, directory: URL) {
     self.trial = trial
@@ -34,6 +34,7 @@ package struct TrialTrainer {
     self.weights = weights
     self.directory = directory
     stagingDirectory = directory
+    checkpointInterval = Checkpoint.interval(for: trial)
   }
 
   /// Throws `CancellationError`, `FileError`, and the errors of the delegate and the device.
@@ -64,6 +65,9 @@ package struct TrialTrainer {
     } catch is Pruning {
       result.isPruned = true
       result.epochs = trainers[0].state.epochs
+    } catch let cancellation as CancellationError {
+      try trainers[0].recorder.saveLatestEpoch()
+      throw cancellation
     }
     delegate.didFinish(result.epochs)
     result.imageDigest = images.digest

@@ -1,4 +1,5 @@
 import Cluster
+import Files
 import Foundation
 import Kernels
 import Logging
@@ -66,8 +67,10 @@ options.directory = directory
 options.name = directory.lastPathComponent
 Threads.setCount(1)
 
+let features = CacheDirectory(url: directory.appending(path: "features"), kind: .features)
+
 let runner = PausingRunner(
-  StudyTrialRunner(features: FeatureCache(directory: directory.appending(path: "features")), build: options.build),
+  StudyTrialRunner(features: FeatureCache(directory: features), build: options.build),
   trialsToComplete: Int(arguments[5]) ?? 0, fraction: Double(arguments[6]) ?? 0)
 
 let log = Logger(label: "worker") { StreamLogHandler.standardError(label: $0) }

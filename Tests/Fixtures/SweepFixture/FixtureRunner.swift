@@ -11,6 +11,8 @@ struct FixtureRunner: TrialRunner {
     let sweep = trial.directory.deletingLastPathComponent().deletingLastPathComponent()
     try failIfRequested(
       behavior, isRepaired: FileManager.default.fileExists(atPath: sweep.appending(path: "repaired").path))
+    if behavior == "needs-data" { _ = try trial.data(named: sweep.appending(path: "release").path) }
+    if behavior == "hangs" { try wait(for: sweep.appending(path: "release"), trial) }
     let checkpoints = FixtureCheckpoints(directory: trial.directory)
     var (step, state) = checkpoints.newest ?? (0, UInt64(trial.trialNumber))
     for name in checkpoints.names {

@@ -7,7 +7,11 @@ import Foundation
 struct FixtureWorkload: Workload {
   /// The coordinator serves the bytes, and does not open the file.
   func data(named name: String) throws -> (bytes: Data, path: String?)? {
-    name == "images" ? (Data("pixels".utf8), "/cache/images") : nil
+    // Data whose name is a path is prepared until that file exists.
+    while name.hasPrefix("/"), !FileManager.default.fileExists(atPath: name) {
+      usleep(10_000)
+    }
+    return name == "images" || name.hasPrefix("/") ? (Data("pixels".utf8), "/cache/images") : nil
   }
 
   func answer(to query: String, ofTrial number: Int) throws -> QueryAnswer? {

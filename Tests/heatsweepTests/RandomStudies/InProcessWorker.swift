@@ -1,4 +1,5 @@
 import Datasets
+import Files
 import Foundation
 import Images
 import Models
@@ -15,7 +16,7 @@ struct InProcessWorker {
 
   init(in sandbox: StudySandbox, datasets: DatasetStore) {
     directory = sandbox.root.appending(path: UUID().uuidString)
-    features = FeatureCache(directory: directory.appending(path: "features"))
+    features = FeatureCache(directory: CacheDirectory(url: directory.appending(path: "features"), kind: .features))
     images = ImageCache(datasets: datasets)
   }
 

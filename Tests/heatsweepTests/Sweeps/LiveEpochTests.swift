@@ -60,12 +60,15 @@ extension EndToEndTests {
       let run = try sandbox.start(SmallStudy.run)
       try sandbox.waitForTraining(of: Self.trial)
       run.signal(SIGSTOP)
-      try eventually("the trial reaches its first rung") {
-        sandbox.checkpoints(Self.trial).contains { Int($0.filter(\.isNumber)) ?? 0 >= 50 }
-      }
+      let worker = try #require(WorkerProcess.all(of: run).first)
+      try WorkerProcess.waitUntilTrainerWaits(in: worker)
+      run.signal(SIGTERM)
       run.signal(SIGCONT)
+      try run.waitForExit()
+      #expect(sandbox.checkpoints(Self.trial).contains { Int($0.filter(\.isNumber)) ?? 0 >= 50 })
+      let second = try sandbox.start(["run", "output"])
       try eventually("the epochs arrive, and the trial continues") { loggedEpochs.count > 50 }
-      try stop(run)
+      try stop(second)
       #expect(loggedEpochs.starts(with: 1...51))
     }
   }

@@ -34,9 +34,9 @@ package final class DatasetStore: Sendable {
   }
 
   /// Returns the dataset with this `fileDigest`, or `nil` if it has not been prepared on this machine.
-  package func dataset(digest: String) -> PreparedDataset? {
+  package func dataset(digest: String, progress: (String) -> Void = { _ in }) -> PreparedDataset? {
     if let known = opened.withLock({ $0.first { $0.dataset.fileDigest == digest }?.dataset }) { return known }
-    guard let dataset = cache?.dataset(digest: digest) else { return nil }
+    guard let dataset = cache?.dataset(digest: digest, progress: progress) else { return nil }
     keep(dataset, for: nil)
     return dataset
   }
@@ -76,7 +76,7 @@ package final class DatasetStore: Sendable {
     var settings = settings
     try settings.assignMasks(in: &manifest)
 
-    func write(to draft: DatasetDraft) throws {
+    func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {
       try DatasetWriter(manifest, settings: settings, seed: seed).write(to: draft, progress: progress)
     }
 
@@ -86,7 +86,7 @@ package final class DatasetStore: Sendable {
     }
     if let cached { return try cached.applying(settings) }
     let draft = DatasetDraft(file: nil, checkSpace: Self.memoryCheck(location: settings.source.path))
-    try write(to: draft)
+    try write(to: draft, progress: progress)
     guard let dataset = PreparedDataset(file: try draft.data()) else {
       preconditionFailure("a dataset that was just written is valid")
     }

@@ -32,7 +32,11 @@ package enum WeightsDownload {
   /// - Parameter asTransformer: see `HubWeights.fetch`.
   static func fetchMissing(_ names: [String], asTransformer: Bool = false) throws {
     for name in Set(names).sorted() {
-      guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
+      guard let weights = HubWeights(repository: name) else { continue }
+      if weights.isDownloaded {
+        guard weights.isDamaged else { continue }
+        Logger.console.warning("\(weights.file.path): this download is damaged, and is replaced")
+      }
       do {
         try download(weights, asTransformer: asTransformer)
         Logger.console.info("stored the pretrained weights \(name) in \(weights.directory.path)")
@@ -51,7 +55,7 @@ package enum WeightsDownload {
     }
   }
 
-  /// Stores weights in the user's data directory.
+  /// Stores weights in their `HubWeights.directory`.
   /// - Parameter folder: a folder to import them from; `nil` to download them.
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
     do {

@@ -95,7 +95,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    if let dataset = store.dataset(digest: fileDigest) {
+    if let dataset = store.dataset(digest: fileDigest, progress: { try? progress($0) }) {
       return try dataset.applying(resolvedSettings)
     }
     if let file = try remoteData() {

@@ -34,12 +34,26 @@ package struct HubWeights: Sendable {
     Architecture.all.first { $0.timmName == architecture || $0.pretrainedWeights == repository }
   }
 
-  package var directory: URL { UserDirectory.data.appending(path: "weights").appending(path: repository) }
+  /// The folder of the download: in `$HEATSWEEP_CACHE` if that is set, unless the user's data directory has it already.
+  package var directory: URL {
+    let usual = UserDirectory.data.appending(path: "weights").appending(path: repository)
+    guard let cached = UserDirectory.chosenCache?.perUserFolder("weights", warn: { _ in })?.appending(path: repository)
+    else { return usual }
+    return cached.fileStatus == nil && usual.fileStatus != nil ? usual : cached.absoluteURL
+  }
 
   /// The location of the downloaded weights. The file `config.json` in the same folder declares the preprocessing.
   package var file: URL { directory.appending(path: Self.weightsFileName) }
 
   package var isDownloaded: Bool { FileManager.default.fileExists(atPath: file.path) }
+
+  /// Whether the downloaded weights differ from their recorded digest. Version 3.0 did not record one.
+  package var isDamaged: Bool {
+    guard let recorded = try? Data(contentsOf: directory.appending(path: Self.digestFileName)) else { return false }
+    return (try? Data(blake2b(Data(mappingFileAt: file.path)).utf8)) != recorded
+  }
+
+  private static let digestFileName = "model.blake2b"
 
   package static let weightsFileName = "model.safetensors"
 
@@ -63,6 +77,7 @@ package struct HubWeights: Sendable {
   ///     before the weights are downloaded.
   ///   - download: downloads the named file of the repository to `target`, or throws `MissingFile`.
   package func fetch(asTransformer: Bool = false, download: (_ file: String, _ target: URL) throws -> Void) throws {
+    let directory = directory
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: staging) }
@@ -80,7 +95,9 @@ package struct HubWeights: Sendable {
     try download(Self.weightsFileName, weights)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Parsing the header rejects an invalid file.
-    _ = try Safetensors(data: Safetensors.contents(of: weights), name: name, isIncluded: { _ in false })
+    let contents = try Safetensors.contents(of: weights)
+    _ = try Safetensors(data: contents, name: name, isIncluded: { _ in false })
+    try Data(blake2b(contents).utf8).write(to: staging.appending(path: Self.digestFileName))
     try? FileManager.default.removeItem(at: directory)
     try FileManager.default.moveItem(at: staging, to: directory)
   }

@@ -12,6 +12,7 @@ extension Coordinator {
     }
     // If the disk is full, the next call retries. Nothing is sent before it is stored.
     let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
+    isWaitingForSpace = newEvents == nil
     guard let newEvents else {
       // The protocol repeats lost messages. If the disk stays full for days, heartbeats would fill the memory.
       if pendingActions.messages.count > 10_000 { pendingActions.messages = [] }

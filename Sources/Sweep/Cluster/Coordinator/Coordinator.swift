@@ -46,6 +46,9 @@ package final class Coordinator {
   package internal(set) var status: StudyStatus
   var isInterrupted = false
 
+  /// Whether `pendingActions` are held back because the disk is full.
+  var isWaitingForSpace = false
+
   /// Whether workers that were started by other processes wait for the next coordinator.
   package internal(set) var keepsExternalWorkers = false
 
@@ -53,7 +56,7 @@ package final class Coordinator {
   var pendingRequestFiles: [String] = []
 
   var nextControlCheck: Duration = .zero
-  private var drainDeadline: Duration?
+  private var drainStart: Duration?
   var nextRefresh: Duration = .zero
   var nextStatus: Duration = .zero
 
@@ -268,6 +271,7 @@ package final class Coordinator {
     handleControlRequests()
     if hasMessages { try receiveMessages() }
     try handleFileEvents()
+    step(.repliesDelayed(isWaitingForSpace ? stateMachine.workers.map(\.identity) : files.waitingPeers))
     step(.tick)
     try addFollowingTrials()
     // The last running trial has finished after a request to stop.
@@ -279,8 +283,11 @@ package final class Coordinator {
   /// Whether the study has ended and the workers have exited, or did not exit in time.
   private func shutDownIfDone() -> Bool {
     guard isComplete || isInterrupted else { return false }
-    let deadline = drainDeadline ?? now + .seconds(10)
-    drainDeadline = deadline
+    let start = drainStart ?? now
+    drainStart = start
+    // Workers save and hand over their last checkpoints, which may take minutes.
+    let isSaving = stateMachine.workers.contains { $0.trialNumber != nil && !$0.isSuspect }
+    let deadline = max(start, stateMachine.lastUploadTime) + (isSaving ? options.timing.stopTimeout : .seconds(10))
     for launcher in launchers {
       launcher.stop(isComplete: isComplete, at: now)
     }

@@ -56,6 +56,9 @@ final class FileTransfers: Sendable {
     events = try Mailbox()
   }
 
+  /// The peers whose request is being answered, or whose result is being checked.
+  var waitingPeers: [PeerIdentity] { pendingPeers.withLock { Array($0) } + checkedPeers.withLock { Array($0) } }
+
   func dequeueEvents() -> [Event] {
     let received = events.receiveAll()
     for event in received {

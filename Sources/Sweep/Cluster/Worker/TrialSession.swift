@@ -33,6 +33,7 @@ package final class TrialSession: Sendable {
 
   private let assignment: Assignment
   private let fingerprint: String
+  private let cache: CacheDirectory?
 
   /// The coordinator's directory if this worker shares it, so that files need not be sent.
   private let sharedDirectory: OutputDirectory?
@@ -52,6 +53,7 @@ package final class TrialSession: Sendable {
   ) {
     self.assignment = assignment
     fingerprint = study.fingerprint
+    cache = options.cache
     logger = log
     self.stateMachineCalls = stateMachineCalls
     let isShared = options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
@@ -147,7 +149,7 @@ package final class TrialSession: Sendable {
     guard case .dataInfo(let info) = try nextResponse(), let digest = info.digest, let size = info.size else {
       throw WorkerFault("the coordinator has no data named '\(name)'; install the same build of heatsweep on both")
     }
-    return RemoteData(digest: digest, size: size) { [self] received, receive in
+    var data = RemoteData(digest: digest, size: size) { [self] received, receive in
       var hash = BLAKE2b()
       hash.update(received)
       var position = received.count
@@ -165,6 +167,15 @@ package final class TrialSession: Sendable {
         throw WorkerFault("data '\(name)' were damaged during the transfer")
       }
     }
+    data.cache = cache
+    data.progress = reportSetup
+    return data
+  }
+
+  /// Reports a step before the training, such as a wait for images. Throws `CancellationError` to end that step.
+  package func reportSetup(_ line: String) throws {
+    if isCancelled { throw CancellationError() }
+    report(fraction: 0, description: line, setupFraction: 0)
   }
 
   // MARK: Called by the worker

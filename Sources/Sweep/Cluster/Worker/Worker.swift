@@ -21,6 +21,9 @@ package struct WorkerOptions: Sendable {
   /// `stateDirectory`.
   package var directory: URL?
 
+  /// The cache for the coordinator's data, such as pretrained weights; `nil` for none.
+  package var cache: CacheDirectory?
+
   package var threads = 1
   package var gpu: String?
 

@@ -2,7 +2,6 @@ import Cluster
 import Files
 import Foundation
 import Models
-import Processes
 import Studies
 import Synchronization
 
@@ -30,7 +29,10 @@ final class ChunkRunner: Sendable {
 
   func run(_ task: ChunkTask, in session: TrialSession) throws -> TrialOutcome {
     let models = try models(of: task, in: session)
-    let images = try ChunkFile.decode(try session.data(named: task.chunk).contents())
+    var chunk = try session.data(named: task.chunk)
+    // No other worker needs these images.
+    chunk.cache = nil
+    let images = try ChunkFile.decode(try chunk.contents())
     let predictions = try ChunkPredictions.predict(with: models, for: images) { count in
       if session.isCancelled { throw CancellationError() }
       session.report(fraction: Double(count) / Double(images.count), description: "image \(count)/\(images.count)")
@@ -48,20 +50,11 @@ final class ChunkRunner: Sendable {
     let models = try list.enumerated().map { index, model in
       session.report(fraction: 0, description: "loading model \(index + 1)/\(list.count)")
       try model.trial.pinInstructionSet()
-      return try model.trial.model(contentsOf: file(model.digest, in: session), remoteData: session.remoteData)
+      let file = session.stagingDirectory.appending(path: "model.safetensors")
+      try DurableFile.write(try session.data(named: model.digest).contents(), to: file.path)
+      return try model.trial.model(contentsOf: file, remoteData: session.remoteData)
     }
     latest.withLock { $0 = (task.models, models) }
     return models
-  }
-
-  /// Returns the file of a model, which the workers of a host share. It is removed with the files of the trials.
-  private func file(_ digest: String, in session: TrialSession) throws -> URL {
-    guard !digest.isEmpty, digest.allSatisfy(\.isHexDigit) else { throw HeatsweepError("invalid digest of a model") }
-    let file = session.directory.deletingLastPathComponent().appending(path: ".\(digest)")
-    try FileLock.withLock(file.path + ".lock") {
-      guard !FileManager.default.fileExists(atPath: file.path) else { return }
-      try DurableFile.write(try session.data(named: digest).contents(), to: file.path)
-    }
-    return file
   }
 }

@@ -17,8 +17,6 @@ import Synchronization
 /// Features belong to the `DistinctImages` of a dataset, and splits are selections from them. Other labels, patients,
 /// groups or splits therefore find the same features.
 package final class FeatureCache: Sendable {
-  package static let defaultMaxBytes = 8_000_000_000
-
   /// Larger features of a dataset without files are computed whenever they are needed.
   package static let maxBytesInMemory = 1_500_000_000
 
@@ -66,18 +64,12 @@ package final class FeatureCache: Sendable {
   }
 
   private let directory: CacheDirectory?
-  private let maxBytes: Int
-  private let warn: @Sendable (String) -> Void
   private let state = Mutex(State())
 
-  /// - Parameters:
-  ///   - directory: the directory for files, created when needed; `nil` to store none.
-  ///   - warn: receives a line for the first file that cannot be used, and no further ones.
-  package init(directory: URL?, maxBytes: Int = defaultMaxBytes, warn: @escaping @Sendable (String) -> Void = { _ in })
-  {
-    self.directory = directory.map { CacheDirectory(url: $0, fileExtension: "features") }
-    self.maxBytes = maxBytes
-    self.warn = warn
+  /// - Parameter directory: the directory for files, created when needed; `nil` to store none. Of the files that cannot
+  ///   be written, only the first causes a warning.
+  package init(directory: CacheDirectory?) {
+    self.directory = directory
   }
 
   /// Sets how the next trial shares features with other hosts; `nil` if it does not.
@@ -173,7 +165,7 @@ package final class FeatureCache: Sendable {
   ) throws -> ImageSets {
     let file = ChangedImageFile(of: sets, after: step)
     do {
-      if let directory { return try file.stored(in: directory.url, maxBytes: maxBytes, progress, image) }
+      if let directory { return try file.stored(in: directory, progress, image) }
     } catch let error as FileError {
       warnOnce("\(error); keeping the crops in memory")
     }
@@ -228,11 +220,11 @@ package final class FeatureCache: Sendable {
     of extractor: FeatureExtractor, _ request: Request, exchange: (any FileExchange)?, _ progress: ProgressHandler
   ) throws -> FeatureSet.Storage? {
     guard request.isShared, let directory else { return nil }
-    guard extractor.size + FeatureFile.headerSize <= maxBytes else {
+    guard extractor.size <= directory.maxBytes else {
       warnOnce(
         """
-        \(directory.url.path): features of \(extractor.size) bytes exceed the cache limit of \(maxBytes); continuing \
-        without stored features
+        \(directory.url.path): features of \(extractor.size) bytes exceed the cache limit of \(directory.maxBytes); \
+        continuing without stored features
         """)
       return nil
     }
@@ -241,7 +233,7 @@ package final class FeatureCache: Sendable {
       ?? FeatureExtractor.roundingDigest(network: request.network, parameters: request.parameters)
     request.entry.roundingDigest.withLock { $0 = rounding }
     let parts = FeatureParts(
-      extractor, of: "\(request.entry.source) \(rounding)", in: directory, maxBytes: maxBytes, exchange: exchange)
+      extractor, of: "\(request.entry.source) \(rounding)", in: directory, exchange: exchange)
     do {
       return .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize)
     } catch let error as FileError {
@@ -315,7 +307,7 @@ package final class FeatureCache: Sendable {
 
   private func warnOnce(_ line: String) {
     let hasWarned = state.withLock { exchange(&$0.hasWarned, with: true) }
-    if !hasWarned { warn(line) }
+    if !hasWarned { directory?.warn(line) }
   }
 }
 

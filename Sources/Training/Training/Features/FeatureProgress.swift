@@ -5,7 +5,10 @@ package struct FeatureProgress: CustomStringConvertible {
   /// The number of images before the current ones, and of all; `nil` while this worker waits for others.
   var images: (done: Int, total: Int)?
 
-  static let waiting = FeatureProgress(activity: "waiting for features that another worker computes", images: nil)
+  /// The time is shown since the coordinator takes only a description that changes for progress.
+  static func waiting(for duration: Duration) -> FeatureProgress {
+    FeatureProgress(activity: "waiting for features that another worker computes (\(duration.components.seconds) s)")
+  }
 
   /// The completed fraction. A worker that waits has no work of its own left.
   var fraction: Double { images.map { Double($0.done) / Double(max($0.total, 1)) } ?? 1 }

@@ -1,4 +1,5 @@
 import Autodiff
+import Files
 import Kernels
 import Models
 
@@ -9,7 +10,7 @@ package final class FeatureSet: Sendable {
     case memory([Buffer])
 
     /// Files of the same number of images, except for the last one.
-    case files([FeatureFile], imagesPerFile: Int)
+    case files([CacheEntry], imagesPerFile: Int)
 
     /// The features are computed whenever they are needed, in the batches in which they are requested.
     case none(FeatureExtractor)
