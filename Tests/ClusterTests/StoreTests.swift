@@ -264,6 +264,27 @@ final class IncidentTests {
 
   private static let worker = Event.Worker(identity: PeerIdentity("a"), name: "a", host: "h", pid: 1, threads: 1)
 
+  @Test func `hosts count their trials and lost attempts over all runs`() throws {
+    func attempt(_ number: Int) -> Event.Attempt {
+      Event.Attempt(trialID: "t0", trialNumber: 0, number: number)
+    }
+
+    var other = Self.worker
+    other.host = "other"
+    let events: [Event] = [
+      .lost(Self.worker, holding: attempt(1), reason: "silent"), .lost(other, holding: nil, reason: "silent"),
+      .failed(attempt(2), other, reason: "r", willRetry: true), .workerFault(other, reason: "full"),
+      .requeued(attempt(4), other, reason: nil), .lost(Self.worker, holding: attempt(5), reason: "silent"),
+      // The worker was only cut off.
+      .finished(attempt(5), Self.worker, seconds: 1, kind: .done),
+    ]
+    for event in events {
+      try store().apply([.requeued(trial: 0)], events: [event])
+    }
+    let hosts = try StoredStudy(directory: directory).hosts
+    #expect(hosts.map { "\($0.name) \($0.trials) \($0.lostAttempts)" } == ["h 1 1", "other 0 2"])
+  }
+
   @Test func `incidents are counted once and stored`() throws {
     let first = TrialAttempt(trialNumber: 0, number: 1)
     let other = ResultReport(attempt: first, requestNumber: 1, digest: "e", kind: .done, payload: Data())

@@ -51,6 +51,7 @@ package struct StudyReport: Sendable {
   let testSets: TestSets
 
   let versions: SoftwareVersions
+  let hosts: [(name: String, trials: Int, lostAttempts: Int)]
 
   /// A digest of the results from which the report was made, used to check whether `summary.json` is up to date.
   let resultsDigest: String
@@ -90,8 +91,8 @@ package struct StudyReport: Sendable {
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
-    versions: SoftwareVersions, expectsMoreResults: Bool = false,
-    resultsDigest: String = ""
+    versions: SoftwareVersions, hosts: [(name: String, trials: Int, lostAttempts: Int)] = [],
+    expectsMoreResults: Bool = false, resultsDigest: String = ""
   ) {
     self.study = study
     self.studyText = studyText
@@ -111,6 +112,7 @@ package struct StudyReport: Sendable {
       DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
     }
     self.versions = versions
+    self.hosts = hosts
     self.resultsDigest = resultsDigest
     isInterim = expectsMoreResults && analysis.counts.pending > 0
   }

@@ -100,6 +100,6 @@ extension StudyDirectory {
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
       datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
-      versions: .current, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
+      versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
   }
 }

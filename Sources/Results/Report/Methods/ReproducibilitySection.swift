@@ -14,8 +14,8 @@ extension StudyReport {
       + " and " + .code("…_seconds") + ". To recreate this report, run " + .code("heatsweep report results") + "."
     return Section(
       id: "reproducibility", title: "Reproducibility: study file and versions", style: .collapsed,
-      blocks: [
-        .paragraph(instructions + RichText(searchRemark)), .table(versionTable), .heading("Study file"),
+      blocks: [.paragraph(instructions + RichText(searchRemark)), .table(versionTable)] + hostTable + [
+        .heading("Study file"),
         // Comments are removed because they may name patients, as the comments in a drafted study file do.
         .preformatted(YAMLText.removingComments(from: studyText)),
       ])
@@ -26,6 +26,16 @@ extension StudyReport {
     guard study.experiments.flatMap(\.arms).contains(where: { $0.isAdaptive || $0.pruner != .none }) else { return "" }
     return
       " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
+  }
+
+  /// The table of the hosts; empty for a single host that has lost nothing.
+  private var hostTable: [Block] {
+    guard hosts.count > 1 || hosts.contains(where: { $0.lostAttempts > 0 }) else { return [] }
+    let table = Table(
+      caption: "Hosts, over all runs of the study. An attempt is lost if it fails, or if its worker disappears.",
+      columns: [.text("host"), .number("trials"), .number("lost attempts")],
+      rows: hosts.map { [$0.name, String($0.trials), String($0.lostAttempts)].map { RichText($0) } })
+    return [.table(table)]
   }
 
   private var versionTable: Table {

@@ -56,5 +56,12 @@ extension StoreFormat {
           "UPDATE \(table) SET \(column) = CAST(replace(CAST(\(column) AS TEXT), ?, ?) AS BLOB)", [old, new])
       }
     }
+    // The attempts that have delivered a result or were lost. IDs are used, since edits renumber the trials.
+    try database.execute(
+      """
+      CREATE TABLE attempt (
+        trial TEXT, number INTEGER, host TEXT NOT NULL, is_lost INTEGER NOT NULL, UNIQUE (trial, number)) STRICT;
+      INSERT INTO attempt SELECT id, attempt, 'not recorded by 3.0', 0 FROM result JOIN trial ON result.trial = number
+      """)
   }
 }

@@ -16,6 +16,9 @@ package struct StoredStudy: Sendable {
   /// former winner.
   package let allTrials: [StoredTrial]
 
+  /// The hosts by name, with the attempts of all runs that have delivered a result there, or were lost there.
+  package let hosts: [(name: String, trials: Int, lostAttempts: Int)]
+
   package var generation: Int { header.generation }
 
   package var isRunning: Bool { header.isRunning }
@@ -31,6 +34,9 @@ package struct StoredStudy: Sendable {
     self.format = format
     self.header = header
     allTrials = try database.trials(where: "TRUE")
+    hosts = try database.rows(
+      "SELECT host, sum(NOT is_lost) AS trials, sum(is_lost != 0) AS lost FROM attempt GROUP BY host ORDER BY host"
+    ).map { try ($0["host"], $0["trials"], $0["lost"]) }
     trials = Array(allTrials.prefix(header.trialCount))
     sweep = try Sweep(
       name: header.name, studyText: header.studyText, resolvedStudy: header.resolvedStudy,

@@ -351,6 +351,7 @@ extension ResultReport {
 extension Event {
   /// Returns `false` for a repeated `duplicate` event, since workers send a result until it is acknowledged.
   func record(in database: Database, at time: Double) throws -> Bool {
+    try recordEndOfAttempt(in: database)
     guard let incident else { return true }
     try database.execute(
       "INSERT OR IGNORE INTO incident VALUES (?, ?, ?, ?, ?, ?)",
@@ -360,5 +361,22 @@ extension Event {
       ])
     if case .duplicate = self { return database.changes > 0 }
     return true
+  }
+
+  /// An attempt that was taken for lost no longer counts as such if its result arrives.
+  private func recordEndOfAttempt(in database: Database) throws {
+    func insert(_ attempt: Attempt?, _ worker: Worker, isLost: Bool) throws {
+      try database.execute(
+        "INSERT OR REPLACE INTO attempt VALUES (?, ?, ?, ?)",
+        [attempt?.trialID, attempt?.number, worker.host, isLost ? 1 : 0])
+    }
+
+    switch self {
+    case .finished(let attempt, let worker, _, _): try insert(attempt, worker, isLost: false)
+    case .lost(let worker, let attempt?, _), .failed(let attempt, let worker, _, _):
+      try insert(attempt, worker, isLost: true)
+    case .workerFault(let worker, _): try insert(nil, worker, isLost: true)
+    default: break
+    }
   }
 }
