@@ -13,9 +13,9 @@ struct BackgroundOptions: ParsableArguments {
       "command",
       """
       Shell command to run when the study has ended or failed. It gets the report's conclusion or the error on \
-      standard input, and the variables HEATSWEEP_OUTCOME (complete, incomplete, failed or, on Slurm, died), \
-      HEATSWEEP_TRIALS (counts of trials), HEATSWEEP_VERDICT (the conclusion or the error), HEATSWEEP_STUDY and \
-      HEATSWEEP_OUTPUT.
+      standard input, and the variables HEATSWEEP_OUTCOME (complete, incomplete, failed or, with --detach or on \
+      Slurm, died), HEATSWEEP_TRIALS (counts of trials), HEATSWEEP_VERDICT (the conclusion or the error), \
+      HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
       """))
   var onFinish: String?
 

@@ -22,6 +22,7 @@ struct RootCommand: ParsableCommand {
       """,
     subcommands: [
       HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self, ProbeCommand.self,
+      WatchdogCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

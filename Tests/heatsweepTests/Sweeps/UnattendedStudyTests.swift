@@ -50,7 +50,29 @@ extension EndToEndTests {
       let lines = sandbox.text("verdict").split(separator: "\n")
       #expect(lines.dropFirst() == ["incomplete: 1/2 trials finished, 1 cancelled", "incomplete small"])
       #expect(try sandbox.succeed(["logs", "output"]).output.contains("incomplete: \(lines.first ?? "?")\n"))
+      #expect(!sandbox.text("output/report.html").contains("lost attempts"))
       #expect(try sandbox.succeed(["list", "--json"]).output.contains(#""cancelled" : 1"#))
+    }
+
+    @Test func `command runs once if a detached coordinator is killed, and the report counts over all runs`() throws {
+      let sandbox = try StudySandbox(study: Self.endless)
+      let hook = #"echo "$HEATSWEEP_OUTCOME, $HEATSWEEP_TRIALS" >> outcomes"#
+      let first = try DetachedStudy(SmallStudy.run + ["--on-finish", hook], in: sandbox)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      try eventually("the worker is listed") { try !status(sandbox).workers.isEmpty }
+      let worker = try #require(try status(sandbox).workers.first)
+      kill(pid_t(worker.pid), SIGKILL)
+      try eventually("the worker is lost") { try status(sandbox).incidents.workersLost == 1 }
+      kill(-first.process, SIGKILL)
+      try eventually("the command runs") { sandbox.text("outcomes") != "" }
+      #expect(try sandbox.succeed(["logs", "output"]).output.contains("died: the coordinator was killed"))
+
+      try sandbox.succeed(["cancel", "output", "--arm", "endless"])
+      try DetachedStudy(["run", "output"], in: sandbox).waitForExit()
+      let outcomes = sandbox.text("outcomes").split(separator: "\n")
+      #expect(outcomes == ["died, 1/2 trials finished", "incomplete, 1/2 trials finished, 1 cancelled"])
+      let cells = sandbox.text("output/report.html").replacing(/(<[^>]*>|\s)+/, with: " ")
+      #expect(cells.contains("host trials lost attempts \(worker.host) 1 1 "))
     }
 
     @Test func `errors before the start reach the terminal despite --detach`() throws {

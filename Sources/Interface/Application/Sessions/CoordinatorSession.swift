@@ -58,11 +58,13 @@ struct CoordinatorSession {
   func run() throws -> StudyOutcome {
     defer { dashboard?.page.close() }
     try begin()
-    do {
-      return try trainAndReport()
-    } catch let error where !(error is ExitRequest) {
-      dashboard?.finish(.failed)
-      return StudyOutcome(directory: directory, status: coordinator.status, result: .failure(error))
+    return try CoordinatorWatchdog.guarding(session) {
+      do {
+        return try trainAndReport()
+      } catch let error where !(error is ExitRequest) {
+        dashboard?.finish(.failed)
+        return StudyOutcome(directory: directory, status: coordinator.status, result: .failure(error))
+      }
     }
   }
 
