@@ -14,11 +14,16 @@ final class FixtureSweep {
     private let standardOutput: URL
     private let standardError: URL
 
-    init(_ arguments: [String], environment: [String: String], files: URL) throws {
+    init(_ arguments: [String], environment: [String: String], files: URL, host: String? = nil) throws {
       standardOutput = files.appending(path: "\(UUID().uuidString).out")
       standardError = files.appending(path: "\(UUID().uuidString).err")
       process.executableURL = FixtureSweep.program
       process.arguments = arguments
+      if let host {
+        let rename = ["unshare", "--uts", "sh", "-c", #"hostname "$0" && exec "$@""#, host]
+        process.executableURL = URL(filePath: "/usr/bin/env")
+        process.arguments = rename + [FixtureSweep.program.path] + arguments
+      }
       process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
       process.environment?["TMPDIR"] = files.path
       process.environment?["XDG_STATE_HOME"] = files.appending(path: "state").path
@@ -86,9 +91,10 @@ final class FixtureSweep {
 
   /// Starts a worker that is not a child of the coordinator.
   /// - Parameter directory: name of a separate directory, as on another machine; `nil` to share the coordinator's.
+  /// - Parameter host: another host name, which requires root.
   func startWorker(
     _ endpoint: String, key: URL? = nil, name: String = "outside", directory: String? = nil,
-    environment: [String: String] = [:]
+    host: String? = nil, environment: [String: String] = [:]
   ) throws -> Run {
     var arguments = ["worker", "--connect", endpoint, "--name", name] + (key.map { ["--key", $0.path] } ?? [])
     if let directory {
@@ -97,11 +103,11 @@ final class FixtureSweep {
       if !workerDirectories.contains(url) { workerDirectories.append(url) }
       arguments += ["--directory", url.path]
     }
-    return try launch(arguments, environment)
+    return try launch(arguments, environment, host: host)
   }
 
-  private func launch(_ arguments: [String], _ environment: [String: String]) throws -> Run {
-    let run = try Run(arguments, environment: environment, files: root)
+  private func launch(_ arguments: [String], _ environment: [String: String], host: String? = nil) throws -> Run {
+    let run = try Run(arguments, environment: environment, files: root, host: host)
     runs.append(run)
     return run
   }

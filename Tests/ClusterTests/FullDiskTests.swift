@@ -17,6 +17,9 @@ import Testing
       coordinator.errors.contains("\(sweep.directory.path): no space left on the disk; the study continues as soon as")
     }
     #expect(coordinator.process.isRunning && worker.process.isRunning)
+    let advice = "error: \(sweep.directory.path): no space left on the disk; the study continues as soon as"
+    try eventually("the status names the full disk") { try statusText(sweep).contains(advice) }
+    #expect(try !statusText(sweep).contains("to resume"))
     if isThorough {
       try eventually("the status is stale") {
         try StudyStatus(directory: sweep.directory, subset: { _ in nil }).staleSeconds != nil
@@ -29,6 +32,26 @@ import Testing
     for number in 0..<trials.count {
       #expect(try sweep.trainings("t\(number)", in: "worker").count == 1)
     }
+  }
+
+  private func statusText(_ sweep: FixtureSweep) throws -> String {
+    try StudyStatus(directory: sweep.directory) { _ in nil }.lines.joined(separator: "\n")
+  }
+
+  @Test(arguments: [0, 1]) func `status names a disk that others have filled`(localWorkers: Int) throws {
+    let sweep = try FixtureSweep(["waits"])
+    let disk = try SmallDisk(at: sweep.directory, kilobytes: 2000)
+    defer { withExtendedLifetime(sweep) { disk.unmount() } }
+    let coordinator = try sweep.start(workers: localWorkers, endpoint: sweep.endpoint)
+    try eventually("the coordinator runs") { coordinator.errors.contains("fixture: 1 trial") }
+    if localWorkers > 0 { _ = try sweep.waitingProcess("t0") }
+    let filler = sweep.directory.appending(path: "filler")
+    #expect(throws: (any Error).self) { try Data(count: 2_048_000).write(to: filler) }
+    if localWorkers > 0 { #expect(try coordinator.exitCode() == 1) }
+    try eventually("the status names the disk") { try statusText(sweep).contains("no space left on the disk") }
+    guard localWorkers == 0 else { return }
+    try FileManager.default.removeItem(at: filler)
+    try eventually("the status is saved again") { try !statusText(sweep).contains("no space") }
   }
 
   @Test func `worker with a full disk stops and its trial resumes later`() throws {

@@ -125,4 +125,88 @@ struct BackupTests {
     #expect(lab.attempt("a") != nil && lab.attempt("b") != nil)
     #expect(greedy.filter { lab.attempt($0) != nil } == ["greedy0", "greedy1"])
   }
+
+  /// Lets the workers join, each on a host of its own, in the order of their trials.
+  private func lab(trials: Int, hosts: [String]) -> CoordinatorLab {
+    var lab = CoordinatorLab(trials: trials)
+    for host in hosts {
+      lab.join(host, keyName: host, host: host)
+    }
+    return lab
+  }
+
+  /// Lets workers train for some seconds. Returns the backups, as in `b: a is slower`.
+  /// - Parameter durations: the time in which each worker would train a whole trial that began at the time 0.
+  private func train(
+    _ lab: inout CoordinatorLab, for seconds: Int, durations: KeyValuePairs<String, Double>, idle: [String] = []
+  ) throws -> [String] {
+    var actions = CoordinatorActions()
+    for _ in 0..<seconds {
+      actions += lab.wait(1, heartbeats: durations.map(\.key) + idle, reportsProgress: false)
+      for (name, duration) in durations {
+        guard let attempt = lab.attempt(name), attempt.number == 1 else { continue }
+        let fraction = lab.now / .seconds(duration)
+        let report = ProgressReport(attempt: attempt, fraction: fraction, description: "")
+        actions += fraction < 1 ? lab.send(.progress(report), from: name) : try lab.finish(name)
+      }
+    }
+    return actions.events.compactMap {
+      if case .assigned(_, let worker, let reason?) = $0 { "\(worker.name): \(reason)" } else { nil }
+    }
+  }
+
+  @Test func `worst straggler gets the fastest idle worker`() throws {
+    var lab = lab(trials: 4, hosts: ["slow", "slowest", "medium", "fast"])
+    #expect(try train(&lab, for: 4, durations: ["slow": 200, "slowest": 400, "medium": 4, "fast": 2]) == [])
+    // The faster worker is silent for a while, and so is last in the queue.
+    #expect(try train(&lab, for: 5, durations: ["slow": 200, "slowest": 400], idle: ["medium"]) == [])
+    let backups = try train(&lab, for: 30, durations: ["slow": 200, "slowest": 400], idle: ["medium", "fast"])
+    #expect(backups == ["fast: slowest is slower", "medium: slow is slower"])
+  }
+
+  @Test func `equal hosts get no backups, also of trials that take hours`() throws {
+    var lab = lab(trials: 2, hosts: ["a", "b", "idle"])
+    #expect(try train(&lab, for: 4000, durations: ["a": 3000, "b": 3900], idle: ["idle"]) == [])
+    #expect(lab.machine.isComplete)
+  }
+
+  @Test func `host that has finished a trial keeps several while an equal one is idle`() throws {
+    var lab = CoordinatorLab(trials: 4)
+    for name in ["a", "b", "c"] {
+      lab.join(name, keyName: "large", host: "large")
+    }
+    lab.join("d", keyName: "small", host: "small")
+    #expect(try train(&lab, for: 130, durations: ["a": 100, "b": 120, "c": 120, "d": 101]) == [])
+  }
+
+  @Test func `slow idle worker starts no backup`() throws {
+    var lab = lab(trials: 2, hosts: ["fast", "slow"])
+    _ = try train(&lab, for: 20, durations: ["fast": 100, "slow": 1000])
+    _ = lab.machine.step(.cancel(trial: 1), at: lab.now)
+    try lab.finish("slow", TrialAttempt(trialNumber: 1, number: 1))
+    #expect(try train(&lab, for: 80, durations: ["fast": 100], idle: ["slow"]) == [])
+  }
+
+  /// After 100 s, the slower host needs 80 s more, and the faster one 100 s for all of the trial.
+  @Test(arguments: [false, true]) func `backup pays off only from a recent checkpoint`(hasCheckpoint: Bool) throws {
+    var lab = lab(trials: 2, hosts: ["slow", "fast"])
+    #expect(try train(&lab, for: 99, durations: ["slow": 180, "fast": 100]) == [])
+    if hasCheckpoint {
+      let file = TrialFile(name: "checkpoint", digest: String(repeating: "0", count: 64), size: 1)
+      let attempt = try #require(lab.attempt("slow"))
+      let offer = FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: true)
+      for case .finishUpload(let upload, let identity) in lab.send(.fileOffer(offer), from: "slow").fileTasks {
+        _ = lab.machine.step(.uploadFinished(upload, from: identity, isIntact: true), at: lab.now)
+      }
+      try #require(lab.machine.trials[0].stored.checkpoints == [file])
+    }
+    let backups = try train(&lab, for: 70, durations: ["slow": 180, "fast": 100])
+    #expect(backups == (hasCheckpoint ? ["fast: slow is slower"] : []))
+  }
+
+  @Test func `only trial gets a backup if its reports advance by less than a percent in half an hour`() {
+    var lab = lab(trials: 1, hosts: ["a", "b"])
+    #expect(lab.wait(1790, heartbeats: ["a", "b"]).assignment == nil)
+    #expect(lab.wait(20, heartbeats: ["a", "b"]).assignment?.backupReason == "a takes long")
+  }
 }

@@ -145,6 +145,14 @@ import TrialTestKit
     #expect(phases.contains("evaluating on test images") && phases.last?.hasPrefix("evaluating on test images") == true)
   }
 
+  @Test func `planned work grows with the epochs and the trained layers`() {
+    var trial = Self.trials(.all)[0]
+    let work = DurationEstimate.plannedWork(of: trial)
+    let head = DurationEstimate.plannedWork(of: Self.trials(.head)[0])
+    trial.arm.epochs *= 20
+    #expect(0 < head && head < work && 2 * work < DurationEstimate.plannedWork(of: trial))
+  }
+
   @Test func `estimate counts the images that a trial computes`() throws {
     let trained = Self.trials(.all)[0]
     let work = TrialWork(of: trained, network: trained.networkForTraining)

@@ -135,40 +135,8 @@ extension CoordinatorStateMachine {
     }
   }
 
-  /// Once no other trial is left, assigns trials that make no progress to idle workers as well (speculative execution,
-  /// as in Dean and Ghemawat, MapReduce, OSDI 2004, section 3.6).
-  private mutating func assignBackups() {
-    guard workers.isAnyWaiting, now >= nextBackupCheck else { return }
-    nextBackupCheck = now + timing.heartbeatInterval
-    for number in trials.indices where !trials[number].state.isFinal && trials[number].leases.count == 1 {
-      guard let (worker, reason) = findBackup(for: trials[number].leases[0]) else { continue }
-      assign(number, to: worker, reason: reason)
-    }
-  }
-
-  private func findBackup(for lease: Lease) -> (worker: WorkerEntry, reason: String)? {
-    guard let owner = workers[lease.owner] else { return nil }
-    let isStalled = now - max(lease.lastProgress ?? lease.startTime, lastPauseEnd) >= timing.backupDelay
-    let otherHost = workers.firstWaiting { $0.domain != owner.domain && $0.device == owner.device }
-    if owner.isSuspect || isStalled {
-      let worker = otherHost ?? workers.firstWaiting { $0.device == owner.device }
-      guard let worker else { return nil }
-      let problem = owner.isSuspect ? "does not respond" : "makes no progress"
-      return (worker, "\(owner.hello.name) \(problem)")
-    }
-    // A slow trial would not be faster on the same host.
-    guard let otherHost else { return nil }
-    let counts = workers.trialCounts
-    let hasFewerTrials = counts[otherHost.domain.keyName, default: 0] + 1 < counts[owner.domain.keyName, default: 0]
-    // One key must not keep all trials, and a worker that reports progress forever must not keep one.
-    let usualLimit = longestDuration > .zero ? longestDuration * 2 : timing.stallTimeout
-    let maxDuration = hasFewerTrials ? .zero : usualLimit
-    guard now - lease.startTime >= max(maxDuration, timing.backupDelay) else { return nil }
-    return (otherHost, "\(owner.hello.name) takes long")
-  }
-
   /// - Parameter reason: the reason for a backup.
-  private mutating func assign(_ number: Int, to worker: WorkerEntry, reason: String? = nil) {
+  mutating func assign(_ number: Int, to worker: WorkerEntry, reason: String? = nil) {
     matchDevice(of: number, to: worker.device)
     trials[number].beginAttempt()
     let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
@@ -235,9 +203,7 @@ extension CoordinatorStateMachine {
     if !report.outputFiles.isEmpty { actions.fileTasks.append(.publish(report.outputFiles, trial: trial.number)) }
     removeUnreferenced(trial.stored.checkpoints, of: trial.number)
     let lease = trial.leases.first { $0.attempt == report.attempt } ?? trial.leases.first
-    let duration = now - (lease?.startTime ?? now)
-    longestDuration = max(longestDuration, duration)
-    let seconds = duration / .seconds(1)
+    let seconds = (now - (lease?.startTime ?? now)) / .seconds(1)
     emit(.finished(eventAttempt(report.attempt), Event.Worker(worker), seconds: seconds, kind: report.kind))
   }
 

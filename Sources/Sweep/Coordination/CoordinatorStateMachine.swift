@@ -9,8 +9,8 @@ import Foundation
 ///   other trials, or after nine. If only workers of this machine can connect, three are enough.
 /// - A trial is cancelled on request or at a time limit (see `TimeLimits`). Its tokens become invalid.
 ///
-/// If a trial makes no progress while another worker is idle, the idle worker also runs it, as a backup. The first
-/// valid result counts.
+/// If a trial makes no progress, or an idle worker would clearly finish it sooner, the idle worker also runs it, as a
+/// backup. The first valid result counts.
 ///
 /// Every message about a trial carries the secret token of its attempt. A token becomes invalid when its worker
 /// abandons the attempt, but not if the coordinator only loses contact with the worker or sees no progress.
@@ -77,6 +77,9 @@ package struct CoordinatorStateMachine: Sendable {
     package var timeLimits = TimeLimits()
     package var usedTime = UsedTime()
     package var fileSharing: FileSharing?
+
+    /// What is known about the durations of trials before any has run.
+    package var durations = DurationEstimator()
 
     /// Whether workers that are no longer needed exit before the study ends, since they occupy an allocation.
     package var dismissesIdleWorkers = false
@@ -154,10 +157,10 @@ package struct CoordinatorStateMachine: Sendable {
   /// The refusals of which the user was warned.
   var refusals: Set<Refusal> = []
 
-  /// The longest time so far from the assignment of a trial to its result.
-  var longestDuration: Duration = .zero
+  var durations: DurationEstimator
 
   var now: Duration = .zero
+  var seconds: Double { now / .seconds(1) }
   var actions = CoordinatorActions()
 
   /// Whether workers of other machines can connect, which may still be running when a coordinator starts.
@@ -175,6 +178,7 @@ package struct CoordinatorStateMachine: Sendable {
     self.trials = trials.map { ScheduledTrial(stored: $0) }
     self.sharedFiles = Dictionary(uniqueKeysWithValues: sharedFiles.map { ($0.file.name, $0) })
     self.configuration = configuration
+    durations = configuration.durations
     self.timing = timing
     self.reattachmentTimeout = reattachmentTimeout
   }
@@ -313,6 +317,7 @@ package struct CoordinatorStateMachine: Sendable {
   }
 
   mutating func emit(_ event: Event) {
+    durations.apply(event, at: seconds)
     actions.events.append(event)
   }
 

@@ -21,6 +21,9 @@ package struct Timing: Sendable, Equatable {
   /// Time without progress after which a trial is also assigned to an idle worker, if there is one.
   package var backupDelay: Duration = .seconds(60)
 
+  /// The time that a backup of a slow trial must save, and for which the pace of that trial is measured first.
+  package var backupMargin: Duration = .seconds(10)
+
   /// Time after which a worker exits if training does not stop on request, or its last upload does not advance.
   package var stopTimeout: Duration = .seconds(120)
 

@@ -144,6 +144,13 @@ package struct WorkerTable: Sendable, Sequence {
     }
   }
 
+  /// Returns the waiting workers by a rank, the lowest first, and then in the order of `firstWaiting`.
+  func waiting(rankedBy rank: (WorkerEntry) -> Double) -> [WorkerEntry] {
+    let counts = trialCounts
+    let ranked = queue.compactMap { entries[$0] }.map { (key: (rank($0), counts[$0.domain.keyName] ?? 0), worker: $0) }
+    return ranked.sorted { $0.key < $1.key }.map(\.worker)
+  }
+
   /// Returns the matching worker that has waited longest, among the workers of the key whose workers hold the fewest
   /// trials.
   func firstWaiting(where predicate: (WorkerEntry) -> Bool) -> WorkerEntry? {

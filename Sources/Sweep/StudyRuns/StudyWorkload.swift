@@ -150,6 +150,10 @@ final class StudyWorkload: Workload {
     trial(number).arm.epochs
   }
 
+  func plannedWork(ofTrial number: Int) -> Double {
+    DurationEstimate.plannedWork(of: trial(number))
+  }
+
   func rejectionReason(of report: ResultReport, files directory: URL?) -> String? {
     // The reason is sanitized, since it may quote names from the files of an untrusted worker.
     validationError(of: report, files: directory)?.sanitized(maxLength: MessageLimits.longTextLength)

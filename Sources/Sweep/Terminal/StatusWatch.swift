@@ -50,7 +50,8 @@ package struct StatusWatch {
     case .lines:
       // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
-      let problems = "\(status.incidents) \(status.staleSeconds != nil) \(status.queue?.advice ?? "")"
+      let problems =
+        "\(status.incidents) \(status.staleSeconds != nil) \(status.error ?? "") \(status.queue?.advice ?? "")"
       let state = "\(status.state) \(status.trials) \(workers) \(problems)"
       let lines = [status.summaryLine] + (status.queue?.advice == nil ? [] : status.queueLines.map(\.firstLine))
       if state != lastState { screen.writeLine(lines.joined(separator: "\n")) }

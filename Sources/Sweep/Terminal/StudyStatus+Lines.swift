@@ -37,6 +37,7 @@ extension StudyStatus {
   package var summaryLine: String {
     var line = "\(headline): \(trialCounts)"
     if isRunning { line += "; \((workers.count + omittedWorkers).counted("worker"))" }
+    if isRunning, let error { line += "; \(error)" }
     return line.sanitized(maxLength: 1000)
   }
 
@@ -44,11 +45,11 @@ extension StudyStatus {
   private var adviceLines: [String] {
     var lines: [String] = []
     if state == .died, error == nil { lines.append("the coordinator died: it was killed, or its machine has failed") }
-    if staleSeconds != nil {
+    if staleSeconds != nil, error == nil {
       lines.append("the coordinator no longer saves its status; check that its disk has space, and its machine runs")
     }
     if let error { lines.append("error: \(error)") }
-    if state == .died || state == .stopped || error != nil, let resumeCommand {
+    if state == .died || state == .stopped || error != nil, !isRunning, let resumeCommand {
       lines.append("to resume, run: \(resumeCommand)")
     }
     if mayHaveWorkers, state != .complete {

@@ -25,6 +25,7 @@ struct FixtureRunner: TrialRunner {
     while step < steps {
       if trial.isCancelled { throw CancellationError() }
       if behavior == "slow" { usleep(20_000) }
+      if FileManager.default.fileExists(atPath: sweep.appending(path: "slow-host").path) { usleep(500_000) }
       if behavior.hasPrefix("waits") || behavior == "ignores-cancellation", step == 5 {
         // Reports its process ID and waits for the test.
         let reached = sweep.appending(path: "reached-\(trial.trialID)")

@@ -14,7 +14,7 @@ import ZeroMQ
 // Environment: FIXTURE_BUILD, FIXTURE_WORKER_BUILD, FIXTURE_PAGE_LIMIT, FIXTURE_LEASE (seconds), FIXTURE_KEYS (a key
 // directory), FIXTURE_WORKER_DIRECTORY (of local workers), FIXTURE_FAULT and FIXTURE_REACHED (`FaultInjection`),
 // FIXTURE_OPEN_FILES (the limit of open files of the coordinator), FIXTURE_WORKER_EXIT (the exit code of workers that
-// end at once), FIXTURE_STALL (seconds).
+// end at once), FIXTURE_STALL and FIXTURE_BACKUP_MARGIN (seconds).
 
 let environment = ProcessInfo.processInfo.environment
 
@@ -24,6 +24,7 @@ func timing() -> Timing {
   var timing = Timing()
   timing.heartbeatInterval = .milliseconds(200)
   timing.failureBackoff = Backoff(initialDelay: .milliseconds(50), maxDelay: .milliseconds(50))
+  if let margin = environment["FIXTURE_BACKUP_MARGIN"].flatMap(Double.init) { timing.backupMargin = .seconds(margin) }
   if let lease = environment["FIXTURE_LEASE"].flatMap(Double.init) { timing.leaseDuration = .seconds(lease) }
   if let stall = environment["FIXTURE_STALL"].flatMap(Double.init) { timing.stallTimeout = .seconds(stall) }
   return timing

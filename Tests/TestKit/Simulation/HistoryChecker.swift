@@ -78,7 +78,7 @@ package struct HistoryChecker {
   package func violations(in history: History) -> [HistoryViolation] {
     [
       check(history, EveryTrialEndsOnce(trials, timing)), check(history, NoResultIsLost()),
-      check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)),
+      check(history, LeasesAreExclusive(timing, hosts: hosts)), check(history, LeasesExpire(timing)),
       check(history, NoFileIsLost(trials)),
       check(history, WeightsMatchResult(trials)), check(history, FailuresHaveCauses(timing, hosts: hosts)),
       check(history, InvariantsHold()),

@@ -35,6 +35,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
     faults = SimulatedFaults.random(using: &random)
     timing = Self.timing
     isOnSlurm = seed % 4 == 2
+    if seed % 5 == 1, hosts > 1 { faults.hostFaults[1] = .isSlow(factor: 5) }
     if random.happens(0.5) { order = trials.indices.shuffled(using: &random) }
     if random.happens(0.2) { timeLimits.trial = .seconds(random.integer(in: 5...60)) }
     if random.happens(0.1) { timeLimits.study = .seconds(random.integer(in: 10...200)) }
@@ -228,6 +229,9 @@ package enum HostFault: Sendable, Equatable {
 
   /// Its workers start after this many seconds, as if the program were still being copied.
   case isLate(seconds: Double)
+
+  /// Training takes this many times as long there, from some second on.
+  case isSlow(factor: Double, after: Double = 0)
 
   /// All workers are gone after this many seconds, and nobody reports it.
   case disappears(after: Double)

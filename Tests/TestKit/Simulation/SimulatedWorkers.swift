@@ -93,6 +93,10 @@ extension SimulatedCluster {
     faults.hostFaults[slot % hosts]
   }
 
+  private func slowness(_ slot: Int) -> Double {
+    if case .isSlow(let factor, let start) = hostFault(slot), now >= .seconds(start) { factor } else { 1 }
+  }
+
   /// Each host has a key.
   func keyName(of identity: PeerIdentity) -> String {
     processes[identity].map { "k\($0.slot % hosts)" } ?? "other"
@@ -270,7 +274,7 @@ extension SimulatedCluster {
     workers[slot].training?.state = state
     record(.trainingStarted(attempt, worker.process, step: state.step))
     guard !hangs(attempt) else { return }
-    schedule.add(.trains(attempt, worker.process), at: now + trial.stepLength)
+    schedule.add(.trains(attempt, worker.process), at: now + trial.stepLength * slowness(slot))
     let epochs = (0..<state.step).map(ReportedEpoch.simulated)
     try perform(workers[slot].machine?.didFinishEpochs(epochs, of: attempt, at: worker.clock(now)) ?? [], slot)
   }
@@ -306,7 +310,7 @@ extension SimulatedCluster {
     let bytes = state.bytes.padded(to: trial.fileSize)
     let file = TrialFile.checkpoint(state, bytes)
     workers[slot].saveCheckpoint(file, bytes, in: attempt.trialNumber)
-    schedule.add(.trains(attempt, process), at: now + trial.stepLength)
+    schedule.add(.trains(attempt, process), at: now + trial.stepLength * slowness(slot))
     if killRandomly(slot) { return }
     let fraction = Double(state.step) / Double(trial.steps)
     let offer = FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: false)

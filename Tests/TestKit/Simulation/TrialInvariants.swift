@@ -183,6 +183,7 @@ struct LeasesAreExclusive: HistoryInvariant {
 
   private(set) var violations: [String] = []
   private let timing: Timing
+  private let hosts: Int
   private var record = LeaseRecord()
   private var lastAttempts: [Int: Int] = [:]
 
@@ -191,7 +192,8 @@ struct LeasesAreExclusive: HistoryInvariant {
 
   private var lastSeen: [WorkerProcess: Duration] = [:]
 
-  init(_ timing: Timing) {
+  init(_ timing: Timing, hosts: Int) {
+    self.hosts = hosts
     self.timing = timing
   }
 
@@ -224,9 +226,10 @@ struct LeasesAreExclusive: HistoryInvariant {
     let others = (record.leases[attempt.trialNumber] ?? []).filter { $0.attempt != attempt }
     let confirmed = others.filter(\.isConfirmed)
     guard let owner = confirmed.first ?? (isContinued ? nil : others.first) else { return }
+    let isSameHost = owner.worker.slot % hosts == worker.slot % hosts
     let hasReason =
       time - (lastSeen[owner.worker] ?? .zero) >= timing.suspectTimeout
-      || time - owner.startTime >= timing.backupDelay
+      || time - owner.startTime >= (isSameHost ? timing.backupDelay : timing.backupMargin)
     if !owner.isConfirmed || confirmed.count > 1 || !hasReason {
       violations.append("\(attempt.text) was assigned while \(owner.worker) held the trial")
     }

@@ -40,13 +40,21 @@ extension Coordinator {
   func waitingForSpace<Value>(_ write: () throws -> Value) throws -> Value? {
     do {
       return try write()
-    } catch let error where error.isDiskFull && options.localWorkers == 0 {
+    } catch let error where error.isDiskFull {
+      markDiskAsFull()
+      guard options.localWorkers == 0 else { throw error }
       let line = "\(directory.path): no space left on the disk; the study continues as soon as there is some"
       if let line = logLimiters["", default: LogRateLimiter()].filter(line, at: now) {
         try publish(.notice(line), at: time)
       }
       return nil
     }
+  }
+
+  /// Tells readers of the status, for which an empty file is enough, and needs no space.
+  func markDiskAsFull() {
+    let logs = StudyLogs(of: directory)
+    logs.append(Data(), to: logs.fullDiskPath)
   }
 
   private func publish(_ event: Event, at time: Double) throws {
@@ -95,7 +103,8 @@ extension Coordinator {
     nextStatus = now + .seconds(1)
     status.advance(to: time)
     let json = try status.json()
-    _ = try waitingForSpace { try store.save(status: json) }
+    let isSaved = try waitingForSpace { try store.save(status: json) } != nil
+    if isSaved, pendingActions.changes.isEmpty { unlink(StudyLogs(of: directory).fullDiskPath) }
     saveUsedTime()
   }
 

@@ -101,13 +101,14 @@ package final class Coordinator {
     var configuration = try Self.configuration(for: sweep, in: directory, store, options)
     configuration.upcomingCount = upcomingCount
     let trials = try store.trials()
+    configuration.durations = DurationEstimator(trials: trials, plannedWork: options.workload.plannedWork)
     stateMachine = CoordinatorStateMachine(
       trials: trials, sharedFiles: try store.sharedFiles(), configuration: configuration, timing: options.timing,
       // Workers cannot reconnect to a private socket, because each coordinator creates its own.
       reattachmentTimeout: options.endpoint == nil ? .zero : options.timing.leaseDuration)
     status = StudyStatus(
       study: sweep.name, subset: options.subset, generation: configuration.welcome.generation, trials: trials,
-      incidents: try store.incidents(), time: startTime)
+      incidents: try store.incidents(), durations: configuration.durations, time: startTime)
     status.add(TrialAddition(upcomingCount: upcomingCount))
     status.resumeCommand = options.resumeCommand
     localLauncher = try LocalLauncher(
@@ -233,7 +234,11 @@ package final class Coordinator {
 
   /// Errors are ignored, since they would hide the reason why the study has ended.
   func saveFinalStatus() {
-    try? store.save(status: status.json())
+    do {
+      try store.save(status: status.json())
+    } catch {
+      if error.isDiskFull { markDiskAsFull() }
+    }
   }
 
   private func begin() throws {

@@ -35,6 +35,9 @@ package protocol Workload: Sendable {
 
   /// Returns the number of epochs that a trial can report.
   func maxEpochCount(ofTrial number: Int) -> Int
+
+  /// Returns a positive number that is roughly proportional to the duration of a trial, without its setup.
+  func plannedWork(ofTrial number: Int) -> Double
 }
 
 extension Workload {
@@ -68,6 +71,10 @@ extension Workload {
 
   package func maxEpochCount(ofTrial number: Int) -> Int {
     .max
+  }
+
+  package func plannedWork(ofTrial number: Int) -> Double {
+    1
   }
 }
 

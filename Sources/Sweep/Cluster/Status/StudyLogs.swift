@@ -22,6 +22,9 @@ package struct StudyLogs: Sendable {
   /// The path of a file with the signal of the last coordinator's crash. It is empty if there was none.
   var crashPath: String { directory.appending(path: ".crash").path }
 
+  /// The path of an empty file that exists while the coordinator cannot save its status there for lack of space.
+  var fullDiskPath: String { directory.appending(path: ".full").path }
+
   package func path(ofTrial id: String) -> String {
     directory.appending(path: "trials/\(id).log").path
   }

@@ -1,16 +1,18 @@
 import Coordination
+import Foundation
 
 extension StudyStatus {
   /// A running coordinator's status before its first event.
   /// - Parameter trials: sorted by number.
   package init(
     study: String, subset: String? = nil, generation: Int, trials: [StoredTrial],
-    incidents: IncidentCounts = IncidentCounts(), time: Double
+    incidents: IncidentCounts = IncidentCounts(), durations: DurationEstimator = DurationEstimator(), time: Double
   ) {
     self.study = study
     self.subset = subset
     self.generation = generation
     self.incidents = incidents
+    self.durations = durations
     startTime = time
     self.time = time.rounded(places: 3)
     storedTrials = trials
@@ -31,9 +33,9 @@ extension StudyStatus {
     for index in workers.indices {
       workers[index].advance(to: time)
     }
-    let estimate = estimate
-    trialsPerHour = estimate.map { ($0.trialsPerSecond * 3600).rounded(places: 1) }
-    secondsLeft = estimate?.secondsLeft.rounded(places: 1)
+    let forecast = durations.forecast(unfinishedCounts: unfinishedCounts, at: time)
+    trialsPerHour = forecast.flatMap { $0.seconds > 0 ? ($0.trials / $0.seconds * 3600).rounded(places: 1) : nil }
+    secondsLeft = forecast?.seconds.rounded(places: 1)
   }
 
   /// Records that the coordinator has stopped. Trials that were running are pending again.
@@ -64,6 +66,7 @@ extension StudyStatus {
   /// - Parameter time: the time of the event, in seconds since 1970.
   package mutating func apply(_ event: Event, at time: Double) {
     if let incident = event.incident { incidents[incident.kind] += 1 }
+    durations.apply(event, at: time)
     switch event {
     case .joined(let worker):
       add(worker)
@@ -90,11 +93,11 @@ extension StudyStatus {
       showLatestEpoch(of: attempt)
     case .stopped(let attempt, let worker), .resultMismatch(let attempt, let worker, _):
       update(worker) { $0.end(attempt) }
-    case .progressed(let attempt, let worker, let fraction, let description, let setupFraction):
+    case .progressed(let attempt, let worker, let fraction, let description, _):
+      let setup = durations.attempts[worker.identity]?.setup ?? TrialSetup()
       update(worker) {
         $0.recordProgress(fraction.rounded(places: 3), description: description, isResumed: attempt.number > 1)
-        $0.setup.record(setupFraction, at: time)
-        $0.pace.record(fraction, at: time - $0.setup.seconds, isResumed: attempt.number > 1)
+        $0.setup = setup
       }
       // This event is too frequent to update the rest of the status each time.
       return
@@ -125,19 +128,14 @@ extension StudyStatus {
 
   /// Counts new trials. Upcoming ones count as pending, so that the progress does not fall when they are added.
   mutating func add(_ addition: TrialAddition) {
-    trials.addPending(addition.upcomingCount - upcoming.unfinishedCount)
-    upcoming.unfinishedCount = addition.upcomingCount
+    // Upcoming trials have no ID yet, and no ID contains an asterisk.
+    trials.addPending(addition.upcomingCount - unfinishedCounts["*", default: 0])
+    unfinishedCounts["*"] = addition.upcomingCount
     trials.planned += addition.trials.count
     for trial in addition.trials.map({ StoredTrial($0) }) {
       storedTrials.append(trial)
       adjustCounts(of: trial, by: 1)
     }
-  }
-
-  /// The group of the trials that have no ID yet. No ID contains an asterisk.
-  private var upcoming: TrialGroup {
-    get { groups["*", default: TrialGroup()] }
-    set { groups["*"] = newValue }
   }
 
   private mutating func add(_ joined: Event.Worker) {
@@ -174,9 +172,6 @@ extension StudyStatus {
     // The worker that delivers the result need not hold the trial.
     let holder = workers.first { $0.trial == attempt.trialID }
     let completedFraction = 1 - (holder?.startFraction ?? 0)
-    let ownSeconds = seconds - (holder?.setup.seconds ?? 0)
-    completed.add(trials: completedFraction, seconds: ownSeconds)
-    groups[Self.group(of: attempt.trialID)]?.completed.add(trials: completedFraction, seconds: ownSeconds)
     update(worker) { worker in
       worker.completed.add(trials: completedFraction, seconds: seconds)
       worker.finished += 1
@@ -207,7 +202,7 @@ extension StudyStatus {
 
   private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {
     trials.adjustCount(of: trial.state, kind: trial.resultKind, by: change)
-    groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
+    unfinishedCounts[DurationEstimator.arm(of: trial.id), default: 0] += trial.state.isFinal ? 0 : change
   }
 
   private mutating func listFailures() {
@@ -239,7 +234,6 @@ extension StudyStatus.Worker {
     fraction = nil
     description = nil
     assignedAt = time
-    pace = TrialPace()
     setup = TrialSetup()
     self.startFraction = startFraction
   }
@@ -276,14 +270,19 @@ struct Throughput: Sendable, Equatable {
   private(set) var trials = 0.0
   private(set) var seconds = 0.0
 
-  /// The mean duration of a trial; `nil` without trials.
-  var secondsPerTrial: Double? { trials > 0 ? seconds / trials : nil }
-
   mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
     // If a result was finished before the coordinator started, its duration is unknown and 0 here.
     if newTrials > 0, newSeconds > 0 {
       trials += newTrials
       seconds += newSeconds
     }
+  }
+}
+
+extension Double {
+  /// Returns the number with at most some decimal places.
+  package func rounded(places: Int) -> Double {
+    let scale = pow(10, Double(places))
+    return (self * scale).rounded() / scale
   }
 }

@@ -43,7 +43,6 @@ extension StudyStatus {
 
     var startFraction = 0.0
     var completed = Throughput()
-    var pace = TrialPace()
     package var setup = TrialSetup()
 
     private enum CodingKeys: CodingKey {

@@ -34,7 +34,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   package var state = StudyState.running
 
-  /// The error, or the crash of the coordinator, that has ended the study.
+  /// The error, or the crash of the coordinator, that has ended the study; or the full disk that holds it up.
   package var error: String?
 
   /// The shell command that resumes the study, if it is known.
@@ -58,7 +58,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The current rate; `nil` if the coordinator is not running, and until it can be estimated.
   package var trialsPerHour: Double?
 
-  /// The remaining time; `nil` if `trialsPerHour` is.
+  /// The remaining time; `nil` if the coordinator is not running, and until it can be estimated.
   package var secondsLeft: Double?
 
   package var trials = TrialCounts()
@@ -82,14 +82,13 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The time at which the coordinator started.
   var startTime = 0.0
 
-  /// The trials that were finished since then, and their durations.
-  var completed = Throughput()
+  var durations = DurationEstimator()
 
   /// The phrase of `Workload.describeResult(ofTrial:)` for the trial that has finished last.
   package var latestResult: String?
 
-  /// The groups of trials, by `StudyStatus.group(of:)`.
-  var groups: [Substring: TrialGroup] = [:]
+  /// The numbers of unfinished trials, by `DurationEstimator.arm(of:)`.
+  var unfinishedCounts: [String: Int] = [:]
 
   /// The description of the latest finished epoch, by trial number.
   var latestEpochs: [Int: String] = [:]

@@ -144,18 +144,21 @@ extension StudyStatus {
     trials = study.counts
     let last = study.lastStatus
     resumeCommand = last?.resumeCommand
+    let isDiskFull = FileManager.default.fileExists(atPath: StudyLogs(of: directory).fullDiskPath)
+    let fullDisk = "\(directory.path): no space left on the disk"
     guard study.isRunning else {
       end(error: last?.error)
       // A coordinator saves its status when it begins and when it ends.
       let crash = CoordinatorCrash.description(in: directory)
       if last.map({ $0.isRunning || $0.generation != generation }) ?? (crash != nil) {
         state = .died
-        error = crash
+        error = crash ?? (isDiskFull ? "\(fullDisk) when the coordinator ended" : nil)
       }
       let hostsFile = directory.appending(path: StudyStore.activeHostsFileName)
       mayHaveWorkers = FileManager.default.fileExists(atPath: hostsFile.path)
       return
     }
+    if isDiskFull { error = "\(fullDisk); the study continues as soon as there is some" }
     // The remaining values are known only to a running coordinator, which saves them.
     guard let last, last.generation == generation else { return }
     let age = time - last.time

@@ -19,6 +19,13 @@ package struct DurationEstimate {
       case .headInput: 256
       }
     }
+
+    /// The time of a forward pass per image on a core that does 20 billion multiply-accumulates per second.
+    func nominalSeconds(in network: Network) -> Double {
+      let layers = network.layers.dropFirst(self == .pixels ? 0 : network.featureLayerIndex + 1)
+      let head = network.headInputShape.count * network.classCount
+      return Double(self == .headInput ? head : layers.reduce(0) { $0 + $1.multiplyAccumulates }) / 2e10
+    }
   }
 
   /// The time per pixel for the metrics of a heatmap, and for editing an image. Measured on a Xeon with 2 GHz.
@@ -32,7 +39,17 @@ package struct DurationEstimate {
   /// The keys in `TrialWork.stored` that are counted already.
   private var storedKeys: Set<[String]> = []
 
+  /// Whether operations are counted, and not timed.
+  private var isNominal = false
+
   package init() {}
+
+  /// A rough time of a trial whose shared features are stored, for comparisons with others. Nothing is measured.
+  package static func plannedWork(of trial: Trial) -> Double {
+    var estimate = DurationEstimate()
+    estimate.isNominal = true
+    return estimate.seconds(of: trial)
+  }
 
   /// The time on one core, with an empty cache. Features that trials share count only for the first one.
   package mutating func seconds(of trial: Trial) -> Double {
@@ -52,7 +69,7 @@ package struct DurationEstimate {
       } else {
         trial.featurePlan == .recomputed ? .pixels : .features
       }
-    let storedCount = work.stored.filter { storedKeys.insert($0.key).inserted }.values.reduce(0, +)
+    let storedCount = isNominal ? 0 : work.stored.filter { storedKeys.insert($0.key).inserted }.values.reduce(0, +)
     let editSeconds = Double(trial.experiment.source.format.pixelsPerImage) * Self.secondsPerPixel
     let mapSeconds = fromFeatures + Double(trial.experiment.evaluation.methods.count) * (fromFeatures + editSeconds)
     let terms: [(count: Int, seconds: Double)] = [
@@ -69,6 +86,7 @@ package struct DurationEstimate {
 
   /// Returns the time of a forward pass per image.
   private mutating func forwardSeconds(of network: Network, from start: Start) -> Double {
+    if isNominal { return start.nominalSeconds(in: network) }
     let count = min(start.maxBatchSize, ImageBatch.size)
     return measured("forward \(start)", of: network, imageCount: count) {
       let parameters = network.initialParameters(seed: 0)
@@ -80,6 +98,12 @@ package struct DurationEstimate {
   /// Returns the time of a training step per image. With small batches, much of it is the update of the weights.
   private mutating func trainingSeconds(of trial: Trial, _ network: Network, from start: Start) -> Double {
     let arm = trial.arm
+    // A heatmap loss adds little to a step of many layers, but differentiates a head twice.
+    let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
+    let runsAllLayersAgain = arm.mitigations.contains { $0.input == .allLayers }
+    let factor = runsAllLayersAgain || differentiatesHeadTwice ? Self.secondPassFactor : 1
+    // A backward pass counts as two forward passes.
+    if isNominal { return 3 * start.nominalSeconds(in: network) * factor }
     let batchSize = min(arm.isLinearProbe ? trial.experiment.images.training : arm.batchSize, start.maxBatchSize)
     // Only powers of two are measured, since a sweep may have many batch sizes.
     let count = 1 << (Int.bitWidth - 1 - max(batchSize, 1).leadingZeroBitCount)
@@ -96,10 +120,7 @@ package struct DurationEstimate {
         optimizer.update(&parameters, gradients: named, learningRate: 1e-6)
       }
     }
-    // A heatmap loss adds little to a step of many layers, but differentiates a head twice.
-    let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
-    let runsAllLayersAgain = arm.mitigations.contains { $0.input == .allLayers }
-    return seconds * (runsAllLayersAgain || differentiatesHeadTwice ? Self.secondPassFactor : 1)
+    return seconds * factor
   }
 
   /// Returns the time per image of a computation, which is measured only once for equal networks.
