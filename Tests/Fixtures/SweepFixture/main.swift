@@ -78,7 +78,7 @@ func runWorker() throws -> Int32 {
     options: options, runner: FixtureRunner(),
     log: Logger(label: "worker") { StreamLogHandler.standardError(label: $0) })
   switch try worker.run() {
-  case .drained: return 0
+  case .drained, .yielded: return 0
   case .rejected(let reason), .fault(let reason):
     FileHandle.standardError.write(Data("\(reason)\n".utf8))
     return 1

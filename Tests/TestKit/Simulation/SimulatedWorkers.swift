@@ -202,7 +202,7 @@ extension SimulatedCluster {
       case .exit(let reason):
         workers[slot].machine = nil
         switch reason {
-        case .drained, .fault: record(.workerExited(process, hasDelivered: true))
+        case .drained, .yielded, .fault: record(.workerExited(process, hasDelivered: true))
         case .rejected, .coordinatorLost: record(.workerExited(process, hasDelivered: false))
         }
         // A dismissed worker's job ends. It has to return only if malicious workers may have displaced all others.
