@@ -204,6 +204,43 @@ struct BackupTests {
     #expect(backups == (hasCheckpoint ? ["fast: slow is slower"] : []))
   }
 
+  @Test func `checkpoints of both attempts are stored, but not those behind the stored one`() throws {
+    var lab = lab(trials: 1, hosts: ["a", "b"])
+    lab.wait(62, heartbeats: ["a", "b"], reportsProgress: false)
+    for (name, step, latest) in [("b", 1, 1), ("a", 7, 7), ("b", 2, 7), ("b", 8, 8)] {
+      let attempt = try #require(lab.attempt(name))
+      lab.send(.progress(ProgressReport(attempt: attempt, fraction: Double(step) / 10, description: "")), from: name)
+      let file = TrialFile(name: "checkpoint-\(step)", digest: String(repeating: "\(step)", count: 64), size: 1)
+      let offer = FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: true)
+      for case .finishUpload(let upload, let identity) in lab.send(.fileOffer(offer), from: name).fileTasks {
+        _ = lab.machine.step(.uploadFinished(upload, from: identity, isIntact: true), at: lab.now)
+      }
+      #expect(lab.machine.trials[0].stored.checkpoints.first?.name == "checkpoint-\(latest)")
+    }
+  }
+
+  @Test func `slow download gets a backup on a host that has the data`() throws {
+    var lab = lab(trials: 2, hosts: ["far", "near"])
+    let attempt = try #require(lab.attempt("far"))
+    var backups: [String] = []
+    for second in 1...50 {
+      let report = ProgressReport(
+        attempt: attempt, fraction: 0, description: "\(second)", setupFraction: Double(second) / 1200)
+      lab.send(.progress(report), from: "far")
+      backups += try train(&lab, for: 1, durations: ["near": 30], idle: ["far"])
+    }
+    #expect(backups == ["near: far is slower"])
+  }
+
+  @Test func `trial that waits for the coordinator gets no backup on another host`() {
+    var lab = lab(trials: 1, hosts: ["a", "b"])
+    for _ in 0..<70 {
+      lab.wait(30, heartbeats: ["a", "b"], reportsProgress: false)
+      _ = lab.machine.step(.repliesDelayed([PeerIdentity("a")]), at: lab.now)
+    }
+    #expect(lab.machine.trials[0].stored.attempts == 1)
+  }
+
   @Test func `only trial gets a backup if its reports advance by less than a percent in half an hour`() {
     var lab = lab(trials: 1, hosts: ["a", "b"])
     #expect(lab.wait(1790, heartbeats: ["a", "b"]).assignment == nil)

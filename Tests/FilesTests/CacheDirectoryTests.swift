@@ -120,6 +120,33 @@ import Testing
     #expect(try names(cache) == ["thesis.data"])
   }
 
+  @Test func `datasets and other entries do not evict each other, and dead links of version 3 are removed`() throws {
+    let weights = cache("a", limit: 150)
+    var datasets = cache("b", limit: 150)
+    datasets.kind = .images
+    try write("x", Array(0..<200), in: datasets)
+    try write("y", Array(0..<100), in: weights)
+    symlink("gone.images", datasets.url.appending(path: "\(blake2b(Data())).images").path)
+    try weights.makeRoom(for: 50)
+    try datasets.makeRoom(for: 200)
+    #expect(try names(weights).count == 2 && names(datasets).count == 2)
+    #expect(try datasets.entry("x") != nil)
+  }
+
+  @Test(arguments: [1, 2]) func `download that is damaged on the disk is repeated once`(damageCount: Int) throws {
+    let cache = cache()
+    let data = Data([1, 2, 3])
+    var count = 0
+    let remote = RemoteData(digest: blake2b(data), size: data.count) { _, receive in
+      receive(data)
+      count += 1
+      if count <= damageCount { try Data(count: 3).write(to: cache.url.appending(path: "a.partial")) }
+    }
+    #expect((try? remote.entry("a", in: cache) { _ in }.contents()) == (damageCount == 1 ? data : nil))
+    #expect(try names(cache).count == (damageCount == 1 ? 2 : 0))
+    #expect(count == 2 && warnings.withLock { $0.count } == 1)
+  }
+
   @Test func `files for another machine make up an entry`() throws {
     let cache = cache()
     try FileManager.default.createDirectory(at: cache.url, withIntermediateDirectories: true)

@@ -265,9 +265,12 @@ import TrialTestKit
 
   @Test func `checkpoints of a ResNet-18 are more than ten epochs of 11 seconds apart`() {
     var trial = TrainingSamples.trial(TrainingSamples.light())
-    #expect(Checkpoint.interval(for: trial) < .seconds(1))
+    #expect(Checkpoint.interval(for: trial) == .seconds(30))
     trial.arm.model = .named("resnet18")
     #expect((.seconds(260)...Duration.seconds(280)).contains(Checkpoint.interval(for: trial)))
+    trial.arm.model = .named("resnet50")
+    trial.arm.averageDecay = 0.9
+    #expect(Checkpoint.interval(for: trial) == .seconds(600))
   }
 
   @Test func `different trials give different results`() throws {

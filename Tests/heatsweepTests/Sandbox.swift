@@ -222,6 +222,7 @@ final class ProgramRun {
       "XDG_CONFIG_HOME": directory.appending(path: "configuration").path,
       "XDG_STATE_HOME": directory.appending(path: "state").path,
       "HF_HUB_CACHE": directory.appending(path: "hub-cache").path, "HF_HUB_OFFLINE": "0",
+      "HEATSWEEP_TEST_CHECKPOINTS": "1",
     ]) { $1 }.merging(Python.bytecodeEnvironment) { $1 }.merging(environment) { $1 }
     process.standardInput = FileHandle.nullDevice
     try process.run(output: standardOutput, errors: standardError)

@@ -93,7 +93,7 @@ package struct CacheSettings {
     FeatureCache(directory: folder(for: .features, warn: warn))
   }
 
-  /// Returns the folder for a kind of entries, which shares the limit with the others; `nil` if there is no cache.
+  /// Returns the folder for a kind of entries, which shares the disk with the others; `nil` if there is no cache.
   package func folder(for kind: CacheDirectory.Kind, warn: @escaping @Sendable (String) -> Void) -> CacheDirectory? {
     let names: [CacheDirectory.Kind: String] = [.images: "datasets", .features: "features", .data: "received"]
     guard let directory, let url = names[kind].flatMap({ directory.perUserFolder($0, warn: warn) }) else { return nil }

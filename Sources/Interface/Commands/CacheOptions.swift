@@ -15,7 +15,7 @@ struct CacheOptions: ParsableArguments {
   @Option(
     name: .customLong("cache-limit"),
     help: .value(
-      "gigabytes", "Maximum size of the cache without the images in use, in GB (default: 8); 0 disables the cache."))
+      "gigabytes", "Maximum size of the cache without the prepared images, in GB (default: 8); 0 disables the cache."))
   var limit: Double?
 
   var settings: CacheSettings { CacheSettings(path: cache, limit: limit) }

@@ -14,10 +14,13 @@ package struct CacheDirectory: Sendable {
   /// The seconds after which an unchanged draft is no longer waited for. Its process may be suspended or stuck.
   private static let patience = 60
 
+  private static let damageWarning =
+    "this file of the cache is damaged, and is replaced; if that happens again, check the disk"
+
   package let url: URL
   package var kind: Kind
 
-  /// The limit of the entries in this folder and in `otherFolders`. Entries that are locked do not count.
+  /// The limit of the entries in this folder and in `otherFolders`. Images and locked entries do not count.
   package let maxBytes: Int
 
   private let otherFolders: [URL]
@@ -56,6 +59,12 @@ package struct CacheDirectory: Sendable {
     return match.flatMap { $0.1 == key ? String($0.2) : nil }
   }
 
+  /// Returns the digest that a file must have; `nil` unless it is named like an entry.
+  package static func digest(ofEntryAt file: URL) -> String? {
+    let match = file.lastPathComponent.wholeMatch(of: /([0-9a-f]{64})\.([a-z]+)/)
+    return match.flatMap { Kind(rawValue: String($0.2)) == nil ? nil : String($0.1) }
+  }
+
   /// Lets a key lead to the entry at a path.
   package func setKey(_ key: String, to entryPath: String) throws {
     let record = Self.record(key, URL(filePath: entryPath).lastPathComponent)
@@ -86,7 +95,7 @@ package struct CacheDirectory: Sendable {
 
   private func removeDamaged(_ path: String) throws -> CacheEntry? {
     if unlink(path) == 0 {
-      warn("\(path): this file of the cache is damaged, and is replaced; if that happens again, check the disk")
+      warn("\(path): \(Self.damageWarning)")
     } else if errno != ENOENT {
       throw FileError(path: path, action: "remove", code: errno)
     }
@@ -94,18 +103,26 @@ package struct CacheDirectory: Sendable {
   }
 
   /// Returns the entry of a key. If there is none, one process calls `write`, and the others wait for it.
+  /// - Parameter expected: the digest of the contents, if it is known. An interrupted draft is then continued, and one
+  ///   with another digest is written once more.
   /// - Parameter progress: receives a line from time to time. Its errors end the wait.
   package func entry(
-    _ key: String, isContinued: Bool = false, progress: (String) throws -> Void, write: (DraftFile) throws -> Void
+    _ key: String, digest expected: String? = nil, progress: (String) throws -> Void, write: (DraftFile) throws -> Void
   ) throws -> CacheEntry {
     let start = ContinuousClock.now
+    var isRetry = false
     while true {
       if let entry = try entry(key, progress: progress) { return entry }
-      if let draft = try acquire(key, isContinued: isContinued) {
+      if let draft = try acquire(key, isContinued: expected != nil) {
         // Another process may have published the entry in the meantime.
         if let entry = try entry(key, progress: progress) { return entry }
         try write(draft)
-        return try publish(draft, key: key, progress: progress)
+        let digest = try draft.digest(progress: progress)
+        if expected == nil || digest == expected { return try publish(draft, key: key, digest: digest) }
+        if isRetry { throw FileError(path: path(key, "partial"), action: "write", code: EIO) }
+        warn("\(path(key, "partial")): \(Self.damageWarning)")
+        isRetry = true
+        continue
       }
       // The coordinator takes only a line that changes for progress.
       try progress("Waiting for another process that writes the same file (\((.now - start).components.seconds) s)")
@@ -137,7 +154,10 @@ package struct CacheDirectory: Sendable {
   package func publish(
     _ draft: DraftFile, key: String, progress: (String) throws -> Void = { _ in }
   ) throws -> CacheEntry {
-    let digest = try draft.digest(progress: progress)
+    try publish(draft, key: key, digest: draft.digest(progress: progress))
+  }
+
+  private func publish(_ draft: DraftFile, key: String, digest: String) throws -> CacheEntry {
     let path = path(digest, kind.rawValue)
     // The key comes first, since other processes stop waiting as soon as the draft is gone.
     try setKey(key, to: path)
@@ -145,7 +165,8 @@ package struct CacheDirectory: Sendable {
   }
 
   /// Removes abandoned drafts, and the least recently used entries until a new one fits into the limit and onto the
-  /// disk. An entry that exceeds the limit by itself may be written nevertheless.
+  /// disk. An entry that exceeds the limit by itself may be written nevertheless. Datasets may be far larger than the
+  /// limit, so they have their own: the unused ones may take a fifth of the space that remains free.
   /// - Throws: `FileError` if the disk is too small.
   package func makeRoom(for size: Int) throws {
     let files = Set(otherFolders + [url]).flatMap { folder in
@@ -156,9 +177,11 @@ package struct CacheDirectory: Sendable {
       _ = try? DraftFile.acquire(path: file.path)
     }
     let unused = files.compactMap(UnusedFile.init).sorted { ($0.lastUse, $0.path) < ($1.lastUse, $1.path) }
-    var total = unused.reduce(size) { $0 + $1.size }
-    for file in unused where total > maxBytes || freeBytes < size {
-      if unlink(file.path) == 0 { total -= file.size }
+    let limit = kind == .images ? size + max(freeBytes - size, 0) / 5 : maxBytes
+    let sharesLimit = { (file: UnusedFile) in file.isDataset == (kind == .images) }
+    var total = unused.filter(sharesLimit).reduce(size) { $0 + $1.size }
+    for file in unused where (sharesLimit(file) && total > limit) || freeBytes < size {
+      if unlink(file.path) == 0, sharesLimit(file) { total -= file.size }
     }
     for file in files where Self.isObsoleteKey(file) {
       unlink(file.path)
@@ -172,8 +195,9 @@ package struct CacheDirectory: Sendable {
     return (attributes?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
   }
 
-  /// Whether a file is a key whose entry neither exists nor is being written.
+  /// Whether a file is a key whose entry neither exists nor is being written. Version 3.0 had links as keys.
   private static func isObsoleteKey(_ file: URL) -> Bool {
+    if digest(ofEntryAt: file) != nil { return !FileManager.default.fileExists(atPath: file.path) }
     let stem = file.deletingPathExtension()
     guard file.pathExtension == "key", stem.appendingPathExtension("partial").fileStatus == nil,
       let name = name(in: FileManager.default.contents(atPath: file.path) ?? Data(), key: stem.lastPathComponent)
@@ -185,10 +209,12 @@ package struct CacheDirectory: Sendable {
     let path: String
     let size: Int
     let lastUse: Double
+    let isDataset: Bool
 
     /// - Returns: `nil` unless the file is an entry that no process has locked.
     init?(_ file: URL) {
       path = file.path
+      isDataset = file.pathExtension == Kind.images.rawValue
       guard Kind(rawValue: file.pathExtension) != nil, file.lastPathComponent.prefix(64).allSatisfy(\.isHexDigit),
         let status = file.fileStatus
       else { return nil }

@@ -42,7 +42,7 @@ package struct RemoteData {
 
   /// Returns the entry of a key. If the cache has none, downloads the data, or completes an interrupted download.
   package func entry(_ key: String, in cache: CacheDirectory, progress: (String) throws -> Void) throws -> CacheEntry {
-    try cache.entry(key, isContinued: true, progress: progress) { file in
+    try cache.entry(key, digest: digest, progress: progress) { file in
       let contents = try file.contents()
       let received = contents.count <= size ? contents : Data()
       var end = received.count

@@ -44,10 +44,13 @@ extension CoordinatorStateMachine {
   ) -> String? {
     guard let attempt = durations.attempts[owner.identity] else { return nil }
     let host = Event.Worker(idle).speedClass
-    let age = seconds - attempt.startTime
+    // A backup would have to wait for the coordinator, too.
+    let age = seconds - max(attempt.startTime, attempt.waitTime)
     let margin = timing.backupMargin / .seconds(1)
     if let model, attempt.pace.measured?.seconds ?? age >= margin {
-      let backup = attempt.secondsOfBackup(on: host, by: model, at: seconds)
+      // A host that has finished no trial still has its own setup to do.
+      let setup = workers.isProven(idle.domain) ? 0 : attempt.setup.secondsLeft ?? 0
+      let backup = setup + attempt.secondsOfBackup(on: host, by: model, at: seconds)
       let secondsLeft = attempt.secondsLeft(by: model, at: seconds)
       if max(Self.minSpeedup * backup, backup + margin) <= secondsLeft { return "is slower" }
     }
@@ -55,7 +58,7 @@ extension CoordinatorStateMachine {
     // progress forever must not keep any.
     let counts = workers.trialCounts
     let hasMostTrials = counts[idle.domain.keyName, default: 0] + 1 < counts[owner.domain.keyName, default: 0]
-    let isStuck = .seconds(seconds - (attempt.advanceTime ?? attempt.startTime)) >= timing.stallTimeout
+    let isStuck = .seconds(min(age, seconds - (attempt.advanceTime ?? attempt.startTime))) >= timing.stallTimeout
     let isOverdue = past.map { age >= durations.timeLimit(of: attempt, besides: host, by: $0) } ?? isStuck
     let isGreedy = hasMostTrials && !workers.isProven(owner.domain)
     return .seconds(age) >= timing.backupDelay && (isGreedy || isOverdue) ? "takes long" : nil

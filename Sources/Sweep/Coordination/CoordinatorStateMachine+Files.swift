@@ -155,7 +155,7 @@ extension CoordinatorStateMachine {
       return
     }
     actions.changes.append(.fileStored(offer.attempt, offer.file, offer.kind))
-    trials[trial.number].add(offer.file, offer.kind)
+    trials[trial.number].add(offer.file, offer.kind, of: offer.attempt)
     if offer.kind == .checkpoint { durations.recordCheckpoint(of: identity, at: seconds) }
     if isCurrent { sendReceipt(for: offer, .stored, to: identity) }
     // Removed only after the new file is recorded: if the coordinator restarted before that, the trial would need them.

@@ -212,6 +212,7 @@ package struct CoordinatorStateMachine: Sendable {
     case .repliesDelayed(let identities):
       for identity in identities {
         recordTransfer(from: identity)
+        durations.recordWait(of: identity, at: seconds)
       }
     case .workerExited(let identity, let description, let crash):
       guard let worker = workers[identity] else { break }

@@ -13,6 +13,12 @@ package struct Lease: Sendable, Equatable {
   var lastProgress: Duration?
 
   var lastReport: ProgressReport?
+
+  /// The fraction that the trial's other attempt had reported when its latest checkpoint was stored.
+  var otherCheckpointFraction = -Double.infinity
+
+  /// Whether a checkpoint of this attempt would be newer than the stored one.
+  var isAhead: Bool { lastReport?.fraction ?? 0 > otherCheckpointFraction }
 }
 
 /// A stored trial and its state in the schedule of a running coordinator, which is lost at a restart.
@@ -95,15 +101,21 @@ package struct ScheduledTrial: Sendable, Equatable {
   /// Output files are needed from every attempt until a result is accepted, because a late result still counts.
   func needs(_ kind: FileOffer.Kind, of attempt: TrialAttempt) -> Bool {
     switch kind {
-    case .checkpoint: !state.isFinal && (leases.last?.attempt.number ?? stored.attempts) == attempt.number
+    case .checkpoint where leases.isEmpty: !state.isFinal && stored.attempts == attempt.number
+    case .checkpoint: !state.isFinal && leases.contains { $0.attempt.number == attempt.number && $0.isAhead }
     case .outputFile: stored.resultDigest == nil && state != .cancelled
     case .shared: false
     }
   }
 
-  mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
+  mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind, of attempt: TrialAttempt) {
     switch kind {
-    case .checkpoint: stored.checkpoints = Array(([file] + stored.checkpoints).prefix(StoredTrial.maxCheckpoints))
+    case .checkpoint:
+      stored.checkpoints = Array(([file] + stored.checkpoints).prefix(StoredTrial.maxCheckpoints))
+      let fraction = leases.first { $0.attempt == attempt }?.lastReport?.fraction ?? 0
+      for index in leases.indices where leases[index].attempt != attempt {
+        leases[index].otherCheckpointFraction = fraction
+      }
     case .outputFile: stored.outputFiles = Array(([file] + stored.outputFiles).prefix(StoredTrial.maxOutputFiles))
     case .shared: break  // Belongs to the study.
     }

@@ -13,6 +13,9 @@ package struct Checkpoint {
   /// The traffic that a worker's checkpoints may cause. Ten workers then take 4 % of a gigabit link.
   private static let bytesPerSecond = 500_000.0
 
+  /// With this variable, the programs that tests start save checkpoints from the first step on.
+  private static let testVariable = "HEATSWEEP_TEST_CHECKPOINTS"
+
   private struct Metadata: Codable {
     let trialID: String
 
@@ -59,13 +62,16 @@ package struct Checkpoint {
     return branch.maxFileSize(copies: copies(for: branch.arm)) + metadataSize
   }
 
-  /// Returns the time between the checkpoints of a trial at which they amount to `bytesPerSecond`.
+  /// Returns the time between the checkpoints of a trial at which they amount to `bytesPerSecond`, but at least 30
+  /// seconds, and at most 10 minutes, which limits the work that a crash destroys.
   package static func interval(for trial: Trial) -> Duration {
+    if ProcessInfo.processInfo.environment[testVariable] == "1" { return .zero }
     let branch = trial.branches[0]
     let network = branch.network
     let names = Set(branch.arm.updatedParameterNames(of: network))
     let count = network.parameterDeclarations.filter { names.contains($0.name) }.reduce(0) { $0 + $1.shape.count }
-    return .seconds(Double(count * MemoryLayout<Float>.size * copies(for: branch.arm)) / bytesPerSecond)
+    let size = count * MemoryLayout<Float>.size * copies(for: branch.arm)
+    return .seconds(min(max(Double(size) / bytesPerSecond, 30), 600))
   }
 
   /// The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.

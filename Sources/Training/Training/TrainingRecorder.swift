@@ -8,9 +8,6 @@ final class TrainingRecorder {
   /// of the time.
   private static let intervalPerSaveTime = 100
 
-  /// The first checkpoint is this much earlier, so that a small model has one from its first step on.
-  private static let headStart = Duration.seconds(5)
-
   private let branch: Trial
   private let reporter: ProgressReporter
 
@@ -31,7 +28,7 @@ final class TrainingRecorder {
     let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)
     branch = trial.branches[index]
     fractions = Double(index) * fractionPerBranch...Double(index + 1) * fractionPerBranch
-    nextCheckpoint = .now + minInterval - Self.headStart
+    nextCheckpoint = .now + minInterval
     self.checkpoints = index == 0 ? checkpoints : nil
     self.minInterval = minInterval
     self.reporter = reporter

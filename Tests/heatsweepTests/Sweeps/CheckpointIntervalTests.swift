@@ -19,7 +19,9 @@ extension EndToEndTests {
       try sandbox.writePhotos()
       let endpoint = "ipc://\(sandbox.root.path)/socket"
       let coordinator = try sandbox.start(["coordinator", "small.yaml", "--bind", endpoint, "--output", "output"])
-      let worker = try sandbox.start(["worker", "--connect", endpoint, "--directory", "lab", "--device", "cpu"])
+      let worker = try sandbox.start(
+        ["worker", "--connect", endpoint, "--directory", "lab", "--device", "cpu"],
+        environment: ["HEATSWEEP_TEST_CHECKPOINTS": ""])
       try eventually("two epochs are finished: \(coordinator.errors)") {
         try #require(coordinator.isRunning, "\(coordinator.errors)")
         return sandbox.text("output/logs/trials/photos-a-00.log").contains("finished epoch 2/")

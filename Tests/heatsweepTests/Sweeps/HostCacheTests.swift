@@ -48,8 +48,8 @@ extension EndToEndTests {
       try sandbox.start(["worker", "--connect", endpoint, "--directory", name, "--cache", "host", "--device", "cpu"])
     }
 
-    /// Runs the study with two workers, and returns the messages of its coordinator.
-    private func run(_ output: String) throws -> String {
+    /// Runs the study with two workers, checks the number of their downloads, and returns the coordinator's messages.
+    private func run(_ output: String, downloads: Int) throws -> String {
       let coordinator = try startCoordinator(output)
       let workers = try ["one", "two"].map(startWorker)
       try #require(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
@@ -57,6 +57,8 @@ extension EndToEndTests {
         worker.signal(SIGKILL)
         try worker.waitForExit()
       }
+      let logs = workers.map { $0.output + $0.errors }.joined()
+      #expect(logs.matches(of: /downloading \d+ bytes/).count == downloads, "\(logs)")
       return coordinator.errors
     }
 
@@ -67,13 +69,13 @@ extension EndToEndTests {
     }
 
     @Test func `images, weights and features arrive once, and again if they are damaged`() throws {
-      _ = try run("first")
+      _ = try run("first", downloads: 2)
       let files = try entries(in: "host")
       try #require(files.map(\.pathExtension) == ["images", "features", "data"], "\(files)")
       // Open files keep their inodes from being reused.
       let handles = try files.map { try FileHandle(forWritingTo: $0) }
       let inodes = files.map { $0.fileStatus?.st_ino }
-      #expect(try !run("second").contains("damaged"))
+      #expect(try !run("second", downloads: 0).contains("damaged"))
       #expect(try entries(in: "host").map { $0.fileStatus?.st_ino } == inodes)
 
       let own = try #require(try entries(in: "cache").first)
@@ -81,12 +83,23 @@ extension EndToEndTests {
         try handle.seek(toOffset: 1000)
         try handle.write(contentsOf: Data(repeating: 1, count: 4096))
       }
-      let errors = try run("third")
+      let errors = try run("third", downloads: 2)
       for file in files + [own] {
         let name = file.pathComponents.suffix(3).joined(separator: "/")
         #expect(errors.contains("\(name): this file of the cache is damaged"), "\(errors)")
       }
       #expect(try sandbox.reproducibleResults(in: "third") == sandbox.reproducibleResults(in: "first"))
+    }
+
+    @Test func `images that are damaged after the coordinator has opened them reach no host`() throws {
+      let coordinator = try startCoordinator("output")
+      let handle = try FileHandle(forWritingTo: try #require(try entries(in: "cache").first))
+      try handle.seek(toOffset: 1000)
+      try handle.write(contentsOf: Data(repeating: 1, count: 4096))
+      let worker = try startWorker("one")
+      defer { worker.signal(SIGKILL) }
+      #expect(try coordinator.waitForExit() != 0 && coordinator.errors.contains("is damaged"), "\(coordinator.errors)")
+      #expect(((try? entries(in: "host")) ?? []).allSatisfy { $0.pathExtension != "images" })
     }
 
     @Test func `wait for another worker's download shows progress, can be stopped, and ends if that is stuck`() throws {

@@ -28,13 +28,22 @@ extension StudyReport {
       " A Bayesian sampler or a pruner decides by the trials before, so that a search repeats only with one worker."
   }
 
+  /// On Kubernetes, every pod is a host.
+  private static let maxHostRows = 12
+
   /// The table of the hosts; empty for a single host that has lost nothing.
   private var hostTable: [Block] {
     guard hosts.count > 1 || hosts.contains(where: { $0.lostAttempts > 0 }) else { return [] }
+    var rows = hosts.sorted { $0.trials + $0.lostAttempts > $1.trials + $1.lostAttempts }
+    if rows.count > Self.maxHostRows {
+      let rest = rows[(Self.maxHostRows - 1)...]
+      let sums = (trials: rest.map(\.trials).reduce(0, +), lost: rest.map(\.lostAttempts).reduce(0, +))
+      rows[rest.startIndex...] = [("\(rest.count) other hosts", sums.trials, sums.lost)]
+    }
     let table = Table(
-      caption: "Hosts, over all runs of the study. An attempt is lost if it fails, or if its worker disappears.",
+      caption: "Hosts, over all runs. An attempt is lost if it fails, or if a running coordinator loses its worker.",
       columns: [.text("host"), .number("trials"), .number("lost attempts")],
-      rows: hosts.map { [$0.name, String($0.trials), String($0.lostAttempts)].map { RichText($0) } })
+      rows: rows.map { [$0.name, String($0.trials), String($0.lostAttempts)].map { RichText($0) } })
     return [.table(table)]
   }
 

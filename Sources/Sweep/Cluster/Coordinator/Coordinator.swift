@@ -276,7 +276,8 @@ package final class Coordinator {
     handleControlRequests()
     if hasMessages { try receiveMessages() }
     try handleFileEvents()
-    step(.repliesDelayed(isWaitingForSpace ? stateMachine.workers.map(\.identity) : files.waitingPeers))
+    let waiting = files.peers(waitingLongerThan: options.timing.heartbeatInterval)
+    step(.repliesDelayed(isWaitingForSpace ? stateMachine.workers.map(\.identity) : waiting))
     step(.tick)
     try addFollowingTrials()
     // The last running trial has finished after a request to stop.

@@ -43,8 +43,8 @@ final class FileTransfers: Sendable {
 
   private let state = Mutex(State())
 
-  /// The peers whose request is being answered. Their other requests are ignored, since replies take memory.
-  private let pendingPeers = Mutex<Set<PeerIdentity>>([])
+  /// The peers whose request is being answered, and since when. Others are ignored, since replies take memory.
+  private let pendingPeers = Mutex<[PeerIdentity: ContinuousClock.Instant]>([:])
 
   private let checkedPeers = Mutex<Set<PeerIdentity>>([])
 
@@ -56,14 +56,17 @@ final class FileTransfers: Sendable {
     events = try Mailbox()
   }
 
-  /// The peers whose request is being answered, or whose result is being checked.
-  var waitingPeers: [PeerIdentity] { pendingPeers.withLock { Array($0) } + checkedPeers.withLock { Array($0) } }
+  /// The peers whose result is being checked, or whose request has waited for longer than `delay`. A quick reply is no
+  /// wait: a stuck download repeats its request forever.
+  func peers(waitingLongerThan delay: Duration) -> [PeerIdentity] {
+    pendingPeers.withLock { Array($0.filter { $0.value + delay < .now }.keys) } + checkedPeers.withLock { Array($0) }
+  }
 
   func dequeueEvents() -> [Event] {
     let received = events.receiveAll()
     for event in received {
       switch event {
-      case .reply(let message): pendingPeers.withLock { _ = $0.remove(message.recipient) }
+      case .reply(let message): pendingPeers.withLock { $0[message.recipient] = nil }
       case .input(.message(_, let identity, _)): checkedPeers.withLock { _ = $0.remove(identity) }
       case .input, .decided, .failed: break
       }
@@ -210,6 +213,11 @@ final class FileTransfers: Sendable {
     // Unknown names are not cached, since workers may send any number of them.
     guard let data = try workload.data(named: name) else { return DataInfo(name: name, digest: nil, size: nil) }
     let digest = blake2b(data.bytes)
+    // The file may have been verified hours ago. With a digest of its own, damage would pass the checks of all hosts.
+    if let path = data.path, let expected = CacheDirectory.digest(ofEntryAt: URL(filePath: path)), digest != expected {
+      throw HeatsweepError(
+        "\(path): this file of the cache is damaged; run the study again to replace it", kind: .other)
+    }
     let path = dataDirectory.appending(path: digest).path
     try dataDirectory.makeDirectory()
     if data.path != nil {
@@ -257,12 +265,13 @@ final class FileTransfers: Sendable {
   private func reply(
     to identity: PeerIdentity, _ makeReply: @escaping @Sendable (inout State) throws -> CoordinatorMessage
   ) {
-    guard pendingPeers.withLock({ $0.insert(identity).inserted }) else { return }
+    guard pendingPeers.withLock({ $0[identity] == nil }) else { return }
+    pendingPeers.withLock { $0[identity] = .now }
     run { [self] state in
       do {
         events.post(.reply(OutgoingMessage(try makeReply(&state), to: identity)))
       } catch {
-        pendingPeers.withLock { _ = $0.remove(identity) }
+        pendingPeers.withLock { $0[identity] = nil }
         throw error
       }
     }

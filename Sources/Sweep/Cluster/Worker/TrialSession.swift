@@ -150,6 +150,7 @@ package final class TrialSession: Sendable {
       throw WorkerFault("the coordinator has no data named '\(name)'; install the same build of heatsweep on both")
     }
     var data = RemoteData(digest: digest, size: size) { [self] received, receive in
+      logger.info("downloading \(size - received.count) bytes of \(name)")
       var hash = BLAKE2b()
       hash.update(received)
       var position = received.count

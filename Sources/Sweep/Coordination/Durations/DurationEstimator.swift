@@ -64,6 +64,10 @@ package struct DurationEstimator: Sendable, Equatable {
     attempts[worker]?.checkpointSeconds = seconds
   }
 
+  mutating func recordWait(of worker: PeerIdentity, at time: Double) {
+    attempts[worker]?.waitTime = time
+  }
+
   private mutating func finish(_ worker: PeerIdentity, _ seconds: Double, _ kind: ResultKind) {
     guard let attempt = attempts.removeValue(forKey: worker) else { return }
     let end = kind == .done || attempt.pace.fraction == 0 ? 1 : attempt.pace.fraction
@@ -107,7 +111,7 @@ package struct DurationEstimator: Sendable, Equatable {
     var ends: [Int: Double] = [:]
     // A trial with a backup ends with the first of its attempts.
     for (number, held) in Dictionary(grouping: attempts.values, by: \.id.trialNumber) {
-      ends[number] = held.map { $0.secondsLeft(by: model, at: time) + ($0.setup.secondsLeft ?? 0) }.min()
+      ends[number] = held.map { $0.secondsLeft(by: model, at: time) }.min()
       trials += 1 - (held.map(\.pace.fraction).max() ?? 0)
       pendingCounts[held[0].arm, default: 0] -= 1
     }

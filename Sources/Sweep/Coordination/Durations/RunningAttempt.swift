@@ -14,6 +14,9 @@ package struct RunningAttempt: Sendable, Equatable {
   /// The time at which the progress last reached another percent; `nil` until then.
   private(set) var advanceTime: Double?
 
+  /// The latest time at which the attempt waited for the coordinator.
+  var waitTime = -Double.infinity
+
   /// The value of `seconds(at:)` when the latest checkpoint was stored.
   var checkpointSeconds = 0.0
 
@@ -43,8 +46,13 @@ package struct RunningAttempt: Sendable, Equatable {
     time - startTime - setup.seconds
   }
 
-  /// The remaining time, without setup. The pace alone would miss an evaluation that is longer than its fraction.
+  /// The remaining time, with the current step of the setup.
   func secondsLeft(by model: DurationModel, at time: Double) -> Double {
+    secondsLeftAfterSetup(by: model, at: time) + (setup.secondsLeft ?? 0)
+  }
+
+  /// The pace alone would miss an evaluation that is longer than its fraction.
+  private func secondsLeftAfterSetup(by model: DurationModel, at time: Double) -> Double {
     let usual = model.seconds(of: arm, on: host)
     guard let secondsPerTrial = pace.secondsPerTrial else { return (1 - pace.fraction) * usual }
     return max((1 - pace.fraction) * secondsPerTrial, (1 - startFraction) * usual - seconds(at: time))
@@ -52,7 +60,7 @@ package struct RunningAttempt: Sendable, Equatable {
 
   /// The time that a backup would need, which repeats the work since the latest checkpoint.
   func secondsOfBackup(on otherHost: String, by model: DurationModel, at time: Double) -> Double {
-    let total = seconds(at: time) + secondsLeft(by: model, at: time)
+    let total = seconds(at: time) + secondsLeftAfterSetup(by: model, at: time)
     let repeated = total > 0 ? 1 - checkpointSeconds / total : 1
     return (startFraction < 1 ? 1 - startFraction : 1) * repeated * model.seconds(of: arm, on: otherHost)
   }
