@@ -68,16 +68,20 @@ struct AgentStateMachineTests {
     expect(.tick, at: 2, gives: [.report(inUse, workerCount: 0)])
     expect(polled(), at: 3, gives: [])
     expect(granted(), at: 3, gives: [.start(worker: "b")])
-    expect(.tick, at: 31, gives: [.kill(worker: "a"), .report(.available, workerCount: 1)])
+    expect(.tick, at: 121, gives: [.kill(worker: "a"), .report(.available, workerCount: 1)])
   }
 
   @Test mutating func `worker is restarted after any number of signals`() {
     start()
     expect(.disconnected, at: 0, gives: [])
-    for second in 1...20 {
+    for second in stride(from: 10, to: 200, by: 10) {
       expect(.exited(worker: "a", .killed), at: second, gives: [])
-      expect(granted(), at: second + 1, gives: [.start(worker: "a")])
+      expect(granted(), at: second, gives: [.start(worker: "a")])
     }
+    // One that is killed while it starts gets a backoff.
+    expect(.exited(worker: "a", .killed), at: 191, gives: [])
+    expect(granted(), at: 191, gives: [])
+    expect(granted(), at: 192, gives: [.start(worker: "a")])
   }
 
   @Test mutating func `agent ends only when all workers keep failing`() {
@@ -134,7 +138,7 @@ struct AgentStateMachineTests {
     expect(.command(.stopAndCleanUp), at: 1, gives: [.terminate(worker: "a")])
     expect(.disconnected, at: 2, gives: [])
     expect(granted(), at: 3, gives: [])
-    expect(.tick, at: 32, gives: [.kill(worker: "a")])
+    expect(.tick, at: 122, gives: [.kill(worker: "a")])
     #expect(machine.phase == .ended(.stopped(removesFiles: true)))
   }
 }

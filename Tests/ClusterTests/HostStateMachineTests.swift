@@ -346,6 +346,11 @@ import ZeroMQ
     #expect(!machine.mayGetTrials)
     _ = machine.handle(.state(.available, workerCount: 2), at: .zero)
     #expect(machine.mayGetTrials)
+
+    // The agent of an earlier run may have other settings.
+    var resumed = try self.machine(mayHaveWorkers: true)
+    _ = resumed.tick(at: .zero) + resumed.processExited(.exited(255), output: "", errors: "", at: .zero)
+    #expect(!resumed.mayGetTrials)
   }
 
   @Test func `the end of a launch notifies the agent before the connection is killed`() throws {
@@ -353,10 +358,10 @@ import ZeroMQ
     var machine = try running()
     #expect(machine.setGoal(end, at: .zero) == [.send(.stopAndCleanUp)])
     #expect(machine.setGoal(end, at: .zero).isEmpty && machine.setGoal(.run, at: .zero).isEmpty)
-    #expect(machine.tick(at: .seconds(59)).isEmpty)
-    #expect(machine.tick(at: .seconds(60)) == [.kill])
+    #expect(machine.tick(at: .seconds(180)).isEmpty)
+    #expect(machine.tick(at: .seconds(181)) == [.kill])
     #expect(
-      machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(60)).isEmpty
+      machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(181)).isEmpty
         && machine.phase == .stopped)
 
     var waiting = try self.machine()

@@ -76,6 +76,13 @@ struct MachineSharesTests {
     #expect(ask("a", running: 3, ready: 5, maxWorkers: 4).startCount == 0)
   }
 
+  @Test mutating func `study that yields to other users does not hold back one that does not`() {
+    _ = ask("a", running: 0, ready: 8, maxWorkers: 2)
+    #expect(ask("b", running: 0, ready: 2).startCount == 2)
+    _ = ask("a", running: 0, ready: 8, maxWorkers: 2)
+    #expect(ask("b", running: 2, ready: 6).startCount == 6)
+  }
+
   @Test mutating func `claim of a killed study lapses`() {
     _ = ask("a", running: 0, ready: 8)
     #expect(ask("b", running: 0, ready: 8).startCount == 0)

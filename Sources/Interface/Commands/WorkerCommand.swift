@@ -71,19 +71,21 @@ struct WorkerCommand: ParsableCommand {
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     // The copies of the keys are deleted when `podKeys` is released.
     defer { withExtendedLifetime(podKeys) {} }
-    let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
-    try runUntilExit(worker)
+    let signal = try runUntilExit(makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) }))
+    // A launcher recognizes by the signal that the coordinator still needs the worker. The worker is released by now,
+    // so that its socket has sent the last message.
+    if identity != nil, let signal { raise(signal) }
   }
 
   /// Runs the worker. Throws an exit code for its launcher if the worker has failed or should be restarted.
-  private func runUntilExit(_ worker: Worker) throws {
+  /// - Returns: the signal that has stopped the worker, if any.
+  private func runUntilExit(_ worker: Worker) throws -> Int32? {
     switch try worker.run() {
     case .drained:
       // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.
       let isPreemptible = trialStartedFile != nil || isPod
       if isPreemptible, worker.stopSignal == SIGTERM { throw ExitCode(EX_TEMPFAIL) }
-      // Other launchers recognize by the signal that the coordinator still needs the worker.
-      if identity != nil, let signal = worker.stopSignal { raise(signal) }
+      return worker.stopSignal
     case .yielded: throw ExitCode(WorkerEnding.yieldedCode)
     case .fault(let reason) where identity != nil && worker.isDiskFull:
       Logger.console.error("\(reason)")

@@ -1,7 +1,7 @@
 /// Registration, heartbeats and loss of workers.
 extension CoordinatorStateMachine {
   package static let maxWorkersPerKey = 1024
-  package static let dismissalReason = "no trial is left for this worker"
+  package static let dismissalReason = "this worker gets no further trial"
 
   /// An identity is bound to its key. Other workers with this key cannot guess it, because it is random.
   package func rejectionReason(for identity: PeerIdentity, keyName: String) -> String? {

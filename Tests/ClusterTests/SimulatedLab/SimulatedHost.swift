@@ -31,6 +31,9 @@ final class SimulatedHost {
   /// The time at which `isPaused` has last changed.
   var pauseChange = Duration.zero
 
+  /// Another study of the user, which needs one core for one trial.
+  var otherStudy: (arrival: Duration, start: Duration?)?
+
   /// What the lab has yet to deliver to the host's state machine, and to the coordinator.
   var reports: [AgentReport] = []
   var messages: [(WorkerMessage, PeerIdentity)] = []
@@ -42,6 +45,10 @@ final class SimulatedHost {
     self.name = name
     self.slowness = slowness
     workerNames = (1...workers).map { "\(name)-\($0)" }
+  }
+
+  private var reservation: ResourceReservation {
+    ResourceReservation(of: .cores, capacity: workerNames.count, unitsPerWorker: 1, isRequired: true)
   }
 
   var isTraining: Bool { processes.values.contains { $0.training != nil } }
@@ -61,10 +68,10 @@ final class SimulatedHost {
     step(.hostPolled(conditions), at: now)
     if let demand = agent?.demand(at: now) {
       agentLastSeen = now
-      let reservation = ResourceReservation(of: .cores, capacity: 4, unitsPerWorker: 1, isRequired: true)
       step(.granted(shares.update(demand, of: name, for: reservation, at: now)), at: now)
     }
     step(.tick, at: now)
+    advanceOtherStudy(to: now)
     for worker in processes.keys.sorted() {
       if now - agentLastSeen >= Worker.agentTimeout { terminate(worker, at: now) }
       train(worker, for: interval, at: now)
@@ -95,7 +102,9 @@ final class SimulatedHost {
 
   func end(_ worker: String, _ ending: WorkerEnding, at now: Duration) {
     guard let process = processes.removeValue(forKey: worker) else { return }
-    reports.append(.exited(identity: process.identity.description, description: nil, crash: nil))
+    if ending == .killed, agent?.isTerminating(worker) == false {
+      reports.append(.exited(identity: process.identity.description, description: "killed", crash: nil))
+    }
     step(.exited(worker: worker, ending), at: now)
   }
 
@@ -111,10 +120,20 @@ final class SimulatedHost {
       case .cancel(let attempt):
         processes[worker]?.training = nil
         drive(worker, at: now) { $0.didStop(attempt, at: now) }
+      case .exit(.yielded): end(worker, .yielded, at: now)
       case .exit: end(worker, process.wasSignalled ? .killed : .dismissed, at: now)
       default: break
       }
     }
+  }
+
+  private func advanceOtherStudy(to now: Duration) {
+    guard let (arrival, start) = otherStudy else { return }
+    let hasEnded = start.map { now - $0 > .seconds(Self.trialSeconds) } ?? false
+    let demand = MachineShares.Demand(
+      runningCount: start == nil || hasEnded ? 0 : 1, readyCount: start == nil ? 1 : 0, hasPendingTrials: start == nil)
+    let hasStarted = shares.update(demand, of: "other", for: reservation, at: now).startCount > 0
+    otherStudy = hasEnded ? nil : (arrival, hasStarted ? now : start)
   }
 
   private func start(_ worker: String, at now: Duration) {

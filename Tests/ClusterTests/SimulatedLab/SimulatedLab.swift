@@ -9,7 +9,7 @@ import Randomness
 /// the faults of a lab of desktops. Runs with the same seed are identical.
 final class SimulatedLab {
   enum Fault: CaseIterable {
-    case pause, lostSession, partition, removal, terminatedWorker, killedWorker, killedAgent
+    case pause, lostSession, partition, removal, terminatedWorker, killedWorker, killedAgent, otherStudy
   }
 
   /// The coordinator's side of a host.
@@ -50,6 +50,7 @@ final class SimulatedLab {
   private let facts: String
   private let links: [Link]
   private var coordinator: CoordinatorStateMachine
+  private var killCounts: [Int: Int] = [:]
   private var excludedNames: Set<String> = []
   private var random: SplitMix64
   private var now = Duration.zero
@@ -79,9 +80,10 @@ final class SimulatedLab {
       now += Self.interval
       for link in links {
         disturb(link)
+        deliverMessages(of: link)
         advanceSession(of: link)
       }
-      let excluded = Set(links.filter { !$0.machine.mayGetTrials }.map(\.host.name))
+      let excluded = links.map(\.machine).excludedKeyNames
       if excluded != excludedNames { step(.exclude(keyNames: excluded)) }
       excludedNames = excluded
       step(.tick)
@@ -92,8 +94,9 @@ final class SimulatedLab {
       }
       if now > .seconds(3000) { violations.append("the study does not end") }
     }
-    if violations.isEmpty, coordinator.trials.contains(where: { $0.state != .done }) {
-      violations.append("a trial has failed")
+    // A trial whose workers are killed five times counts as their cause.
+    for trial in coordinator.trials where trial.state == .failed && killCounts[trial.number, default: 0] < 5 {
+      violations.append("\(trial.id) has failed: \(trial.stored.failureReason ?? "")")
     }
   }
 
@@ -101,6 +104,11 @@ final class SimulatedLab {
     let host = link.host
     if host.isTraining, host.isPaused, now - host.pauseChange > (host.agent == nil ? Worker.agentTimeout : .zero) {
       violations.append("\(now): \(host.name) trains during a pause")
+    }
+    // A worker may have to register again before it delivers its result.
+    let trialEnd = Duration.seconds(SimulatedHost.trialSeconds * host.slowness + 60)
+    if let (arrival, start) = host.otherStudy, start == nil, now - max(arrival, link.partitionEnd) > trialEnd {
+      violations.append("\(now): another study does not start on \(host.name)")
     }
     // A worker that has lost its lease registers again after a backoff of up to 32 seconds.
     let delay = Self.reactionTime + (link.partitionEnd + .seconds(32) > link.goalChange ? .seconds(32) : .zero)
@@ -132,8 +140,11 @@ final class SimulatedLab {
       link.goalChange = now
       perform(link.machine.setGoal(link.machine.goal == .run ? .remove : .run, at: now), on: link)
     case .terminatedWorker: host.terminate(worker, at: now)
-    case .killedWorker: host.end(worker, .killed, at: now)
+    case .killedWorker:
+      if let trial = host.processes[worker]?.machine.attempt?.trialNumber { killCounts[trial, default: 0] += 1 }
+      host.end(worker, .killed, at: now)
     case .killedAgent: host.agent = nil
+    case .otherStudy: if host.otherStudy == nil { host.otherStudy = (now, nil) }
     }
   }
 

@@ -85,7 +85,8 @@ extension EndToEndTests {
       try eventually("nothing is left on the host: \(run.errors)") {
         (processes("worker") + processes("agent")).isEmpty
       }
-      #expect(!trialLog.contains("attempt 5"))
+      // Each worker has signed off.
+      #expect(!trialLog.contains("attempt 5") && !trialLog.contains(": lost "), "\(trialLog)")
     }
 
     @Test func `worker does not train without an agent`() throws {
@@ -118,14 +119,17 @@ extension EndToEndTests {
     }
 
     @Test func `idle_only yields to the programs of another user`() throws {
-      let hog = try PipedProcess(Self.asOtherUser + ["/bin/sh", "-c", "while :; do :; done"])
+      // Several sessions get a large part of the cores even beside other tests.
+      let hogs = try (0..<16).map { _ in
+        try PipedProcess(Self.asOtherUser + ["/bin/sh", "-c", "while :; do :; done"], startsNewSession: true)
+      }
       // A worker needs all cores.
       try FakeHosts.writeHostFile("  - {host: desktop, device: cpu, idle_only: true, threads: 1024}", in: sandbox)
       let run = try sandbox.start(FakeHosts.arguments, environment: environment)
       try eventually("the load is noticed: \(run.errors)") {
         run.errors.contains("desktop: the programs of \(userName(of: Self.otherUser)) are using its cores")
       }
-      withExtendedLifetime(hog) {}
+      withExtendedLifetime(hogs) {}
     }
 
     @Test func `host with a full disk gets no trials until it has space`() throws {

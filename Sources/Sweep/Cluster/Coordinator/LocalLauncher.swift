@@ -63,13 +63,16 @@ package final class LocalLauncher: Launcher {
     for (index, slot) in slots.enumerated() {
       guard let process = slot.processID, let status = ChildProcess.exitStatus(of: process) else { continue }
       let report = slot.recordExit(status)
-      if report.ending != .yielded { restarts[index].recordFailure(at: now) }
+      // This coordinator dismisses its own workers only when it stops, so any other such exit is a failure.
+      restarts[index].record(report.ending == .dismissed ? .failed : report.ending, at: now)
       lastExit = report.description
       events.append(.workerExited(report.identity, description: report.description, crash: report.crash))
     }
     guard mayStart else { return events }
     let running = slots.compactMap(\.processID)
-    var ready = zip(slots, restarts).filter { $0.processID == nil && !$1.hasFailed && $1.isStartDue(at: now) }.map(\.0)
+    var ready = slots.indices.filter {
+      slots[$0].processID == nil && !restarts[$0].hasFailed && restarts[$0].isStartDue(at: now)
+    }
     if shares != nil {
       let demand = MachineShares.Demand(
         runningCount: running.count, readyCount: ready.count, hasPendingTrials: hasPendingTrials)
@@ -80,7 +83,10 @@ package final class LocalLauncher: Launcher {
       events += sharingEvents(grant.competition, waitingCount: ready.count - grant.startCount)
       ready = Array(ready.prefix(grant.startCount))
     }
-    try ready.forEach(startProcess)
+    for index in ready {
+      try startProcess(of: slots[index])
+      restarts[index].recordStart(at: now)
+    }
     return events
   }
 
@@ -117,7 +123,7 @@ package final class LocalLauncher: Launcher {
   }
 
   package func handle(_ event: Event, status: StudyStatus) {
-    hasPendingTrials = status.trials.pending > 0
+    hasPendingTrials = status.hasPendingTrials
     guard case .assigned(_, let worker, _) = event, let index = slots.firstIndex(where: { $0.name == worker.name })
     else { return }
     restarts[index].resetFailures()

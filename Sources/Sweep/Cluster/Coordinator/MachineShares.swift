@@ -45,6 +45,10 @@ package struct MachineShares: Codable, Sendable {
     let study: String
     var units: Int
     let unitsPerWorker: Int
+
+    /// The units of all studies for which other users leave room, as this study sees it.
+    let limit: Int
+
     var waitingSince: Duration?
     let time: Duration
 
@@ -69,11 +73,15 @@ package struct MachineShares: Codable, Sendable {
     claims = claims.filter { (now - Self.lifetime...now).contains($0.value.time) }
     let previous = claims.removeValue(forKey: id)
     let others = claims.sorted { $0.key < $1.key }.map(\.value)
-    let waiting = others.filter { $0.waitingSince != nil }
     let size = reservation.unitsPerWorker
-    var own = Claim(study: reservation.study, units: demand.runningCount * size, unitsPerWorker: size, time: now)
-    var total = others.reduce(own.units) { $0 + $1.units }
     let limit = min(demand.maxWorkers, .max / size) * size
+    var own = Claim(
+      study: reservation.study, units: demand.runningCount * size, unitsPerWorker: size, limit: limit, time: now)
+    var total = others.reduce(own.units) { $0 + $1.units }
+    // A study that is held back by a stricter limit of its own could not use what this one gives up.
+    let waiting = others.filter {
+      $0.waitingSince != nil && ($0.limit >= limit || total + $0.unitsPerWorker <= $0.limit)
+    }
     // A study that has just had its turn goes to the end of the line.
     let since = previous?.units == own.units ? previous?.waitingSince ?? now : now
     var grant = Grant()

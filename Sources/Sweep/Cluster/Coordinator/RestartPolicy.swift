@@ -8,6 +8,13 @@ package struct RestartPolicy: Sendable {
 
   private static let backoff = Backoff(initialDelay: .milliseconds(200), maxDelay: .seconds(60))
 
+  /// The run time before which a signal counts as a failure, since it probably ends every process, as a `ulimit` does.
+  private static let startupTime = Duration.seconds(10)
+
+  /// The delay before a dismissed worker is restarted, within which its launcher is usually stopped.
+  private static let dismissalDelay = Duration.seconds(10)
+
+  private var lastStart = Duration.zero
   private var nextStart = Duration.zero
   private var consecutiveFailures = 0
 
@@ -19,14 +26,20 @@ package struct RestartPolicy: Sendable {
     now >= nextStart
   }
 
-  package mutating func recordFailure(at now: Duration) {
-    nextStart = now + Self.backoff.delay(forAttempt: consecutiveFailures)
-    consecutiveFailures += 1
+  package mutating func recordStart(at now: Duration) {
+    lastStart = now
   }
 
-  /// Delays the next start without counting a failure.
-  package mutating func postponeStart(until time: Duration) {
-    nextStart = time
+  /// Records an exit that the launcher has not caused.
+  package mutating func record(_ ending: WorkerEnding, at now: Duration) {
+    switch ending {
+    case .yielded: break
+    case .killed where now - lastStart >= Self.startupTime: resetFailures()
+    case .dismissed: nextStart = now + Self.dismissalDelay
+    case .killed, .failed, .diskFull:
+      nextStart = now + Self.backoff.delay(forAttempt: consecutiveFailures)
+      consecutiveFailures += 1
+    }
   }
 
   package mutating func resetFailures() {

@@ -126,6 +126,9 @@ extension StudyStatus {
     advance(to: time)
   }
 
+  /// Whether trials wait for a worker, and not only for the results of other trials.
+  package var hasPendingTrials: Bool { trials.pending > unfinishedCounts["*", default: 0] }
+
   /// Counts new trials. Upcoming ones count as pending, so that the progress does not fall when they are added.
   mutating func add(_ addition: TrialAddition) {
     // Upcoming trials have no ID yet, and no ID contains an asterisk.

@@ -11,8 +11,8 @@ package enum AgentReport: Codable, Equatable {
 
   case log(worker: Int, bytes: Data)
 
-  /// A worker has exited; see `WorkerSlot.ExitReport`. The description is `nil` if the agent has expected that.
-  case exited(identity: String, description: String?, crash: String?)
+  /// A worker has exited without being told to; see `WorkerSlot.ExitReport`.
+  case exited(identity: String, description: String, crash: String?)
 
   /// The workers were stopped as requested, and the agent exits.
   case stopped

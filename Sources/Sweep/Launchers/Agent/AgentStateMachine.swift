@@ -76,20 +76,17 @@ package struct AgentStateMachine {
     case terminating(killTime: Duration)
   }
 
-  /// The time that a worker has to save a checkpoint, and to upload it.
-  private static let gracePeriod = Duration.seconds(30)
+  /// The time that a worker has to save a checkpoint, and to upload it while the other workers upload theirs.
+  private static let gracePeriod = Duration.seconds(120)
 
   /// The time limit for stopping workers: a process that waits for a disk or a file server survives even SIGKILL.
-  private static let stopTimeout = gracePeriod + .seconds(1)
+  static let stopTimeout = gracePeriod + .seconds(1)
 
   /// The time after which a running worker should be connected. A rejected or crashing one exits sooner.
   /// The check is repeated at this interval, since a firewall may begin to block the port at any time.
   private static let connectionTimeout = Duration.seconds(15)
 
   private static let lockTimeout = Duration.seconds(10)
-
-  /// The delay before a dismissed worker is restarted, within which the coordinator usually stops the agent.
-  private static let dismissalDelay = Duration.seconds(10)
 
   /// The time after which a full disk is tried again without more free space, since a quota may be the cause.
   private static let fullDiskDelay = Duration.seconds(600)
@@ -104,8 +101,8 @@ package struct AgentStateMachine {
   /// `nil` until the host was polled.
   private var conditions: HostConditions?
 
-  /// What ends the pause after a worker has found the disk full.
-  private var fullDisk: (requiredBytes: Int, retryTime: Duration)?
+  /// Set once a worker has found the disk full. `freeBytes` is the least space since then, which was too little.
+  private var fullDisk: (freeBytes: Int, retryTime: Duration)?
 
   private var competition: String?
   private var lastReport: Action?
@@ -182,7 +179,10 @@ package struct AgentStateMachine {
   }
 
   private mutating func apply(_ observed: HostConditions, at now: Duration) -> [Action] {
-    if let fullDisk, observed.freeBytes >= fullDisk.requiredBytes || now >= fullDisk.retryTime { self.fullDisk = nil }
+    if let (freeBytes, retryTime) = fullDisk {
+      let hasSpace = (observed.freeBytes - HostFacts.minFreeBytes) / 2 >= freeBytes
+      fullDisk = hasSpace || now >= retryTime ? nil : (min(freeBytes, observed.freeBytes), retryTime)
+    }
     conditions = observed
     if observed.availability == .available, fullDisk != nil || observed.freeBytes < HostFacts.minFreeBytes {
       conditions?.availability = .diskFull(directory: directory)
@@ -197,6 +197,7 @@ package struct AgentStateMachine {
     if grant.mustYield { actions += activeWorkers.map(Action.yield) }
     for worker in readyWorkers(at: now).prefix(grant.startCount) {
       processes[worker] = .running(since: now)
+      restarts[worker, default: RestartPolicy()].recordStart(at: now)
       dismissedWorkers.remove(worker)
       actions.append(.start(worker: worker))
     }
@@ -204,23 +205,14 @@ package struct AgentStateMachine {
   }
 
   private mutating func recordExit(of worker: String, _ ending: WorkerEnding, at now: Duration) {
-    let wasTerminated = isTerminating(worker)
-    processes[worker] = nil
-    var policy = restarts[worker] ?? RestartPolicy()
-    switch ending {
-    case .dismissed:
-      dismissedWorkers.insert(worker)
-      policy.postponeStart(until: now + Self.dismissalDelay)
-    case .diskFull:
-      // The space that was too little is unknown, but it was at least the space that is free now.
-      let freeBytes = min(conditions?.freeBytes ?? 0, .max / 4)
-      fullDisk = (2 * freeBytes + HostFacts.minFreeBytes, now + Self.fullDiskDelay)
+    if ending == .diskFull {
+      fullDisk = (conditions?.freeBytes ?? 0, now + Self.fullDiskDelay)
       conditions?.availability = .diskFull(directory: directory)
-    case .killed where !wasTerminated: policy.postponeStart(until: now + .seconds(1))
-    case .failed where !wasTerminated: policy.recordFailure(at: now)
-    case .yielded, .killed, .failed: break
+    } else if !isTerminating(worker) {
+      restarts[worker, default: RestartPolicy()].record(ending, at: now)
     }
-    restarts[worker] = policy
+    if ending == .dismissed { dismissedWorkers.insert(worker) }
+    processes[worker] = nil
   }
 
   private mutating func stop(_ reason: ExitReason, at now: Duration) -> [Action] {

@@ -97,6 +97,9 @@ package final class HostAgent {
     for action in stateMachine.step(input, at: now) {
       switch action {
       case .killPreviousAgent:
+        guard !FileLock.isHeldOnOtherMachine(lockFile) else {
+          throw HeatsweepError("\(lockFile): locked by an agent on another machine; give this host another `name`")
+        }
         if let holder = FileLock.holder(lockFile), holder > 0 { kill(holder, SIGKILL) }
       case .report(let availability, let count): connection.send(.state(availability, workerCount: count))
       case .start(let name): try startWorker(named: name)
@@ -161,9 +164,10 @@ package final class HostAgent {
     for worker in workers {
       guard let exit = worker.reap() else { continue }
       lastExit = exit.description
-      let isExpected = stateMachine.isTerminating(worker.name) || [.yielded, .dismissed].contains(exit.ending)
-      connection.send(
-        .exited(identity: exit.identity.description, description: isExpected ? nil : lastExit, crash: exit.crash))
+      // A worker that has left on request has signed off, and its exit must not count against its trial.
+      if !stateMachine.isTerminating(worker.name), ![.yielded, .dismissed].contains(exit.ending) {
+        connection.send(.exited(identity: exit.identity.description, description: lastExit, crash: exit.crash))
+      }
       try step(.exited(worker: worker.name, exit.ending))
     }
   }

@@ -10,6 +10,9 @@ struct HostMonitor {
   private var load = ForeignLoad()
   private var nextPoll = Duration.zero
 
+  /// The number of workers that the load of other users allows, and the time before which it does not rise again.
+  private var loadLimit = (workerCount: Int.max, holdEnd: Duration.zero)
+
   /// - Parameter directory: the directory in which the workers save their checkpoints.
   init(_ configuration: AgentConfiguration, directory: URL) {
     self.configuration = configuration
@@ -34,8 +37,11 @@ struct HostMonitor {
       conditions.availability = .outside(hours: hours)
     } else if configuration.isIdleOnly {
       guard let usage = load.usage, let activity = userActivity.poll(at: now) else { return nil }
-      conditions.maxWorkers = usage.maxWorkers(
-        threads: configuration.threads, cores: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+      let count = usage.maxWorkers(threads: configuration.threads, cores: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+      // Two users of heatsweep who have yielded to each other must not return at the same time.
+      if count < loadLimit.workerCount { loadLimit = (count, now + .seconds(Int.random(in: 0...120))) }
+      if now >= loadLimit.holdEnd { loadLimit.workerCount = count }
+      conditions.maxWorkers = loadLimit.workerCount
       conditions.availability = conditions.maxWorkers == 0 ? .loaded(user: usage.userName) : activity
     }
     return conditions

@@ -55,7 +55,10 @@ package struct HostStateMachine {
   }
 
   private static let backoff = Backoff(initialDelay: .seconds(2), maxDelay: .seconds(300))
-  private static let setupTimeout = Duration.seconds(60)
+  private static let checkTimeout = Duration.seconds(60)
+
+  /// The time that an agent has to start or to exit. Both may include a stop of workers.
+  private static let agentTimeout = checkTimeout + AgentStateMachine.stopTimeout
 
   /// The delay before another attempt if the user has to fix the cause of a failure, such as a full disk.
   private static let failureDelay = Duration.seconds(60)
@@ -90,7 +93,7 @@ package struct HostStateMachine {
   /// `nil` if there is no coordinator, so that workers can only be stopped.
   private var routes: RouteSelector?
 
-  private var settingsState = SettingsState.delivered
+  private var settingsState: SettingsState
 
   /// Whether the latest attempt has found a problem on the host, such as a full disk.
   private var awaitsRepair = false
@@ -105,6 +108,7 @@ package struct HostStateMachine {
     self.host = host
     self.bundle = bundle
     self.mayHaveWorkers = mayHaveWorkers
+    settingsState = mayHaveWorkers ? .changed : .delivered
     random = SplitMix64(seed: seed)
     routes = coordinatorAddress.map { RouteSelector(coordinatorAddress: $0, seed: ~seed) }
   }
@@ -163,7 +167,7 @@ package struct HostStateMachine {
   package mutating func tick(at now: Duration) -> [HostAction] {
     switch phase {
     case .waiting(let time, _) where now >= time:
-      phase = .checking(deadline: now + Self.setupTimeout)
+      phase = .checking(deadline: now + Self.checkTimeout)
       return [.runPreflightCheck]
     case .running(let start, _, _) where now - start > Self.minimumUptime:
       failedAttempts = 0
@@ -171,7 +175,7 @@ package struct HostStateMachine {
     case .checking(let deadline), .starting(let deadline):
       guard now >= deadline else { return [] }
       useUpStartAttempts()
-      return disconnect("no answer within \(Self.setupTimeout.components.seconds) s; \(SSHFailure.advice(for: host))")
+      return disconnect("no answer within \(Self.checkTimeout.components.seconds) s; \(SSHFailure.advice(for: host))")
     // The exit of the killed process schedules the next attempt.
     case .ending(let deadline, _): return now >= deadline ? [.kill] : []
     case .waiting, .copying, .running, .stopped, .failed: return []
@@ -231,10 +235,10 @@ package struct HostStateMachine {
       if goal != .run || startAttemptsLeft != nil { mayHaveWorkers = false }
       return []
     case .exited(let identity, let description, let crash):
-      if description != nil { hasWorkerConnectedOrFailed = true }
+      hasWorkerConnectedOrFailed = true
       let lines = crash?.split(separator: "\n").prefix(40).map { String($0).sanitized(maxLength: 512) }
       return [
-        .workerExited(identity: identity, description: description?.sanitized(), crash: lines?.joined(separator: "\n"))
+        .workerExited(identity: identity, description: description.sanitized(), crash: lines?.joined(separator: "\n"))
       ]
     case .log(let number, let bytes) where number >= 1 && number <= facts?.workers(for: host).count ?? 0:
       return [.log(worker: number, bytes)]
@@ -309,7 +313,7 @@ package struct HostStateMachine {
         "it has no route to the coordinator; remove `tunnel: false`, or --bind an IPv4 address that it reaches")
     }
     let (count, note) = facts.workers(for: host)
-    phase = .starting(deadline: now + Self.setupTimeout)
+    phase = .starting(deadline: now + Self.agentTimeout)
     mayHaveWorkers = true
     return (note.map { [.notify($0)] } ?? []) + [.startAgent(route, workers: count)]
   }
@@ -335,7 +339,7 @@ package struct HostStateMachine {
   }
 
   private mutating func stopWorkers(failure: String? = nil, at now: Duration) -> [HostAction] {
-    phase = .ending(deadline: now + Self.setupTimeout, failure: failure)
+    phase = .ending(deadline: now + Self.agentTimeout, failure: failure)
     let removesFiles = goal == .remove || goal == .shutDown(isComplete: true)
     return [.send(removesFiles ? .stopAndCleanUp : .stop)] + (isShuttingDown || failure != nil ? [] : [.statusChanged])
   }
@@ -377,6 +381,13 @@ package struct HostStateMachine {
   }
 }
 
+extension [HostStateMachine] {
+  /// The names of the keys whose workers must get no trials. A host that has moved shares its key with its former self.
+  package var excludedKeyNames: Set<String> {
+    Set(map(\.host.name)).subtracting(filter(\.mayGetTrials).map(\.host.name))
+  }
+}
+
 /// An action that `HostStateMachine` requests. A new ssh process replaces the previous one, if that still runs.
 package enum HostAction: Equatable {
   /// Start an ssh process that collects the `HostFacts`, or copies the executable to the host.
@@ -389,8 +400,8 @@ package enum HostAction: Equatable {
   case kill
   case log(worker: Int, Data)
 
-  /// A worker has exited; see `WorkerSlot.ExitReport`. The description is displayed; `nil` for an expected exit.
-  case workerExited(identity: String, description: String?, crash: String?)
+  /// A worker has exited without being told to; see `WorkerSlot.ExitReport`.
+  case workerExited(identity: String, description: String, crash: String?)
 
   /// A worker is not running; see `AgentReport.absent`.
   case workerNotRunning(name: String, identity: String?)

@@ -110,8 +110,8 @@ final class ManagedHost {
     case .log(let number, let bytes):
       StudyLogs(of: context.outputDirectory).append(bytes, to: logFile(of: number).path)
     case .workerExited(let identity, let description, let crash):
-      emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
-      if let description { notify(description, at: now) }
+      emit(.workerExited(PeerIdentity(identity), description: description, crash: crash))
+      notify(description, at: now)
     case .workerNotRunning(let name, let identity):
       // Reports about the workers of other hosts are not trusted.
       guard settings.hasWorker(named: name) else { return }

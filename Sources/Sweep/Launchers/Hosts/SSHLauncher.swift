@@ -108,7 +108,7 @@ package final class SSHLauncher: Launcher {
       host.step(at: now) { $0.tick(at: now) }
       host.update(hasPendingTrials: hasPendingTrials)
     }
-    let excluded = Set(hosts.map(\.settings.name)).subtracting(hosts.filter(\.state.mayGetTrials).map(\.settings.name))
+    let excluded = hosts.map(\.state).excludedKeyNames
     if excluded != excludedNames { events.append(.excludedKeysChanged(excluded)) }
     excludedNames = excluded
     defer { events = [] }
@@ -116,7 +116,7 @@ package final class SSHLauncher: Launcher {
   }
 
   package func handle(_ event: Event, status: StudyStatus) {
-    hasPendingTrials = status.trials.pending > 0
+    hasPendingTrials = status.hasPendingTrials
     switch event {
     case .joined(let worker), .assigned(_, let worker, _):
       hosts.first { !$0.isRemoved && $0.settings.hasWorker(named: worker.name) }?.handle(event)
