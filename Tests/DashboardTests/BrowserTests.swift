@@ -69,11 +69,11 @@ struct BrowserTests {
         == (0..<SyntheticSweep.workerCount).map { "worker-\($0)" })
     #expect(try browser.evaluate("document.querySelectorAll('#failure-rows tr').length") == 10)
     #expect(try browser.evaluate("document.querySelectorAll('#worker-rows tr[data-silent]').length") == 1)
-    // In each of two experiments, two charts with curves of 100 trials and five epochs, and two with a dot per finished
-    // trial.
+    // In each of two experiments, three charts with curves of 100 trials and five epochs, and two with a dot per
+    // finished trial.
     let marks = try browser.evaluate(
       "[...document.querySelectorAll('canvas')].map((chart) => Number(chart.dataset.marks))", as: [Int].self)
-    #expect(marks == [500, 500, 95, 95, 500, 500, 95, 95])
+    #expect(marks == [500, 500, 500, 95, 95, 500, 500, 500, 95, 95])
     let ids = try browser.evaluate("[...document.querySelectorAll('[id]')].map(({ id }) => id)", as: [String].self)
     #expect(Set(ids).count == ids.count, "\(ids.sorted())")
     #expect(
@@ -129,15 +129,17 @@ struct BrowserTests {
     defer { server.close() }
     server.open(SyntheticSweep().study, token: .test)
     var trial = DashboardTrial(number: 0, id: "first", experiment: "size", arm: "cce", state: .done)
+    trial.trainingLoss = [0.75, 0.375, 0.125]
     trial.validationLoss = [.infinity, 0.5, 0.25]
     trial.validationAccuracy = [0.1, 0.2, 0.3]
     server.publish(.trials([trial]))
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('canvas')[1]?.dataset.marks > 0")
-    // The first epoch has no finite loss.
+    #expect(try browser.evaluate("results.get('size').charts[1].marks[2].text") == "first, epoch 3: 0.1250")
+    // The first epoch has no finite validation loss.
     #expect(
-      try browser.evaluate("results.get('size').charts[1].marks.map((mark) => mark.text)")
+      try browser.evaluate("results.get('size').charts[2].marks.map((mark) => mark.text)")
         == ["first, epoch 2: 0.5000", "first, epoch 3: 0.2500"])
 
     let durations = [0, 0.04, 3.25, 9.97, 41.6, 59.7, 185, 3599.8, 7620, -1]
@@ -159,7 +161,7 @@ struct BrowserTests {
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.testURL)
     try browser.waitUntil("document.querySelector('canvas[aria-label*=\"1 value above 2.0\"]') !== null")
-    #expect(try browser.evaluate("((marks) => marks[2].y - marks[0].y)(results.get('size').charts[1].marks)") > 100.0)
+    #expect(try browser.evaluate("((marks) => marks[2].y - marks[0].y)(results.get('size').charts[2].marks)") > 100.0)
     let row = "document.querySelector('.badge[data-state=pruned]').closest('tr')"
     #expect(try browser.evaluate("\(row).dataset.filter") == "finished" && browser.consoleErrors == [])
   }
@@ -262,8 +264,10 @@ struct BrowserTests {
   /// A search of 120 trials, of which every tenth is running and every tenth has diverged.
   private static func openSearch(in server: DashboardServer) {
     let settings: [DashboardStudy.Setting] = [
-      .init(name: "optimizer", spacing: .categories, categories: ["sgd", "adamw"], labels: ["sgd", "adamw"]),
-      .init(name: "learning_rate", spacing: .logarithmic),
+      .init(
+        name: "optimizer", title: "optimizer", spacing: .categories, categories: ["sgd", "adamw"],
+        labels: ["sgd", "adamw"]),
+      .init(name: "learning_rate", title: "learning_rate", spacing: .logarithmic),
     ]
     let arms = SyntheticSweep().study.experiments[0].arms
     let experiment = DashboardStudy.Experiment(name: "e", arms: arms, metrics: [], settings: settings, isSearch: true)

@@ -119,6 +119,7 @@ struct SyntheticSweep {
     trial.worker = "worker-\(trial.number % Self.workerCount)"
     trial.seconds = 20 + 10 * variation
     for epoch in [1.0, 2, 3, 4, 5] {
+      trial.trainingLoss.append(0.8 / epoch)
       trial.validationLoss.append(0.9 / epoch + 0.1 * variation)
       trial.validationAccuracy.append(1 - 0.5 / (epoch * epoch) - 0.05 * variation)
     }

@@ -61,6 +61,12 @@ import TrialResults
     }
   }
 
+  @Test func `only the models of an arm at chance are marked for predict`() throws {
+    let mixed = try study(.init(skills: [0, 4], seed: 3))
+    #expect(mixed.report().trialsAtChance == mixed.records.filter { $0.trial.arm.name == "baseline" }.map(\.trial.id))
+    #expect(try report(for: .incomplete).trialsAtChance.isEmpty)
+  }
+
   @Test(arguments: Screen.allCases) func `screen is that of its golden file`(screen: Screen) throws {
     let text = try report(for: screen).summary(directory: "out", studyFile: "study.yaml").map { $0 + "\n" }.joined()
     let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden/\(screen.rawValue).txt")

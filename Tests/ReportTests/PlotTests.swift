@@ -81,4 +81,13 @@ import Testing
   @Test func `no points need no space`() {
     #expect(Beeswarm([], diameter: 6, maxOffset: 0).offsets.isEmpty)
   }
+
+  @Test(arguments: [
+    ["cam_variance and background_exchange, weight 0.1", "cam_variance and background_exchange, weight 0.3"],
+    (0..<4).map { "recommended, learning_rate 0.00\($0 / 2), and a long remainder, weight \($0 % 2), of 20 epochs" },
+  ])
+  func `shortened labels stay distinct`(labels: [String]) {
+    let short = Scale.categories(labels, on: (0, 126 * Double(labels.count))).ticks.map(\.label)
+    #expect(Set(short).count == labels.count && short.allSatisfy { $0.count < 30 }, "\(short)")
+  }
 }

@@ -51,6 +51,18 @@ import TrialTestKit
     #expect(try sweep.run(early.number) { _, _ in 0.1 }.state == .done)
   }
 
+  @Test(arguments: [
+    "epochs: {choice: [2, 9]}", "epochs: 9\nlr_schedule: {warmup_ratio: {choice: [0, 0.3]}, decay: none}",
+  ])
+  func `trial is compared only with trials that are as far in their training`(fields: String) throws {
+    let sweep = try SimulatedSweep("\(Self.search.replacing("epochs: 9", with: fields))\nsampler: sobol")
+    let trials = sweep.trials.sorted { ($0.arm.epochs, $0.arm.warmupEpochs) < ($1.arm.epochs, $1.arm.warmupEpochs) }
+    let slow = Array(trials.suffix(2))
+    try sweep.run(trials[0].number) { _, _ in 0.9 }
+    #expect(try sweep.run(slow[0].number) { _, _ in 0.5 }.state == .done)
+    #expect(try sweep.run(slow[1].number) { _, _ in 0.4 }.state == .pruned)
+  }
+
   @Test func `trials of different searches are not compared`() throws {
     let sweep = try SimulatedSweep(Self.search, experiments: "{name: e, scenario: size}, {name: f, scenario: size}")
     try sweep.run(0) { _, _ in 0.9 }

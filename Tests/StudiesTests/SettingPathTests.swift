@@ -25,10 +25,20 @@ import Testing
       "lr_multipliers: {head: 100, all: 0.5}"
     ),
     ("mitigation: [dice, paper]", "mitigation2.weight: 3", "mitigation: [dice, {type: paper, weight: 3}]"),
+    ("mitigation: [dice, l1]", "l1.weight: 3", "mitigation: [dice, {type: l1, weight: 3}]"),
     ("mitigation: [dice, {choice: [paper, l1]}]", "mitigation2: l1", "mitigation: [dice, l1]"),
   ])
   func `path changes one entry of its setting`(outer: String, path: String, nested: String) throws {
     #expect(try arm(path, inheriting: outer) == arm(nested, inheriting: outer))
+  }
+
+  @Test func `one of several mitigations is named by its type, unless that is ambiguous`() throws {
+    let range = "{type: l1, weight: {low: 1, high: 4}}"
+    let named = try arm("mitigation: [dice, \(range)], start_from: [{l1.weight: 2}]")
+    #expect(named.title(ofSetting: "mitigation2.weight") == "l1.weight")
+    #expect(named.startFrom == [["mitigation2.weight": .number(2)]])
+    let varying = try arm("mitigation: [dice, \(range.replacing("l1", with: "{choice: [l1, paper]}"))]")
+    #expect(varying.title(ofSetting: "mitigation2.weight") == "mitigation2.weight")
   }
 
   @Test(arguments: [

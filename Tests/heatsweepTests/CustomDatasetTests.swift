@@ -120,8 +120,17 @@ extension EndToEndTests {
       }
       let byPatient = try sandbox.succeed("predict", "output", "new", "--output", "new.csv")
       let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
+      #expect(byPatient.errors.contains("this model was not significantly better than chance"))
       let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))
       #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")
+
+      // A file that is listed twice counts once for its patient, and a missing file keeps its row.
+      let files = ["b/patient29/1.png", "a/patient28/0.png", "a/patient28/missing.png", "b/patient29/1.png"]
+      try sandbox.write((["file"] + files).joined(separator: "\n"), to: "new/listed.csv")
+      try sandbox.succeed("predict", "output", "new/listed.csv", "--output", "listed.csv")
+      let listed = try sandbox.rows("listed.csv")
+      #expect(listed.map { $0["file"] } == files.map { "new/\($0)" })
+      #expect(listed[0] == listed[3] && listed.map { $0["predicted"] == "" } == [false, false, true, false])
 
       // The study has no masks, so that any pixel that is not 0 is inside.
       let mask = (0..<32 * 32).map { UInt8($0 < 512 ? 1 : 0) }

@@ -134,7 +134,7 @@ extension EndToEndTests {
       try sandbox.writePhotos()
       let options = ["--model", "compact", "--epochs", "1", "--hosts", "hosts.yaml", "--output", "output"]
       try DetachedStudy(["run", "photos/"] + options, in: sandbox, environment: environment).waitForExit()
-      #expect(Set(try sandbox.column("epochs").values) == ["1"])
+      #expect(Set(try sandbox.column("finished_epochs").values) == ["1"])
       #expect(Set(try sandbox.column("worker").values) == ["here-1"])
     }
 

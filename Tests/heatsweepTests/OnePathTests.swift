@@ -80,7 +80,7 @@ extension EndToEndTests {
       #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
       let columns =
         ["probability_malignant", "predicted", "out_of_distribution"]
-        + (withPatients ? ["patient_probability", "patient_predicted"] : [])
+        + (withPatients ? ["patient_probability", "patient_probability_malignant", "patient_predicted"] : [])
       for row in found {
         let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")
         for column in columns {

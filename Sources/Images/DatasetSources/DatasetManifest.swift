@@ -18,6 +18,9 @@ package struct DatasetManifest {
   /// The number of rows in the table, and of those that belong to an image.
   package var rowCounts = (all: 0, used: 0)
 
+  /// The file that each row names, if a table lists the images; otherwise empty.
+  package var rowNames: [String] = []
+
   /// The names of the metadata columns, such as the site.
   package var columnNames = ColumnNames()
 

@@ -47,6 +47,10 @@ package struct ManifestEntry {
   /// The path of the file, or of the first file of a series, relative to the root of the dataset.
   package var path: String
 
+  /// The indices of the rows that list the image: in `DatasetManifest.rowNames` or, in an `ImageList`, in its
+  /// `inputNames`. Empty if the image comes from no such table.
+  package var inputRows: [Int] = []
+
   /// The class or the labels of the image, as far as they are known.
   package var classes: [String] { label.isEmpty ? labels.present : [label] }
 }

@@ -49,6 +49,9 @@ package struct Sample {
   /// The name of the file, without the slice.
   package let fileName: String
 
+  /// See `ManifestEntry.inputRows`.
+  package var inputRows: [Int] = []
+
   /// The digests by which duplicates are found; see `StoredPixels.duplicateDigests`.
   package var digests: [Int]
 
@@ -69,7 +72,7 @@ extension Sample {
       maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, labels: entry.labels,
       patient: entry.patient,
       split: entry.split, fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: name, fileName: entry.name, digests: digests, hashes: hashes, file: file)
+      name: name, fileName: entry.name, inputRows: entry.inputRows, digests: digests, hashes: hashes, file: file)
   }
 
   /// Takes the mask of another version of the image.

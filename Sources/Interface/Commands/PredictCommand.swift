@@ -16,7 +16,8 @@ struct PredictCommand: ParsableCommand {
     discussion: """
       Uses the ensemble of an arm's models: by default, of the arm that the report recommends. Also reads a file that \
       'heatsweep export' wrote, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON \
-      file. Without images, uses the first test images of one of the study's models.
+      file. That file has a row for each row of the input, in its order, and for a volume one per slice. Without \
+      images, uses the first test images of one of the study's models.
       Probabilities are calibrated on held-out images: of similar images with a probability of 0.9, about nine of ten \
       should be of that class. The predicted class is the one that exceeds its decision threshold, which for a \
       rare class is far below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
@@ -135,7 +136,7 @@ struct PredictCommand: ParsableCommand {
         }
       }
       selection.logSelection(ensembles, in: results)
-      return try classify(with: ensembles.map(results.pipeline))
+      return try classify(with: results.deployedPipelines(of: ensembles))
     }
   }
 

@@ -53,7 +53,10 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     reason = winner == nil ? .default : .better
     isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: configuration.arm) > 1
     trials = configuration.members.map(\.trial.id)
-    settings = Dictionary(uniqueKeysWithValues: leaderboard.values(of: configuration).map { ($0.name, $0.value) })
+    settings = Dictionary(
+      uniqueKeysWithValues: leaderboard.values(of: configuration).map {
+        (configuration.arm.title(ofSetting: $0.name), $0.value)
+      })
     metric = leaderboard.ranking.metric.columnName
     value = configuration.value
     loss = configuration.loss

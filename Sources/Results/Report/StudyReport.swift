@@ -68,6 +68,18 @@ package struct StudyReport: Sendable {
   /// The name of the experiment or the label whose heatmaps are at the top of the page.
   package var mainExperimentName: String { main.name }
 
+  /// The IDs of the compared models of the arms that are not significantly better than chance on the latest test set;
+  /// empty while trials are pending.
+  package var trialsAtChance: [String] {
+    let labels =
+      analysis.counts.pending > 0
+      ? [] : analysis.tasks.flatMap { task in task.experiments.map { ($0, task.testSet(of: $0)) } }
+    return labels.flatMap { label, set -> [String] in
+      guard let set, set.chance != nil else { return [] }
+      return set.arms.filter { !label.isAboveChance($0.name, on: set) }.flatMap(\.included).map(\.trial.id)
+    }
+  }
+
   /// The chosen model of each experiment and label that has one.
   package var choices: [ModelChoice] { analysis.experiments.compactMap(\.choice) }
 

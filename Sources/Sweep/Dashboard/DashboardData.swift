@@ -37,8 +37,11 @@ package struct DashboardStudy: Codable, Sendable {
       case linear, logarithmic, categories
     }
 
-    /// The name in the study file and in `DashboardTrial.settings`.
+    /// The key in `DashboardTrial.settings`.
     package var name: String
+
+    /// The name to show; see `Experiment.title(ofSetting:)`.
+    package var title: String
 
     package var spacing: Spacing
 
@@ -48,7 +51,8 @@ package struct DashboardStudy: Codable, Sendable {
     /// A short text for each of `categories`.
     package var labels: [String]
 
-    package init(name: String, spacing: Spacing, categories: [String] = [], labels: [String] = []) {
+    package init(name: String, title: String, spacing: Spacing, categories: [String] = [], labels: [String] = []) {
+      self.title = title
       self.name = name
       self.spacing = spacing
       self.categories = categories
@@ -157,7 +161,9 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
 
   package var metrics: [String: Double] = [:]
 
-  /// The validation loss after each epoch. Accuracies are fractions in 0...1.
+  /// The values of each epoch. Accuracies are fractions in 0...1.
+  package var trainingLoss: [Double] = []
+
   package var validationLoss: [Double] = []
 
   package var validationAccuracy: [Double] = []

@@ -28,6 +28,8 @@ const makeResults = () => {
     const addChart = (title, makePlot) => result.charts.push(new Chart(title, makePlot));
     addChart("Validation accuracy by epoch (thick: median)",
       (width) => makeCurvePlot(experiment, (trial) => trial.validation_accuracy, result.trialsByArm, width));
+    addChart("Training loss by epoch (thick: median)",
+      (width) => makeCurvePlot(experiment, (trial) => trial.training_loss, result.trialsByArm, width, { cutsSpikes: true }));
     addChart("Validation loss by epoch (thick: median)",
       (width) => makeCurvePlot(experiment, (trial) => trial.validation_loss, result.trialsByArm, width, { cutsSpikes: true }));
     for (const metric of experiment.metrics)

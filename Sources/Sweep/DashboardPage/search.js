@@ -26,7 +26,7 @@ class BestPanel {
     const hasReplicates = configurations.some(({ trials }) => trials.length > 1);
     const columns = [
       ["configuration", "", ({ name }) => name],
-      ...this.experiment.settings.map(({ name }) => [name, "minor", ({ settings }) => formatSetting(settings[name])]),
+      ...this.experiment.settings.map(({ name, title }) => [title, "minor", ({ settings }) => formatSetting(settings[name])]),
       ...(hasReplicates ? [["models", "number minor", ({ trials }) => String(trials.length)]] : []),
       [metric, "number", ({ value }) => formatFraction(value)], ["validation loss", "number minor", ({ loss }) => formatNumber(loss, 4)],
     ];
@@ -82,7 +82,7 @@ const makeSearchPlot = (experiment, axis, width) => {
         context.stroke(new Path2D(`M${x - 3} ${y - 3}l6 6m0 -6l-6 6`));
       }
       const settings = experiment.settings.filter(({ name }) => name in trial.settings)
-        .map(({ name }) => `\n${name} ${formatSetting(trial.settings[name])}`).join("");
+        .map(({ name, title }) => `\n${title} ${formatSetting(trial.settings[name])}`).join("");
       marks.push({ x, y, trial: trial.id, text: `${trial.id}: ${isNumber(value) ? formatFraction(value) : trial.state}${settings}` });
     }
     context.strokeStyle = textColor;
@@ -120,6 +120,6 @@ const makeSearchCharts = (experiment) => {
   const hasHistory = experiment.is_search && experiment.settings.some(({ spacing }) => spacing !== "categories");
   return [
     ...(hasHistory ? [makeChart("By trial (line: best so far)", historyAxis)] : []),
-    ...experiment.settings.map((setting) => makeChart(`By ${setting.name}${setting.spacing === "logarithmic" ? " (log)" : ""}`, settingAxis(setting))),
+    ...experiment.settings.map((setting) => makeChart(`By ${setting.title}${setting.spacing === "logarithmic" ? " (log)" : ""}`, settingAxis(setting))),
   ];
 };

@@ -11,6 +11,7 @@ struct StoredSummary: Decodable {
   let firstScreen: FirstScreen
   let otherFindings: [String]
   let choices: [ModelChoice]
+  let trialsAtChance: [String]
   let rankings: [RankingTable]
   private let resultsDigest: String
 
@@ -18,6 +19,7 @@ struct StoredSummary: Decodable {
     firstScreen = report.firstScreen
     otherFindings = report.otherFindings
     choices = report.choices
+    trialsAtChance = report.trialsAtChance
     rankings = report.rankings
     resultsDigest = ""
   }

@@ -3,6 +3,7 @@ import Conclusions
 import Dashboard
 import Foundation
 import Launchers
+import Models
 import Report
 import TrialResults
 
@@ -59,6 +60,19 @@ extension StudyDirectory {
     let inputs = readAnalysisInputs()
     if let error = inputs.datasetsError { throw error }
     return currentSummary?.choices ?? makeReport(from: inputs, examples: ModelExamples()).choices
+  }
+
+  /// Loads ensembles for a user, each with a warning if the report cannot tell its models from guessing.
+  package func deployedPipelines(of ensembles: [[TrialRecord]]) throws -> [Pipeline] {
+    let atChance = Set(currentSummary?.trialsAtChance ?? report().trialsAtChance)
+    return try ensembles.map { members in
+      var pipeline = try pipeline(of: members)
+      guard members.allSatisfy({ atChance.contains($0.trial.id) }) else { return pipeline }
+      let model = pipeline.preprocessing.label.map { "the model of \($0)" } ?? "this model"
+      pipeline.warnings.append(
+        "\(model) was not significantly better than chance on its test images; do not rely on it")
+      return pipeline
+    }
   }
 
   /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated, as in a read-only directory.

@@ -46,7 +46,10 @@ struct PromisedOutput {
   func brokenPromises(in later: PromisedOutput, tolerance: Double = 1e-6) -> [String] {
     guard !values.isEmpty else { return ["the earlier output is empty"] }
     let lines = values.compactMap { path, old -> String? in
-      guard let new = later.values[path] else { return "\(path) is missing" }
+      // Since 4.0, the column `epochs` has the setting.
+      guard let new = later.values[path.hasPrefix("epochs[") ? "finished_\(path)" : path] ?? later.values[path] else {
+        return "\(path) is missing"
+      }
       if let a = Double(old), let b = Double(new), abs(a - b) <= tolerance * max(abs(a), 1) { return nil }
       let isSentence = old.contains(" ") && new.contains(" ")
       return old == new || isSentence ? nil : "\(path) was \(old), and is \(new)"

@@ -93,6 +93,12 @@ final class RandomStudyRun {
     try requireFilesOnlyWhereAllowed()
   }
 
+  /// Runs the study without checking its guarantees, and returns the directory that contains its `output`.
+  func complete() throws -> URL {
+    _ = try requireCompletion()
+    return sandbox.root
+  }
+
   /// Copies the study and its results, which are otherwise removed.
   func copyFiles(to directory: URL) throws {
     try? FileManager.default.removeItem(at: directory)
@@ -240,7 +246,8 @@ final class RandomStudyRun {
     try require(!pairs.isEmpty, "\(subject): no test images")
     let probabilities = pairs[0].1.keys.filter { $0.hasPrefix("probability_") }.sorted()
     try require(probabilities.count > 1, "images.csv has no probabilities")
-    var columns = probabilities + ["out_of_distribution", "patient_probability", "predicted", "patient_predicted"]
+    var columns = probabilities + probabilities.map { "patient_\($0)" }
+    columns += ["out_of_distribution", "patient_probability", "predicted", "patient_predicted"]
     // A model that has learned nothing has all images on its threshold, where rounding decides.
     let values = pairs.compactMap { $0.1[probabilities[0]].flatMap(Double.init) }
     if values.allSatisfy({ abs($0 - values[0]) < 10 * tolerance }) { columns.removeLast(2) }

@@ -127,10 +127,12 @@ extension EndToEndTests {
         #expect(row["learning_rate"].flatMap(Double.init) == entry.values?["learning_rate"]?.number)
         #expect(row["optimizer"] == entry.values?["optimizer"]?.description)
         guard case .pruned(let epoch) = entry.ending else {
-          #expect(row["state"] == "done" && row["epochs"] == "6")
+          #expect(row["state"] == "done" && row["finished_epochs"] == "6")
           continue
         }
-        #expect(row["state"] == "pruned" && row["epochs"] == "\(epoch)" && row["validation_accuracy"] != "")
+        #expect(
+          row["state"] == "pruned" && row["finished_epochs"] == "\(epoch)" && row["epochs"] == "6"
+            && row["validation_accuracy"] != "")
         #expect(row["test_accuracy"] == "" && !sandbox.exists("models/\(id)/weights.safetensors"))
         #expect(sandbox.checkpoints(id).isEmpty)
       }

@@ -43,11 +43,12 @@ def _flattened(row):
     """A row of the program's table with a value in each column, and with arrays in place of the files of heatmaps."""
     import numpy
 
-    probabilities, heatmaps = row.pop("probabilities"), row.pop("heatmaps")
+    probabilities, heatmaps, of_patient = row.pop("probabilities"), row.pop("heatmaps"), row.pop("patient_probabilities", {})
     # The figure of the region is deleted with the temporary folder.
     row.pop("region", None)
     columns = {name: row.pop(name) for name in ("file", "predicted", "probability") if name in row}
     columns |= {f"probability_{name}": value for name, value in probabilities.items()} | row
+    columns |= {f"patient_probability_{name}": value for name, value in of_patient.items()}
     for heatmap in heatmaps:
         # With several labels, there is no single probability, and each label has its own heatmaps.
         name = heatmap["method"] if "probability" in columns else f"{heatmap['method']}_{heatmap['explained']}"

@@ -153,6 +153,7 @@ class Study:
     def _table(self, name):
         # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
         names = [
-            "trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "class", "predicted"]
+            "trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "site", "class", "predicted",
+            "patient_predicted"]
         return pandas().read_csv(
             self._file(name), dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])

@@ -45,6 +45,7 @@ extension ImageListing {
     if let table {
       manifest.notes += notes(onRowsWithoutImageIn: table) + notes(onOtherImagesIn: table)
       manifest.notes += notes(onContradictionsIn: table)
+      manifest.rowNames = listingRows.map(table.name(of:))
       manifest.rowCounts = (table.csv.rows.count, table.csv.rows.count - found.rowsWithoutImage.count)
     }
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : nil
@@ -53,6 +54,9 @@ extension ImageListing {
     let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
     if hasBoxes, let note = table?.boxFormatNote { manifest.notes.append(note) }
   }
+
+  /// The rows of the table if it lists the images, and otherwise none.
+  private var listingRows: [CSVTable.Row] { layout.isTableOnly ? table?.csv.rows ?? [] : [] }
 
   /// Returns the records with their final patients and views.
   private func recordsWithPatients(by rule: PatientRule, or defaults: [WildcardPattern]) throws -> [ImageRecord] {
@@ -80,6 +84,7 @@ extension ImageListing {
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values[FieldName.split] }))
     let customFields = layout.customFields
     let unusedColumns = table?.unusedColumns ?? []
+    let rowIndices = Dictionary(zip(listingRows.map(\.location), 0...)) { first, _ in first }
     return try records.map { record in
       let mask = try mask(of: record, finder: &finder)
       let split = try split(of: record, among: splits)
@@ -94,7 +99,7 @@ extension ImageListing {
         group: record[FieldName.group], view: record.values[FieldName.view],
         site: record[FieldName.site], cells: placeholderValues + tableCells,
         rawLabel: hasCSVColumn(for: FieldName.label) ? label : nil, location: location(of: record),
-        name: record.file.name, path: record.file.path)
+        name: record.file.name, path: record.file.path, inputRows: record.rows.compactMap { rowIndices[$0.location] })
     }
   }
 

@@ -32,7 +32,8 @@ extension Preprocessing {
     images.setViews(samples.map(\.view))
     return NewImages(
       images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list),
-      remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize), labels: samples.map(\.labels))
+      remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize), labels: samples.map(\.labels),
+      inputRows: samples.map(\.inputRows))
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
@@ -103,4 +104,7 @@ package struct NewImages {
 
   /// The labels of each image in a multi-label test set.
   package let labels: [ImageLabels]
+
+  /// For each image, the indices in `ImageList.inputNames` of the rows that list it.
+  package let inputRows: [[Int]]
 }

@@ -19,6 +19,9 @@ package struct ImageList {
   /// The labels of an external test set for multi-label models; empty for other lists.
   package private(set) var labels: [String] = []
 
+  /// The file of each row of the input, in its order: of a table's row, of an argument, or of an image in a folder.
+  package private(set) var inputNames: [String] = []
+
   enum Purpose {
     /// The entries have ground-truth classes. Images that a table lists may be missing.
     case test
@@ -182,8 +185,12 @@ package struct ImageList {
       unusableFiles += manifest.missingFiles
     }
     omissions += manifest.notes(ofKinds: .mergedPatients)
-    entries += manifest.entries.map { listed in
+    let firstRow = inputNames.count
+    let names = manifest.rowNames.isEmpty ? manifest.entries.map(\.name) : manifest.rowNames
+    inputNames += names.map { $0.hasPrefix("/") ? $0 : prefix + $0 }
+    entries += manifest.entries.enumerated().map { index, listed in
       var entry = listed
+      entry.inputRows = (manifest.rowNames.isEmpty ? [index] : listed.inputRows).map { firstRow + $0 }
       if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }
       if !listed.patient.isNamed { entry.patient = .unknown(file: entry.name) }
       return entry

@@ -23,7 +23,7 @@ package struct ModelExport {
     precondition(!members.isEmpty, "an ensemble needs a model")
     study = results.study.name
     self.members = members
-    pipeline = try results.pipeline(of: members)
+    pipeline = try results.deployedPipelines(of: [members])[0]
   }
 
   /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.

@@ -54,7 +54,7 @@ package struct PredictionInput {
   /// - Parameter classify: receives the images of each chunk, and a function to which it reports the finished fraction.
   /// - Throws: `UnusableFiles` after all files have been read, unless they may be skipped.
   func forEachChunk(
-    of list: ImageList, for pipeline: Pipeline, classify: (ImageDataset, _ progress: (Double) -> Void) throws -> Void
+    of list: ImageList, for pipeline: Pipeline, classify: (NewImages, _ progress: (Double) -> Void) throws -> Void
   ) throws {
     var unusable = UnusableFiles(list.unusableFiles)
     var headerRemarks: [FileRemark] = []
@@ -73,7 +73,7 @@ package struct PredictionInput {
         headerRemarks += read.remarks
         sizeAndMaskWarnings += read.warnings
         patientsWithUnknownView += pipeline.models.countPatientsWithUnknownView(in: read.images)
-        try classify(read.images) { fraction in
+        try classify(read) { fraction in
           let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
           progress.update("Classifying images: \(count) of \(list.count)")
         }

@@ -39,13 +39,23 @@ package struct PredictionTable {
     var patientPredicted: String?
 
     var patientProbability: Double?
+    var patientProbabilities: [String: Double]?
     var patientDisagreement: Double?
+
+    /// Creates the row of a file that was skipped.
+    init(skipping file: String) {
+      self.file = file
+      predicted = ""
+      probability = nil
+      probabilities = [:]
+      disagreement = nil
+    }
 
     init(file: String, _ decision: Decision, classes: [String]) {
       self.file = file
       predicted = classes[decision.classIndex]
       probability = Double(decision.probabilities[decision.classIndex])
-      probabilities = Dictionary(zip(classes, decision.probabilities.map(Double.init))) { first, _ in first }
+      probabilities = decision.probabilities(of: classes)
       disagreement = decision.disagreement
     }
 
@@ -62,6 +72,7 @@ package struct PredictionTable {
     mutating func setPatient(_ decision: Decision, classes: [String]) {
       patientPredicted = classes[decision.classIndex]
       patientProbability = Double(decision.probabilities[decision.classIndex])
+      patientProbabilities = decision.probabilities(of: classes)
       patientDisagreement = decision.disagreement
     }
 
@@ -75,6 +86,7 @@ package struct PredictionTable {
       case regionImage = "region"
       case patientPredicted = "patient_predicted"
       case patientProbability = "patient_probability"
+      case patientProbabilities = "patient_probabilities"
     }
   }
 
@@ -97,7 +109,11 @@ package struct PredictionTable {
   /// The classes, or the labels.
   let classes: [String]
 
+  /// A row per classified image.
   var rows: [Row] = []
+
+  /// The rows of the input, each with the indices of its images in `rows`; empty for the test images of a study.
+  var inputs: [(name: String, images: [Int])] = []
 
   /// A warning about the images as a whole, to be shown after the table; `nil` for none.
   package internal(set) var warning: String?
@@ -106,8 +122,25 @@ package struct PredictionTable {
 
   private var hasLabels: Bool { rows.contains { $0.probability == nil } }
 
+  /// - Parameter inputRows: for each new row, the indices of the `inputs` that list its image.
+  mutating func append(_ new: [Row], answering inputRows: [[Int]]) {
+    for (row, indices) in zip(new, inputRows) {
+      for index in indices {
+        inputs[index].images.append(rows.count)
+      }
+      rows.append(row)
+    }
+  }
+
+  /// Returns a value per row of the input, so that a file can be pasted beside it. A repeated image counts once for its
+  /// patient, and only its row is repeated.
+  /// - Parameter values: a value for each of the `rows`.
+  private func inInputOrder<Value>(_ values: [Value], skipped: (String) -> Value) -> [Value] {
+    inputs.isEmpty ? values : inputs.flatMap { $0.images.isEmpty ? [skipped($0.name)] : $0.images.map { values[$0] } }
+  }
+
   package func json() throws -> Data {
-    try JSONEncoder.pretty.encode(rows)
+    try JSONEncoder.pretty.encode(inInputOrder(rows, skipped: Row.init(skipping:)))
   }
 
   /// Returns whether the contents of a file are a table of predictions, as `csv` or `json()` writes one.
@@ -123,6 +156,12 @@ package struct PredictionTable {
   }
 
   package var csv: String {
+    let cells = Column.cells(csvColumns, of: rows)
+    let body = inInputOrder(Array(cells.dropFirst())) { [$0] + cells[0].dropFirst().map { _ in "" } }
+    return ([cells[0]] + body).map(CSVWriter.line).joined()
+  }
+
+  private var csvColumns: [Column<Row>] {
     var columns: [Column<Row>] = [
       Column("file", \.file), Column("class", \.trueClass), Column("predicted", \.predicted),
       Column("probability", \.probability),
@@ -137,13 +176,17 @@ package struct PredictionTable {
           }
         }
       }
-      return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
+      return columns
     }
     // Unlike the other optional columns, `heatmap` is kept even if it is empty, since scripts may read it.
     columns += [
       Column("disagreement", \.disagreement), Column("out_of_distribution", \.isOutOfDistribution),
       Column("patient", \.patient), Column("patient_predicted", \.patientPredicted),
-      Column("patient_probability", \.patientProbability), Column("patient_disagreement", \.patientDisagreement),
+      Column("patient_probability", \.patientProbability),
+    ]
+    columns += classes.map { name in Column("patient_probability_\(name)") { $0.patientProbabilities?[name] } }
+    columns += [
+      Column("patient_disagreement", \.patientDisagreement),
       Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("region_area", \.regionArea),
       Column("region", \.regionImage),
     ]
@@ -152,7 +195,7 @@ package struct PredictionTable {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
       columns += metrics.map { name in Column("\(method)_\(name)") { $0.heatmaps[index].metrics[name] } }
     }
-    return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
+    return columns
   }
 
   /// A column with the files of each method after the first. All rows have the same methods, in the same order.
@@ -211,6 +254,12 @@ package struct PredictionTable {
 
   private static func text(ofArea area: Double) -> String {
     area == 0 ? "none found" : String(format: "%.1f %% of the image", area * 100)
+  }
+}
+
+extension Decision {
+  fileprivate func probabilities(of classes: [String]) -> [String: Double] {
+    Dictionary(zip(classes, probabilities.map(Double.init))) { first, _ in first }
   }
 }
 

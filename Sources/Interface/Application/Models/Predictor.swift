@@ -65,7 +65,7 @@ package struct Predictor {
     if ensembles.count == 1, usable[0].count < ensembles[0].count {
       Logger.console.info("only \(trial.id) classifies the test images of its fold, on which other models were trained")
     }
-    let predictor = try Predictor(usable.map(results.pipeline), sensitivity: sensitivity, heatmaps: heatmaps)
+    let predictor = try Predictor(results.deployedPipelines(of: usable), sensitivity: sensitivity, heatmaps: heatmaps)
     predictor.logModelNotes()
     let datasets = try CacheSettings.lastUsed(in: results.url).makeDatasetStore()
     let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
@@ -90,12 +90,13 @@ package struct Predictor {
     var list = try input.list(for: pipeline.preprocessing)
     if !usesMasks { list.removeMasks() }
     var table = emptyTable
+    table.inputs = list.inputNames.map { ($0, []) }
     var shift = DistributionShift()
-    try input.forEachChunk(of: list, for: pipeline) { images, progress in
+    try input.forEachChunk(of: list, for: pipeline) { new, progress in
       progress(0)
-      let (rows, oodLevels) = try classify(images, trueClasses: nil, progress: progress)
-      table.rows += rows
-      shift.add(oodLevels, patients: images.imagesByPatient)
+      let (rows, oodLevels) = try classify(new.images, trueClasses: nil, progress: progress)
+      table.append(rows, answering: new.inputRows)
+      shift.add(oodLevels, patients: new.images.imagesByPatient)
     }
     if shift.isOutOfDistribution { table.warning = DistributionShift.distributionShiftWarning }
     return table

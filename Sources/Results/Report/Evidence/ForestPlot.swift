@@ -61,7 +61,7 @@ extension ExperimentAnalysis {
       Plot.line(from: (zero, plot.top), to: (zero, plot.height - plot.bottom), style: "threshold")
       for (index, comparison) in comparisons.enumerated() {
         let y = plot.top + rowHeight * (Double(index) + 0.5)
-        plot.rowLabel(comparison.arm, y: y, note: notes[index])
+        plot.rowLabel(comparison.arm, among: comparisons.map(\.arm), y: y, note: notes[index])
         Plot.interval(comparison.difference?.interval, y: y, scale, comparison.arm.style)
         comparison.arm.style.mark(
           x: scale.position(comparison.difference?.value ?? 0), y: y, radius: 4.5,

@@ -88,7 +88,7 @@ private struct SweepAnalysis {
       let results = [RichText(configuration.modelCountText)] + meanCells(group) + [RichText(configuration.lossText)]
       return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
-    let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
+    let settings = leaderboard.settings.map { Table.Column.text(leaderboard.title(of: $0), isHiddenOnPhones: true) }
     let notes = (metric == .score ? " The score is \(experiment.settings.scoreDefinition)." : "") + missingModelNote
     let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
@@ -100,7 +100,7 @@ private struct SweepAnalysis {
   // MARK: Effects
 
   var effects: Table {
-    let bySetting = leaderboard.settings.map { (field: $0.name, groups: groups(by: $0)) }
+    let bySetting = leaderboard.settings.map { (field: leaderboard.title(of: $0), groups: groups(by: $0)) }
     return Table(
       caption: """
         Means of the models with each value of a setting, over all values of the other settings.\(missingModelNote)

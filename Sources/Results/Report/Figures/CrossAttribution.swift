@@ -65,7 +65,7 @@ extension ExperimentAnalysis {
       for (index, row) in rows.enumerated() {
         let y = plot.top + height * Double(index)
         let method = row[0].arm.settings.optimizedMethodTitle ?? "no heatmap"
-        plot.rowLabel(row[0].arm, y: y + height / 2 - 7)
+        plot.rowLabel(row[0].arm, among: rows.map { $0[0].arm }, y: y + height / 2 - 7)
         Plot.text("optimizes \(method)", x: 18, y: y + height / 2 + 12, anchor: "start", style: "tick small")
         for (column, cell) in row.enumerated() {
           cell.markup(x: plot.left + width * Double(column), y: y, in: source)

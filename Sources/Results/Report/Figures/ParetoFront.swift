@@ -83,9 +83,8 @@ extension ExperimentAnalysis {
           let benefit = models.estimate(of: benefitMetric)
         else { return nil }
         let listed = arm.settings.sweep?.values.map(\.setting) ?? []
-        let values = leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }.map {
-          "\($0.name.split(separator: ".").last ?? "") \($0.value.shortText)"
-        }
+        let swept = leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }
+        let values = swept.map { "\(arm.settings.title(ofSetting: $0.name)) \($0.value.shortText)" }
         let name = values.isEmpty || sweptNames.count > 1 ? [arm.settings.baseName] : []
         return TradeOff(
           label: (name + values).joined(separator: ", "), models: models, accuracy: accuracy, benefit: benefit)
@@ -118,7 +117,7 @@ extension ExperimentAnalysis {
 
     let front = points.filter(\.isOnFront).sorted { $0.benefit.value < $1.benefit.value }
     var layout = LabelLayout(in: plot, avoiding: points.map(position))
-    let labels = labeled.map { layout.place($0.label, near: position($0)) }
+    let labels = labeled.map { layout.place($0.label, among: labeled.map(\.label), near: position($0)) }
     return plot.panel(
       title: "Trade-off",
       description:

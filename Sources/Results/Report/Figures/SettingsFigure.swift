@@ -33,7 +33,8 @@ extension ExperimentAnalysis {
       legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
       panels: settings.map { panel(of: $0, points) },
       data: DataTable(
-        columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.columnName], rows: rows))
+        columns: ["trial_id", "arm"] + settings.map(leaderboard.title(of:)) + ["state", "included", metric.columnName],
+        rows: rows))
   }
 
   /// A point in the plot: a trial with its validation metric or, if means over folds are plotted, a configuration's
@@ -64,9 +65,10 @@ extension ExperimentAnalysis {
       all.compactMap(\.value), within: 0...1, unit: .fraction, on: (plot.yRange.start - 12, plot.yRange.end))
     let best = Set(leaderboard.ranking.configurations.first?.members.map(\.trial.id) ?? [])
     let unit = leaderboard.plotsMeansOverFolds ? "configuration" : "finished trial"
-    return plot.panel(title: setting.name, description: "The \(metric.title), with one point per \(unit).") {
+    let title = leaderboard.title(of: setting)
+    return plot.panel(title: title, description: "The \(metric.title), with one point per \(unit).") {
       plot.yAxis(yScale, title: metric.title)
-      plot.xAxis(xScale, title: setting.name + (setting.distribution.isLogarithmic ? " (log)" : ""))
+      plot.xAxis(xScale, title: title + (setting.distribution.isLogarithmic ? " (log)" : ""))
       for ((style, record, result), position) in points {
         let x = xScale.position(setting.coordinate(of: position, trialNumber: record.trial.number))
         let name = "\(record.trial.id) at \(position.shortText)"

@@ -114,7 +114,7 @@ struct StripPlot {
     let style = arm.style
     let beeswarm = Beeswarm(positions, diameter: 6, maxOffset: 10)
     return group {
-      plot.rowLabel(arm, y: top + 14)
+      plot.rowLabel(arm, among: arms, y: top + 14)
       for (index, point) in points.enumerated() {
         style.mark(
           x: positions[index], y: top + 13 + beeswarm.offsets[index], radius: beeswarm.diameter / 2 - 0.2,

@@ -18,6 +18,9 @@ struct Summary: Encodable {
   let choices: [ModelChoice]
   let models: [ModelTable]
 
+  /// See `StudyReport.trialsAtChance`.
+  let trialsAtChance: [String]
+
   /// The digest of the results that the summary is about.
   let resultsDigest: String
 
@@ -116,6 +119,7 @@ struct Summary: Encodable {
     firstScreen = report.firstScreen
     otherFindings = report.otherFindings
     choices = report.choices
+    trialsAtChance = report.trialsAtChance
     models = analysis.experiments.compactMap(ModelTable.init)
     conclusions = report.conclusions
     rankings = report.rankings

@@ -23,8 +23,9 @@ struct LabelLayout {
   }
 
   /// Returns a label at the nearest free position, with a line to its point; nothing if there is no room.
-  mutating func place(_ text: String, near point: (x: Double, y: Double)) -> Markup {
-    let width = min(Plot.textWidth(text, size: 12), Self.maxWidth)
+  mutating func place(_ label: String, among all: [String], near point: (x: Double, y: Double)) -> Markup {
+    let text = Plot.truncated(label, among: all, toWidth: Self.maxWidth, size: 12)
+    let width = Plot.textWidth(text, size: 12)
     for distance in stride(from: Self.lineHeight, to: plot.height, by: Self.lineHeight / 2) {
       for (right, down) in [(1.0, -1.0), (-1, -1), (1, 1), (-1, 1)] {
         let x = point.x + right * (2 * Self.markRadius + distance / 3)
@@ -35,7 +36,7 @@ struct LabelLayout {
         taken.append(box)
         return group {
           Plot.line(from: point, to: (x - 2 * right, y), style: "axis")
-          Plot.text(text, width: Self.maxWidth, x: x, y: y + 4, anchor: right > 0 ? "start" : "end", style: "label")
+          Plot.text(text, x: x, y: y + 4, anchor: right > 0 ? "start" : "end", style: "label")
         }
       }
     }

@@ -1,4 +1,6 @@
 import Conclusions
+import Documents
+import Foundation
 import Statistics
 
 /// Chart layout: size, margins and axes. All lengths are in pixels.
@@ -119,12 +121,12 @@ struct Plot {
   }
 
   /// Returns the label of a row: the arm's marker and name.
-  func rowLabel(_ arm: ArmAnalysis, y: Double, note: String? = nil) -> Markup {
+  func rowLabel(_ arm: ArmAnalysis, among arms: [ArmAnalysis], y: Double, note: String? = nil) -> Markup {
     let middle = note == nil ? y : y - 6
     return group {
       arm.style.mark(x: 9, y: middle, radius: 4, title: arm.name)
       element("text", ["x": "18", "y": NumberText.short(middle + 4), "class": "row-label"]) {
-        Plot.truncated(arm.name, toWidth: left - 24, size: 12)
+        Plot.truncated(arm.name, among: arms.map(\.name), toWidth: left - 24, size: 12)
         element("title") { "\(arm.name) (\(arm.legend.title))" }
       }
       if let note {
@@ -142,6 +144,20 @@ struct Plot {
   /// Upper estimate of a text's width in pixels, in browsers' default fonts.
   static func textWidth(_ text: String, size: Double) -> Double {
     Double(text.count) * size * 0.6
+  }
+
+  /// Shortens one of several labels so that it still differs from the others. It ends with the part in which it differs
+  /// from the most similar one or, if that is not enough, with its number.
+  static func truncated(_ text: String, among all: [String], toWidth width: Double, size: Double) -> String {
+    let short = truncated(text, toWidth: width, size: size)
+    let rivals = all.uniqued().filter { truncated($0, toWidth: width, size: size) == short }
+    guard rivals.count > 1, let index = rivals.firstIndex(of: text) else { return short }
+    let start = short.prefix(short.count / 2).trimmingCharacters(in: ["…"])
+    let ends = rivals.map { own in
+      let sharedCount = rivals.filter { $0 != own }.map { own.commonPrefix(with: $0).count }.max() ?? 0
+      return own.prefix(sharedCount + 3).suffix(max(1, short.count - start.count - 1))
+    }
+    return "\(start)…\(Set(ends).count == ends.count ? ends[index] : " #\(index + 1)")"
   }
 
   static func truncated(_ text: String, toWidth width: Double, size: Double) -> String {

@@ -126,9 +126,11 @@ package struct Scale {
   }
 
   /// Axis on which the value k stands for the label with index k. Long labels are shortened.
-  static func categories(_ labels: [String], on ends: (start: Double, end: Double)) -> Scale {
+  package static func categories(_ labels: [String], on ends: (start: Double, end: Double)) -> Scale {
     let width = max((ends.end - ends.start) / Double(max(labels.count, 1)) - 6, 64)
-    let ticks = labels.enumerated().map { Tick(value: Double($0), label: Plot.truncated($1, toWidth: width, size: 12)) }
+    let ticks = labels.enumerated().map {
+      Tick(value: Double($0), label: Plot.truncated($1, among: labels, toWidth: width, size: 12))
+    }
     return Scale(isLogarithmic: false, low: -0.5, high: Double(labels.count) - 0.5, ends: ends, ticks: ticks)
   }
 

@@ -15,10 +15,14 @@ extension Leaderboard {
     return "Configurations\(hasOtherExperiments ? " of \(experiment.name)" : "") by \(ranking.metric.title):"
   }
 
+  func title(of setting: SearchDimension) -> String {
+    experiment.title(ofSetting: setting.name)
+  }
+
   /// The titles and a row for each of the best configurations; empty unless a search has several.
   var listedRows: [[String]] {
     guard experiment.isSearch, ranking.configurations.count > 1 else { return [] }
-    let titles = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
+    let titles = ["configuration"] + settings.map(title(of:)) + ["models", ranking.metric.title, "validation loss"]
     let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
       let values = settings.map { self.value(of: $0, in: configuration)?.shortText ?? "" }
       let results = [configuration.modelCountText, NumberText.percent(configuration.value), configuration.lossText]
@@ -37,7 +41,8 @@ extension Leaderboard {
         // Rounding may move a number out of its range, or make it differ from its choice.
         if !arm.searchSpace.canSample(values) { values[name] = value }
       }
-      return values.isEmpty ? nil : (arm.name, values.yamlText)
+      let titled = SettingValues(values.map { (arm.title(ofSetting: $0), $1) }) { $1 }
+      return values.isEmpty ? nil : (arm.name, titled.yamlText)
     }
   }
 

@@ -18,8 +18,23 @@ package struct SearchService: Sendable {
 
     var unfinishedTrials: Set<Int> = []
 
-    /// The validation values that trials have reported to the pruner, keyed by fold and then by epoch.
-    var rungs: [Int?: [Int: SuccessiveHalving.Rung]] = [:]
+    /// The validation values that trials have reported to the pruner.
+    var rungs: [RungKey: SuccessiveHalving.Rung] = [:]
+  }
+
+  /// What trials must have in common to be compared: the validation images, and how far their training has come.
+  private struct RungKey: Hashable {
+    let fold: Int?
+    let epoch: Int
+    let epochCount: Int
+    let firstPrunableEpoch: Int?
+
+    init(_ trial: Trial, epoch: Int) {
+      fold = trial.fold
+      self.epoch = epoch
+      epochCount = trial.arm.epochs
+      firstPrunableEpoch = trial.arm.firstPrunableEpoch
+    }
   }
 
   private let study: Study
@@ -65,8 +80,8 @@ package struct SearchService: Sendable {
     return indexes[trial.armID]?.unfinishedTrials.isEmpty == true
   }
 
-  /// Updates the search with a trial's record. All epochs of a result are passed to the pruner, since a running trial
-  /// reports its validation value only at its own rungs, if at all.
+  /// Updates the search with a trial's record. The epochs of a result are passed to the pruner, since the trial may
+  /// have ended before the search had one.
   private mutating func learn(from record: TrialRecord) {
     let trial = record.trial
     if !trial.hasUnsampledValues || record.hasKnownOutcome { indexes[trial.armID]?.knownRounds.insert(trial.round) }
@@ -177,7 +192,7 @@ package struct SearchService: Sendable {
   /// Records the value of an epoch, and returns whether the trial is pruned after it.
   ///
   /// The first trial of a round to reach a rung decides whether all folds of the round are pruned, since waiting for
-  /// the other folds could block all workers. That trial is compared only with trials on the same fold.
+  /// the other folds could block all workers. That trial is compared only with trials that have its `RungKey`.
   private mutating func shouldPrune(
     _ trial: Trial, in round: [Int], with value: Double, epoch: Int, isLast: Bool
   ) -> Bool {
@@ -185,7 +200,8 @@ package struct SearchService: Sendable {
     if ending == nil, isLast {
       ending = .completed
     } else if ending == nil, trial.arm.rungs.contains(epoch), round.allSatisfy({ states[$0].reports[epoch] == nil }) {
-      if indexes[trial.armID]?.rungs[trial.fold]?[epoch]?.promotes(value) == false { ending = .pruned(epoch: epoch) }
+      let rung = indexes[trial.armID]?.rungs[RungKey(trial, epoch: epoch)]
+      if rung?.promotes(value) == false { ending = .pruned(epoch: epoch) }
     }
     keep(value, of: trial, epoch: epoch)
     for number in round {
@@ -196,16 +212,14 @@ package struct SearchService: Sendable {
   }
 
   /// Stores a trial's validation value for an epoch, and adds it to the pruner's rung. Does nothing if the trial
-  /// already has a value for the epoch, or if trials cannot be pruned at that epoch.
+  /// already has a value for the epoch, or if it cannot be pruned at that epoch.
   private mutating func keep(_ value: Double, of trial: Trial, epoch: Int) {
-    guard let first = trial.arm.firstPrunableEpoch, first <= epoch, epoch <= trial.arm.epochs,
-      states[trial.number].reports[epoch] == nil
-    else { return }
+    guard trial.arm.rungs.contains(epoch), states[trial.number].reports[epoch] == nil else { return }
     states[trial.number].reports[epoch] = value
     addToRung(value, of: trial, epoch: epoch)
   }
 
   private mutating func addToRung(_ value: Double, of trial: Trial, epoch: Int) {
-    indexes[trial.armID]?.rungs[trial.fold, default: [:]][epoch, default: SuccessiveHalving.Rung()].insert(value)
+    indexes[trial.armID]?.rungs[RungKey(trial, epoch: epoch), default: SuccessiveHalving.Rung()].insert(value)
   }
 }

@@ -19,6 +19,11 @@ package struct ImageTable: Sendable {
 
   private let hasPatients: Bool
   private let hasSites: Bool
+  private let hasRobustOutcomes: Bool
+
+  /// The names of the screened columns that are associated with the class, and that findings can therefore be about.
+  private let screenedNames: [String]
+
   private let hasOODLevels: Bool
 
   /// - Parameter means: for each arm, the models that are averaged into the arm's ensemble.
@@ -40,18 +45,20 @@ package struct ImageTable: Sendable {
       areDistinct ? "probability_\(name)" : "probability_\(index + 1)_\(name)"
     }
     let mapColumns = mapMetrics.map { Metric($0.method, $0.quantity).name }
-    hasSites = testSets.datasets.contains { $0.folds.first?.siteColumn != nil }
-    let imageColumns =
-      ["trial", "trial_id", "test_set", "image", "file", "patient", "group"] + (hasSites ? ["site"] : [])
-      + ["class", "predicted"]
+    hasSites = testSets.datasets.contains { $0.folds.first?.columns.contains { $0.kind == .site } == true }
+    screenedNames = testSets.datasets.flatMap(\.screening.columns).filter(\.isNamed).map(\.name).uniqued()
+    hasRobustOutcomes = sorted.contains { $0.result?.robustness?.outcomes?[.robustAccuracy] != nil }
+    var imageColumns = ["trial", "trial_id", "test_set", "image", "file", "patient", "group"]
+    imageColumns += (hasSites ? ["site"] : []) + screenedNames.map { "column_\($0)" } + ["class", "predicted"]
     hasPatients =
       sorted.contains { $0.result?.patientDecisions != nil }
       || testSets.external.contains {
         $0.predictions.values.contains { !$0.patientDecisions.isEmpty }
       }
     hasOODLevels = testSets.external.contains { $0.predictions.values.contains { !$0.oodLevels.isEmpty } }
-    let patientColumns = hasPatients ? ["patient_predicted", "patient_probability"] : []
-    header = imageColumns + probabilities + patientColumns + (hasOODLevels ? ["out_of_distribution"] : []) + mapColumns
+    let patientColumns = hasPatients ? (["predicted", "probability"] + probabilities).map { "patient_\($0)" } : []
+    let flags = (hasOODLevels ? ["out_of_distribution"] : []) + (hasRobustOutcomes ? ["robust_accuracy"] : [])
+    header = imageColumns + probabilities + patientColumns + flags + mapColumns
   }
 
   package var isEmpty: Bool { records.isEmpty }
@@ -77,12 +84,15 @@ package struct ImageTable: Sendable {
     let ownImages = testSets.datasets.testImages(of: trial)
     let ownColumns = columns(of: ownImages)
     let patients = result.patientPredictions
+    let robustOutcomes = result.robustness?.outcomes?[.robustAccuracy]?.values ?? []
     let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
       let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
       let image = names + imageFields(testSet: "internal", ownColumns, index)
-      return image + prediction + patientFields(of: trial, patients, index) + oodFields([], index) + mapFields
+      let outcome = robustOutcomes.indices.contains(index) ? robustOutcomes[index] : nil
+      let flags = oodFields([], index) + (hasRobustOutcomes ? [outcome?.description ?? ""] : [])
+      return image + prediction + patientFields(of: trial, patients, index) + flags + mapFields
     }
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
@@ -91,7 +101,7 @@ package struct ImageTable: Sendable {
   /// - Parameter names: the values of the columns `trial` and `trial_id`.
   private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
     let trial = records[0].trial
-    let noMapMetrics = [String](repeating: "", count: mapMetrics.count)
+    let internalMetrics = [String](repeating: "", count: mapMetrics.count + (hasRobustOutcomes ? 1 : 0))
     return testSets.external.flatMap { test -> [[String]] in
       guard let set = testSets.allImages(of: test, meanOf: records) else { return [] }
       // As in a `Pipeline`, the ensemble's first model decides which images are out-of-distribution.
@@ -105,14 +115,17 @@ package struct ImageTable: Sendable {
           predictions.logits(of: index))
         let image = names + imageFields(testSet: set.name ?? "", columns, index)
         let patient = patientFields(of: trial, set.patientPredictions, index)
-        return image + prediction + patient + oodFields(oodLevels, index) + noMapMetrics
+        return image + prediction + patient + oodFields(oodLevels, index) + internalMetrics
       }
     }
   }
 
-  /// Returns the files, patients, groups and sites of some images.
+  /// Returns the files, patients, groups, sites and screened columns of some images.
   private func columns(of images: TestImages?) -> [[String]?] {
-    [images?.files, images?.patientNames, images?.groups] + (hasSites ? [images?.siteColumn?.texts] : [])
+    let valid = images.map { images in images.columns.filter { $0.isValid(imageCount: images.files.count) } } ?? []
+    let sites = hasSites ? [valid.first { $0.kind == .site }?.texts] : []
+    let screened = screenedNames.map { name in valid.first { $0.name == name }?.texts }
+    return [images?.files, images?.patientNames, images?.groups] + sites + screened
   }
 
   private func imageFields(testSet: String, _ columns: [[String]?], _ index: Int) -> [String] {
@@ -123,13 +136,14 @@ package struct ImageTable: Sendable {
     return [testSet, "\(index)"] + texts
   }
 
-  /// Returns the fields `patient_predicted` and `patient_probability` for the image at `index`: the class that is
-  /// predicted for the image's patient, and the probability of that class.
+  /// Returns the class that is predicted for the patient of the image at `index`, the probability of that class, and
+  /// the probability of each class.
   private func patientFields(of trial: Trial, _ predictions: ClassifierPredictions?, _ index: Int) -> [String] {
-    guard let predictions else { return hasPatients ? ["", ""] : [] }
+    guard let predictions else { return hasPatients ? [String](repeating: "", count: 2 + classes.count) : [] }
     let predicted = predictions.predictedClasses[index]
     let probability = predictions.probabilities[index * predictions.classCount + predicted]
     return [trial.experiment.source.format.classes[predicted], "\(probability)"]
+      + probabilityFields(of: trial, predictions.logits(of: index))
   }
 
   private func oodFields(_ oodLevels: [OODLevel], _ index: Int) -> [String] {
@@ -142,13 +156,14 @@ package struct ImageTable: Sendable {
   ) -> [String] {
     let ownClasses = trial.experiment.source.format.classes
     let names = [trueClass, predicted].map { ownClasses.indices.contains($0) ? ownClasses[$0] : "\($0)" }
+    return names + probabilityFields(of: trial, logits)
+  }
+
+  private func probabilityFields(of trial: Trial, _ logits: ArraySlice<Float>) -> [String] {
+    let ownClasses = trial.experiment.source.format.classes
     let byClass = Dictionary(zip(ownClasses, probabilities(logits: logits))) { first, _ in first }
     // The table has probability columns for the classes of all experiments. Classes of other experiments get empty
     // fields.
-    return names + classes.map { name in byClass[name].map { "\($0)" } ?? "" }
+    return classes.map { name in byClass[name].map { "\($0)" } ?? "" }
   }
-}
-
-extension TestImages {
-  fileprivate var siteColumn: ImageColumn? { columns.first { $0.kind == .site && $0.isValid(imageCount: files.count) } }
 }

@@ -100,6 +100,9 @@ extension ResultsColumn {
       "learning_rate",
       number: { $0.trial.arm.isLinearProbe || $0.trial.hasUnsampledValues ? nil : $0.trial.arm.learningRate }),
     ResultsColumn("mitigation_weight", number: { $0.trial.hasUnsampledValues ? nil : $0.trial.arm.mitigationWeight }),
+    ResultsColumn("epochs") {
+      $0.trial.arm.isLinearProbe || $0.trial.hasUnsampledValues ? nil : "\($0.trial.arm.epochs)"
+    },
     ResultsColumn("seed") { "\($0.trial.seed)" },
   ]
 
@@ -108,7 +111,7 @@ extension ResultsColumn {
     ResultsColumn("included") { "\($0.isIncluded)" },
     // The error message is left out, since it names workers and processes, which differ between runs.
     ResultsColumn("exclusion_reason") { $0.state == .failed ? "failed repeatedly" : $0.exclusionReason },
-    ResultsColumn("epochs") { $0.result.map { "\($0.epochs.count)" } },
+    ResultsColumn("finished_epochs") { $0.result.map { "\($0.epochs.count)" } },
     ResultsColumn("tested_epoch") { $0.result?.testedEpoch.map { "\($0)" } },
     ResultsColumn("validation_accuracy", number: { $0.result?.selectedEpoch?.validationAccuracy }),
     ResultsColumn("validation_robust_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
@@ -126,7 +129,10 @@ extension ResultsColumn {
     + Metric.all.filter { !$0.quantity.needsHeatmap && $0.quantity != .testAccuracy }.map { metric in
       ResultsColumn(metric.name, number: { metric.value(of: $0) })
     }
-    + [ResultsColumn("robustness_unreliability") { $0.result?.robustness?.unreliability?.text }]
+    + [
+      ResultsColumn("robust_accuracy_upper_bound", number: { $0.result?.robustness?.maxRobustAccuracy }),
+      ResultsColumn("robustness_unreliability") { $0.result?.robustness?.unreliability?.text },
+    ]
     + intervals
 
   private static let intervals = Metric.Quantity.predictionQuantities.flatMap { quantity in
@@ -201,7 +207,7 @@ extension ResultsColumn {
 
 extension [ResultsColumn] {
   /// Returns these columns plus one column for each further setting that varies among the trials, inserted after
-  /// `seed`. If a setting has the name of an existing column, such as `epochs`, its column gets the prefix `setting_`.
+  /// `seed`. If a setting has the name of another column, its column gets the prefix `setting_`.
   func addingSettings(of trials: [Trial]) -> [ResultsColumn] {
     let position = firstIndex { $0.name == "seed" }.map { $0 + 1 } ?? 0
     let listed = Set(self[..<position].map(\.name))

@@ -10,14 +10,17 @@ extension Arm {
   /// Reads the field `start_from`, and checks it against the arm's search space.
   /// - Parameter roundCount: the number of configurations that the search tries.
   mutating func readStartFrom(_ field: DocumentField, roundCount: Int) throws {
-    let configurations = try field.configurations()
+    let paths = Dictionary(searchSpace.dimensions.map { (title(ofSetting: $0.name), $0.name) }) { $1 }
+    let configurations = try field.configurations().map { item, values in
+      (item: item, values: SettingValues(values.map { (paths[$0] ?? $0, $1) }) { $1 })
+    }
     guard configurations.count <= roundCount else {
       throw field.error(
         "has \(configurations.count) configurations, and the search tries only \(roundCount); raise `trials_per_arm`")
     }
     for (item, values) in configurations {
       for (name, value) in try item.entries(expected: "values") {
-        try checkCanSample(value, of: name.node.valueText)
+        try checkCanSample(value, of: paths[name.node.valueText] ?? name.node.valueText)
       }
       guard searchSpace.canSample(values) else {
         throw item.error("no trial of arm `\(name)` can have these values together; remove those that do not apply")
@@ -29,7 +32,7 @@ extension Arm {
   private func checkCanSample(_ field: DocumentField, of setting: String) throws {
     let distributions = searchSpace.dimensions.filter { $0.name == setting }.map(\.distribution)
     guard !distributions.isEmpty else {
-      let sampled = searchSpace.dimensions.map { "`\($0.name)`" }.uniqued().list("and")
+      let sampled = searchSpace.dimensions.map { "`\(title(ofSetting: $0.name))`" }.uniqued().list("and")
       throw field.error("arm `\(name)` samples only \(sampled); remove this value, or give its setting a distribution")
     }
     guard !searchSpace.canSample([setting: SettingValue(parsing: field.node.valueText)]) else { return }

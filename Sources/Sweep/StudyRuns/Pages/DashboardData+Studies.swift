@@ -43,18 +43,20 @@ extension Study {
     }
     return DashboardStudy.Experiment(
       name: experiment.name, arms: arms, metrics: metrics,
-      settings: experiment.sweptSettings.map(DashboardStudy.Setting.init), isSearch: experiment.isSearch,
+      settings: experiment.sweptSettings.map { DashboardStudy.Setting($0, of: experiment) },
+      isSearch: experiment.isSearch,
       label: experiment.source.labelCount > 1 ? experiment.source.label : nil)
   }
 }
 
 extension DashboardStudy.Setting {
   /// Describes a hyperparameter that is searched, as the axis of a plot.
-  fileprivate init(_ hyperparameter: SearchDimension) {
+  fileprivate init(_ hyperparameter: SearchDimension, of experiment: Studies.Experiment) {
     let distribution = hyperparameter.distribution
     let numericScale: DashboardStudy.Setting.Spacing = distribution.isLogarithmic ? .logarithmic : .linear
     self.init(
-      name: hyperparameter.name, spacing: distribution.bounds == nil ? .categories : numericScale,
+      name: hyperparameter.name, title: experiment.title(ofSetting: hyperparameter.name),
+      spacing: distribution.bounds == nil ? .categories : numericScale,
       categories: distribution.choices.map(\.description), labels: hyperparameter.categoryLabels)
   }
 }
@@ -98,6 +100,7 @@ extension TrialRecord {
       row.metrics[metric.name] = value.rounded(places: 4)
     }
     row.seconds = result.map { $0.trainingSeconds + $0.evaluationSeconds }
+    row.trainingLoss = epochs.map { $0.trainingLoss.rounded(places: 5) }
     row.validationLoss = epochs.map { $0.validationLoss.rounded(places: 5) }
     row.validationAccuracy = epochs.map { $0.validationAccuracy.rounded(places: 4) }
     return row

@@ -28,7 +28,8 @@ extension DocumentField {
   private func nestingPaths(inheriting outer: [DocumentField]) throws -> DocumentField {
     var mapping = self
     for name in node.fields?.compactMap(\.name.text) ?? [] {
-      let path = SettingPath(name)
+      let mitigations = ([mapping] + outer).lazy.compactMap { $0.entry(ArmSetting.mitigationName) }.first
+      let path = SettingPath(mitigations?.numberedPath(of: name) ?? name)
       guard name != path.root, Arm.fields.names.contains(path.root), let value = entry(name),
         path.withoutIndex.contains(".") || path.root == ArmSetting.mitigationName
       else { continue }
@@ -75,6 +76,14 @@ extension DocumentField {
     return ((try? written.entries(expected: setting)) ?? []).reduce(empty) {
       $0.settingEntry($1.name.node.text ?? "", to: $1.value)
     }
+  }
+
+  /// Returns the `SettingPath` for a name such as `cam_variance.weight`; `nil` unless exactly one of these
+  /// mitigations has that type.
+  private func numberedPath(of name: String) -> String? {
+    let types = (node.list ?? [node]).map { $0.text ?? $0[entry: "type"]?.text }
+    let matches = types.indices.filter { types[$0].map { name.hasPrefix("\($0).") } ?? false }
+    return matches.count == 1 ? "\(ArmSetting.mitigationName)\(matches[0] + 1)\(name.drop { $0 != "." })" : nil
   }
 
   private func entry(_ name: String) -> DocumentField? {
