@@ -101,30 +101,55 @@ import TrialResults
     #expect(MissedClass.all(in: matrix, classes: (0..<60).map { "\($0)" }).map(\.name) == (isMissed ? ["0"] : []))
   }
 
-  @Test(arguments: [([0.69], true), ([1.4, 0.68], true), ([0.3, 0.29], true), ([0.7, 0.2], false)])
-  func `advice for a model that guesses names the learning rate unless its loss fell`(losses: [Double], isNamed: Bool)
-    throws
+  /// Returns a study of one arm that guesses, and that is trained for 100 steps per epoch.
+  private func guessingStudy(losses: [Double], trials: Int = 1, _ edit: (inout Arm) -> Void = { _ in }) throws
+    -> PatientStudy
   {
-    var study = PatientStudy(.init(skills: [0], trials: 1, hasMasks: false))
+    var study = PatientStudy(.init(skills: [0], trials: trials, hasMasks: false))
     var epoch = try #require(study.records[0].result?.epochs[0])
     epoch.setValidationAccuracy(0.5)
     study.records[0].result?.epochs = losses.map { loss in
       epoch.trainingLoss = loss
       return epoch
     }
-    let rate = study.records[0].trial.arm.learningRate
-    #expect(study.report().nextStep == (isNamed ? .changeLearningRate(from: rate) : .checkImages))
+    study.records[0].trial.arm.batchSize = 1
+    study.records[0].trial.arm.learningRate = 0.01
+    edit(&study.records[0].trial.arm)
+    return study
+  }
+
+  @Test(
+    arguments: [
+      ([0.69], .changeSettings([.ineffectiveLearningRate])), ([3, 0.68], .changeSettings([.highLearningRate])),
+      ([0.3, 0.29], .checkImages), ([0.7, 0.2], .checkImages),
+    ] as [([Double], NextStep)])
+  func `learning rate is named only if the loss has risen or not moved`(losses: [Double], expected: NextStep) throws {
+    var study = try guessingStudy(losses: losses)
+    #expect(study.report().nextStep == expected)
 
     study.study.experiments[0].arms[0].trainableLayers = .head
     #expect(study.report().warningKinds == [.setup])
   }
 
+  @Test func `flat loss is blamed on the settings that explain it, and not on the learning rate`() throws {
+    let edits: [(SuspectSetting, (inout Arm) -> Void)] = [
+      (.fewSteps, { $0.batchSize = 50 }), (.weightDecay, { $0.weightDecay = 1 }),
+      (.augmentation, { $0.augmentation.noise = 1 }), (.labelSmoothing, { $0.labelSmoothing = 0.9 }),
+      (.frozenRandomWeights, { $0.trainableLayers = .head }),
+      (.mitigationWeight(mitigation: "energy"), { $0.mitigations = SyntheticStudy.arm("", guided: true).mitigations }),
+    ]
+    for (suspect, edit) in edits {
+      #expect(try guessingStudy(losses: [0.69, 0.69], edit).report().nextStep == .changeSettings([suspect]))
+    }
+    let slow = try guessingStudy(losses: [0.69, 0.69]) { arm in
+      arm.augmentation.noise = 1
+      arm.learningRate = 1e-6
+    }
+    #expect(slow.report().nextStep == .changeSettings([.augmentation, .ineffectiveLearningRate]))
+  }
+
   @Test(arguments: [0, 3]) func `stalled survivor of a pruner gives no advice on rates`(prunedCount: Int) throws {
-    var study = PatientStudy(.init(skills: [0], trials: 1 + prunedCount, hasMasks: false))
-    var epoch = try #require(study.records[0].result?.epochs[0])
-    epoch.setValidationAccuracy(0.5)
-    epoch.trainingLoss = 0.69
-    study.records[0].result?.epochs = [epoch]
+    var study = try guessingStudy(losses: [0.69], trials: 1 + prunedCount)
     for index in study.records.indices.dropFirst() { study.records[index].state = .pruned }
     #expect((study.report().nextStep == .checkImages) == (prunedCount > 0))
   }

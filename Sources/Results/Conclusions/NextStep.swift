@@ -1,5 +1,4 @@
 import Datasets
-import Foundation
 import Studies
 import TrialResults
 
@@ -9,8 +8,8 @@ package enum NextStep: Encodable, Sendable, Equatable {
   case retry
   case checkImages
 
-  /// Search for a better learning rate, since the training loss hardly fell at the rate `from`.
-  case changeLearningRate(from: Double)
+  /// Change one of the settings that can keep the models from learning; at least one.
+  case changeSettings([SuspectSetting])
 
   /// Train an arm that is adjusted for a metadata column. `isGroup` is true if the column is already the study's
   /// `group`.
@@ -37,11 +36,8 @@ package enum NextStep: Encodable, Sendable, Equatable {
     case .incomplete: self = .resume
     case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
     case .noModels, .chance:
-      // Pruned trials count as well: a few survivors that stall say nothing about the rates that were pruned.
-      let trained = task.experiments.flatMap(\.chosenArm.records).filter { [.done, .pruned].contains($0.state) }
-      let stalled = trained.filter { $0.state == .done && $0.hasStalled }
-      self =
-        2 * stalled.count > trained.count ? .changeLearningRate(from: stalled[0].trial.arm.learningRate) : .checkImages
+      let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))
+      self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)
     case .shortcut(let shortcut):
       let isChosenAffected = task.experiments.contains {
         $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)
@@ -96,20 +92,5 @@ extension TaskAnalysis {
     .sorted { abs($0.gain) > abs($1.gain) }
     .map { $0.gain > 0 ? $0.arm.name : $0.reference.name }
     .first(where: hasLearned)
-  }
-}
-
-extension TrialRecord {
-  /// Whether gradient descent has made almost no progress: the last epoch's training loss is above 90 % of the first
-  /// epoch's loss or, for plain cross-entropy, above 90 % of `log(classCount)`, the loss of guessing.
-  fileprivate var hasStalled: Bool {
-    guard !trial.arm.isLinearProbe, let losses = result?.epochs.map(\.trainingLoss), let last = losses.last else {
-      return false
-    }
-    // The first epoch's mean loss is not a sufficient baseline. It may be far above the loss of guessing if the
-    // learning rate is too high, and far below that loss if epochs are long.
-    let guessing = log(Double(trial.experiment.source.format.classes.count))
-    let isPlain = trial.arm.classificationLoss == .crossEntropy && trial.arm.mitigations.isEmpty
-    return (isPlain && last > 0.9 * guessing) || (losses.count > 1 && last > 0.9 * losses[0])
   }
 }

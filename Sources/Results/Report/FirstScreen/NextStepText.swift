@@ -1,6 +1,5 @@
 import Conclusions
 import Documents
-import Foundation
 import Studies
 
 extension NextStep {
@@ -12,9 +11,9 @@ extension NextStep {
     case .resume: return ("unless the study is running, resume it", "heatsweep run DIRECTORY")
     case .retry: return ("run the failed trials again", "heatsweep run DIRECTORY --retry-failed")
     case .checkImages: return ("look at the images, labels and splits as the models see them", "heatsweep check STUDY")
-    case .changeLearningRate(let rate):
-      let rates = [rate / 30, rate / 5, min(rate * 5, 1)].map { String(format: "%.1g", $0) }.joined(separator: ", ")
-      return ("since the training loss has not fallen, try `learning_rate: [\(rates)]`", runAgain)
+    case .changeSettings(let suspects):
+      let changes = suspects.map(\.advice).joined(separator: "; ")
+      return ("if `heatsweep check` shows the right images and labels, try to \(changes)", runAgain)
     case .adjust(let column, let isGroup):
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
       return (
@@ -42,6 +41,26 @@ extension NextStep {
         "classify new images",
         "heatsweep predict DIRECTORY IMAGES\(experiment)\(arm.map { " --arm \($0.shellWord)" } ?? "")"
       )
+    }
+  }
+}
+
+extension SuspectSetting {
+  /// What to change and why, as a phrase that follows "try to".
+  fileprivate var advice: String {
+    switch self {
+    case .mitigationWeight(let name): "lower the `weight` of `\(name)`, which can outweigh the classification loss"
+    case .frozenRandomWeights: "set `weights` or `trainable_layers: all`, since the frozen layers are random"
+    case .assumedClassOrder: "list the `classes` in the order of the network's outputs, since its last layer is kept"
+    case .smallSize: "raise `size`, which may be too small to show the class"
+    case .crop: "widen `crop`, which may cut off what shows the class"
+    case .intensityWindow: "widen the range of `intensities`, outside which pixels are black or white"
+    case .fewSteps: "raise `epochs`, since the training took few steps"
+    case .weightDecay: "lower `weight_decay`, which shrinks the weights strongly"
+    case .augmentation: "weaken `augmentation`, which may hide the class"
+    case .labelSmoothing: "lower `label_smoothing`, with which the targets hardly differ"
+    case .highLearningRate: "lower `learning_rate`, since the training loss has risen"
+    case .ineffectiveLearningRate: "change `learning_rate` by a factor of 10, since the training loss has not moved"
     }
   }
 }
