@@ -145,7 +145,7 @@ import TrialTestKit
     let directory = try TrialDirectory()
     let network = Network.builtIn("compact", classCount: 4)
     let parameters = network.initialParameters(seed: 77)
-    try ONNXModel(network, parameters, classNames: ["a", "b", "c", "d"], preprocessing: "pixels")
+    try ONNXModel(network, parameters, classNames: ["NOR", "DCM", "HCM", "ARV"], preprocessing: "pixels")
       .write(to: directory.url.appending(path: "network.onnx"))
     let file = directory.url.appending(path: "study.yaml")
     try Data(text("model: {onnx: network.onnx}").utf8).write(to: file)

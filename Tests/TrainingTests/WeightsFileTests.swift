@@ -1,3 +1,4 @@
+import Autodiff
 import Documents
 import Files
 import Foundation
@@ -70,6 +71,38 @@ import TrialTestKit
     _ = try file.weights(for: network, in: onnx(width: 8, classes: ["a", "b", "c"]))
     let wider = try onnx(width: 16, classes: ["a", "b"])
     #expect(throws: WeightsError.self) { try file.weights(for: network, in: wider) }
+  }
+
+  /// The dataset has the classes NOR, DCM, HCM and ARV.
+  @Test(
+    arguments: [
+      (["NOR", "DCM", "HCM", "ARV"], [0, 1, 2, 3]), (["dcm", "hcm", "nor", "arv"], [2, 0, 1, 3]),
+      (["NOR", "DCM", "HCM", "other"], nil),
+    ] as [([String], [Int]?)])
+  func `last layer of an ONNX file is kept only for the classes of the dataset`(classes: [String], outputs: [Int]?)
+    throws
+  {
+    let url = directory.appending(path: "own.onnx")
+    try ONNXModel(.compact, trained, classNames: classes, preprocessing: "pixels").encoded().write(to: url)
+    let yaml = directory.appending(path: "own.yaml")
+    let text = """
+      {name: own, model: {onnx: own.onnx}, images: {training: 8, validation: 4, test: 4}, epochs: 1, trials_per_arm: 1,
+       arms: [{name: a}], experiments: [{name: e, scenario: tag}]}
+      """
+    try Data(text.utf8).write(to: yaml)
+    let study = try StudyFile.load(path: yaml.path).study
+    let trial = study.trials()[0]
+    let network = trial.baseNetwork
+    let name = try #require(network.headParameterNames.last { $0.hasSuffix("kernel") })
+    let stored = try #require(try WeightsFile(path: url.path).weights(for: network, in: Data(contentsOf: url))[name])
+    let old = Tensor(stored.shape, stored.buffer).array
+    let new = network.initialParameters(seed: 1, pretrained: try WeightsCache().weights(for: trial))[name].array
+    if let outputs {
+      #expect(new == stride(from: 0, to: old.count, by: 4).flatMap { row in outputs.map { old[row + $0] } })
+    } else {
+      #expect(new != old && new.allSatisfy { abs($0) < 0.05 })
+    }
+    #expect(study.settingWarnings.contains { $0.contains("last layer") } == (outputs != [0, 1, 2, 3]))
   }
 
   @Test func `unsupported attribution method is reported before missing weights`() {

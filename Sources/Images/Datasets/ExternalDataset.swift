@@ -168,7 +168,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
 extension ClassName {
   /// Returns the only class whose name differs from a label at most in case; `nil` if there is none.
-  static func matching(_ label: String, among classes: [String]) -> String? {
+  package static func matching(_ label: String, among classes: [String]) -> String? {
     let matches = classes.filter { $0.lowercased() == label.lowercased() }
     return matches.count == 1 ? matches[0] : matches.first { $0 == label }
   }

@@ -7,7 +7,10 @@ import Randomness
 /// still differ by their seeds.
 package struct PretrainedWeights: Sendable {
   /// The weights by parameter name.
-  private let values: [String: Value]
+  private var values: [String: Value]
+
+  /// The kernels of a classifier that was removed. They start like those of any new classifier.
+  fileprivate var removedKernels: Set<String> = []
 
   /// - Parameter values: the weights by parameter name. Parameters without a value are initialized randomly.
   package init(_ values: [String: Tensor]) {
@@ -19,8 +22,29 @@ package struct PretrainedWeights: Sendable {
 
   /// Returns the same weights and further ones, by parameter name.
   package func adding(_ others: [String: Tensor]) -> PretrainedWeights {
-    let own = values.mapValues { Tensor($0.shape, $0.buffer) }
-    return PretrainedWeights(own.merging(others) { _, other in other })
+    var weights = self
+    weights.values.merge(others.mapValues(\.value)) { _, other in other }
+    return weights
+  }
+
+  /// Returns the weights with other outputs of the layers that compute the logits.
+  /// - Parameter order: the present output that each output becomes; `nil` to initialize these layers anew.
+  /// - Throws: `WeightsError` if other layers than dense ones and convolutions compute the logits.
+  package func changingClassifier(of network: Network, toOutputs order: [Int]?) throws -> PretrainedWeights {
+    let layers = network.classifiersAndFollowing.classifiers.map { network.layers[$0].name }
+    guard !layers.isEmpty else {
+      throw WeightsError("\(network.name) has other classes than the dataset, and ends in no layer that can be changed")
+    }
+    var weights = self
+    for name in layers.flatMap({ ["\($0)/kernel", "\($0)/bias"] }) {
+      guard let value = weights.values.removeValue(forKey: name), let order else { continue }
+      // The outputs are the last axis of kernels and biases.
+      let elements = Tensor(value.shape, value.buffer).array
+      let reordered = elements.indices.map { elements[$0 - $0 % order.count + order[$0 % order.count]] }
+      weights.values[name] = onCPU { Tensor(value.shape, reordered).value }
+    }
+    weights.removedKernels = order == nil ? Set(layers.map { "\($0)/kernel" }) : []
+    return weights
   }
 
   /// Reads only the network's weights: names and layout of heatsweep, Keras, torchvision or timm, and any prefix.
@@ -105,7 +129,8 @@ extension Network {
           return (declaration.name, Tensor(value.shape, value.buffer))
         }
         let parameterSeed = RandomGenerator.derive(seed, declaration.name)
-        let initializer = declaration.initializer == .nearZero ? lastLayer : declaration.initializer
+        let isLast = declaration.initializer == .nearZero || weights?.removedKernels.contains(declaration.name) == true
+        let initializer = isLast ? lastLayer : declaration.initializer
         return (declaration.name, Tensor(declaration.shape, initializer.sample(declaration.shape, seed: parameterSeed)))
       })
   }

@@ -94,7 +94,9 @@ extension Experiment {
   }
 
   fileprivate func addPretrainedWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
-    guard let weights = arm.weights, !weights.assumptions.isEmpty else { return }
+    guard let weights = arm.weights else { return }
+    warnings.add(weights.headChange.map { "\(weights.title) \($0.text)" })
+    guard !weights.assumptions.isEmpty else { return }
     guard arm.inputNormalization == nil else { return warnings.add(assumedInferenceSettingsWarning(for: arm)) }
     warnings.add(
       """

@@ -43,6 +43,16 @@ struct WeightsConfiguration {
 
   let normalization: InputNormalization
 
+  /// Returns the classes in the `id2label` of the `config.json` that transformers writes; `nil` if there are none.
+  static func classes(beside weights: URL) -> [String]? {
+    struct File: Decodable {
+      let id2label: [Int: String]
+    }
+
+    let file = try? JSONDecoder().decode(File.self, from: Data(contentsOf: weights.sibling(named: timmFileName)))
+    return file?.id2label.sorted { $0.key < $1.key }.map(\.value)
+  }
+
   /// Reads timm's `config.json` or else the `preprocessor_config.json` of transformers from the folder of `weights`.
   /// Returns `nil` if neither file declares a normalization in a known format.
   init?(beside weights: URL) {

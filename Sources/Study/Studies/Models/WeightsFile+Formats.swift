@@ -60,7 +60,16 @@ extension WeightsFile {
     }
     // Only the classifier's shape can still differ, if the file has another number of classes. The classifier is then
     // left out, and so initialized randomly.
-    return PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
+    let weights = PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
+    return try headChange.map { try weights.changingClassifier(of: network, toOutputs: $0.outputs) } ?? weights
+  }
+
+  /// Returns the classes that an ONNX file names, or else the `config.json` of transformers in its folder; `nil` if
+  /// neither does, and for other formats.
+  func declaredClasses() throws -> [String]? {
+    guard isONNX, isResolved else { return nil }
+    return ThirdPartyNetwork.classes(in: try metadata(in: contents()))
+      ?? WeightsConfiguration.classes(beside: URL(fileURLWithPath: path))
   }
 
   /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.

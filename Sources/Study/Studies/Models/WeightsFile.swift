@@ -20,6 +20,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// them.
   package var assumptions: [InferenceSettings.Kind] = []
 
+  /// `nil` if the file's last layer is kept as it is, or is never read, as in a safetensors file.
+  package var headChange: HeadChange?
+
   /// The name of the file, or of its folder if the file has the generic name `model.safetensors`.
   package var title: String {
     let url = URL(fileURLWithPath: path)

@@ -51,14 +51,16 @@ struct ArmModel {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
     let normalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
+    let fileClasses = try network == nil ? nil : weights?.declaredClasses()
+    weights?.headChange = fileClasses.flatMap { HeadChange(from: $0, to: format.classes) }
 
     // For an ONNX file that heatsweep did not export, the inference settings that the file does not state are guessed.
     let thirdParty =
       try network == nil ? nil : weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
     if let thirdParty {
-      if let reason = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(reason) }
+      if let reason = thirdParty.untrainableReason { throw try fields.required("model").error(reason) }
       weights?.assumptions = thirdParty.assumptions(
-        for: experiment.source, isNormalizationKnown: normalization != nil,
+        for: experiment.source, areClassesKnown: fileClasses != nil, isNormalizationKnown: normalization != nil,
         isLossKnown: fields["classification_loss"] != nil)
     } else if normalization == nil, weights?.isResolved == true {
       weights?.assumptions = [.preprocessing]
