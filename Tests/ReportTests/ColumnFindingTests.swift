@@ -131,6 +131,14 @@ import TrialResults
     #expect(effect.isSignificant && effect.difference < -0.3)
   }
 
+  @Test func `images without a group are not the worst group`() throws {
+    var study = PatientStudy(Self.shape())
+    for fold in study.datasets[0].folds.indices {
+      study.datasets[0].folds[fold].groups = study.datasets[0].folds[fold].files.map { _ in "" }
+    }
+    #expect(study.report().experiment.mainReference.mean(of: Metric(.worstGroupAccuracy)) == nil)
+  }
+
   @Test func `worst group is that of the table, without its tiny cells`() throws {
     var study = PatientStudy(Self.shape())
     // The first patient, on whom all models are wrong, is a group of their own.

@@ -97,6 +97,31 @@ import TrialTestKit
       batches.map { images.subset($0).imagesBySubgroup.map(\.count) } == Array(repeating: [4, 4, 4, 4], count: 10))
   }
 
+  @Test func `images without a group are in no subgroup, and GroupDRO trains on each once`() {
+    let indices =
+      [2, 2] + Self.sets.training.groupIndices.dropFirst(2) + Self.sets.validation.groupIndices
+      + Self.sets.test.groupIndices
+    let sets = Self.sets.withGroups(["dark", "bright", ImageColumn.unknown], indices: Array(indices))
+    let images = sets.training
+    #expect(images.imagesBySubgroup.count == 4 && images.groupNames.prefix(3) == ["", "", "dark"])
+    let trial = trial(.groupDRO)
+    var random = RandomGenerator(seed: 1)
+    let order = DataLoader(trial: trial, network: trial.network, images: TrialImages(sets), input: ModelInput(images))
+      .shuffledIndices(using: &random).joined()
+    #expect(order.count == 160 && order.filter { $0 < 2 }.sorted() == [0, 1])
+    let offsets = [MitigationSettings(.groupAdjustment)].logitOffsets(of: images)
+    #expect(offsets[0] == [0, 0] && offsets[2] != [0, 0])
+  }
+
+  @Test func `image without a group adds its share of the loss, and moves no weight`() {
+    let logits = Tensor([4, 2], [0, 0, 0, 0, 0, 0, 0, 9])
+    let criterion = SubgroupLoss(subgroups: [0, 0, 1, nil], logWeights: Tensor([1, 2], [0, 0]), stepSize: 1)
+    let classes = [0, 0, 1, 0]
+    let weights = exp(criterion.updatedLogWeights(logits: logits, classes: classes)).array
+    let loss = criterion(logits: logits, classes: classes).array
+    #expect(relativeError(weights + loss, [0.5, 0.5, 0.75 * 0.693_147 + 0.25 * 9.000_123]) < 1e-4)
+  }
+
   @Test func `GroupDRO resumes with its weights`() throws {
     #expect(try train(.groupDRO, interruptingInEpoch: 2).reproduciblePart == train(.groupDRO).reproduciblePart)
   }

@@ -23,6 +23,9 @@ package struct ImageColumn: Codable, Sendable, Equatable {
     case property
   }
 
+  /// The value of the images whose cell is empty or marked as missing. In a column of groups, they have no group.
+  package static let unknown = "unknown"
+
   package let name: String
   package let kind: Kind
 

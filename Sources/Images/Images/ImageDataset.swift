@@ -22,7 +22,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Pixels with other mask values belong to no region.
   package var segments: [Segment]
 
-  /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
+  /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none. The entry
+  /// `ImageColumn.unknown` stands for the images without a group; see `ImageDataset.group(of:)`.
   package var groups: [String]?
 
   /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region
@@ -329,10 +330,10 @@ package struct ImageDataset: Sendable {
     format.classes[classIndices[index]]
   }
 
-  /// The name of each image's group. Without groups, images with and without the region that `variants` change are
-  /// subgroups, if there are both kinds. Empty without subgroups.
+  /// The name of each image's group, or an empty text if it has none. Without groups, images with and without the
+  /// region that `variants` change are subgroups, if there are both kinds. Empty without subgroups.
   package var groupNames: [String] {
-    if let names = format.groups { return groupIndices.map { names[$0] } }
+    if let names = format.groups { return (0..<count).map { group(of: $0).map { names[$0] } ?? "" } }
     guard let region = variants?.all.first?.region else { return [] }
     let isPresent = (0..<count).map { hasRegion(region, image: $0) }
     return Set(isPresent).count > 1 ? isPresent.map(region.groupName) : []

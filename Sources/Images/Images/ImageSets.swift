@@ -186,7 +186,7 @@ package struct ImageSets: Sendable {
     guard all.count > 1 else { return nil }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "validation halves"))
     let patients = random.permutation(of: all.count).map { all[$0] }
-      .sorted { validation.subgroup(of: $0[0]) < validation.subgroup(of: $1[0]) }
+      .sorted { validation.subgroup(of: $0[0]) ?? .max < validation.subgroup(of: $1[0]) ?? .max }
     let halves = [0, 1].map { first in
       stride(from: first, to: patients.count, by: 2).flatMap { patients[$0] }.sorted()
     }

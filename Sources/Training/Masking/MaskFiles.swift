@@ -142,7 +142,7 @@ package struct MaskFiles {
     let rows = entries.map { entry in
       let images = sets[entry.split]
       let paths = ["images/\(entry.fileName)", "\(subject.folderName)/\(entry.fileName)"]
-      let group = groups.map { [$0[images.groupIndices[entry.index]]] } ?? []
+      let group = groups.map { names in [images.group(of: entry.index).map { names[$0] } ?? ""] } ?? []
       return paths + [images.className(of: entry.index), entry.split.rawValue] + group
     }
     let file = directory.appending(path: "images.csv").standardizedFileURL

@@ -9,11 +9,12 @@ struct GroupAdjustment: Mitigation {
   private static let smoothing = 0.01
 
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of
-  /// the classes, and so suit any class weights.
+  /// the classes, and so suit any class weights. An image without a group is not counted, and has the offsets 0.
   func logitOffsets(of images: ImageDataset) -> [[Float]]? {
     guard let groups = images.format.groups else { return nil }
     var counts = images.format.classes.map { _ in groups.map { _ in 0.0 } }
-    for (classIndex, group) in zip(images.classIndices, images.groupIndices) {
+    let groupOfImages = (0..<images.count).map(images.group)
+    for case (let classIndex, let group?) in zip(images.classIndices, groupOfImages) {
       counts[classIndex][group] += 1
     }
     let totals = counts.map { $0.reduce(0, +) }
@@ -25,7 +26,7 @@ struct GroupAdjustment: Mitigation {
       // Dividing by the mean changes no softmax, and gives a group that says nothing the offsets 0.
       return frequencies.map { Float(log((1 - Self.smoothing) * ($0 ?? mean) / mean + Self.smoothing)) }
     }
-    return images.groupIndices.map { byGroup[$0] }
+    return groupOfImages.map { group in group.map { byGroup[$0] } ?? counts.map { _ in 0 } }
   }
 }
 

@@ -31,18 +31,25 @@ private struct BalancedSubgroups: Reweighting {
   let images: ImageDataset
   let stepSize: Double
 
-  /// The subgroups take turns. Each is shuffled whenever it is used up.
+  /// The subgroups take turns. Each is shuffled whenever it is used up. An image without a group comes once, at a
+  /// random place.
   func order(using random: inout RandomGenerator) -> [Int] {
     let subgroups = images.imagesBySubgroup
     var remaining = subgroups.map { _ in [Int]() }
     var order: [Int] = []
-    while order.count < images.count {
+    let ungrouped = (0..<images.count).filter { images.subgroup(of: $0) == nil }
+    let groupedCount = images.count - ungrouped.count
+    while order.count < groupedCount {
       for subgroup in random.permutation(of: subgroups.count) {
         if remaining[subgroup].isEmpty { remaining[subgroup] = random.permutation(of: subgroups[subgroup].count) }
         order.append(subgroups[subgroup][remaining[subgroup].removeLast()])
       }
     }
-    return Array(order.prefix(images.count))
+    order.removeLast(order.count - groupedCount)
+    for image in ungrouped {
+      order.insert(image, at: random.uniform(below: order.count + 1))
+    }
+    return order
   }
 
   func loss(on batch: [Int], logWeights: Tensor?, labelSmoothing: Double) -> any ReweightedLoss {
@@ -53,23 +60,24 @@ private struct BalancedSubgroups: Reweighting {
 
   /// Subgroups without images get no weight.
   private var initialLogWeights: Tensor {
-    let present = Set((0..<images.count).map(images.subgroup))
+    let present = Set((0..<images.count).compactMap(images.subgroup))
     let values = (0..<images.format.subgroupCount).map { present.contains($0) ? 0 : Float(-1e4) }
     return Tensor([1, values.count], values)
   }
 }
 
 /// The loss of GroupDRO for one batch: the cross-entropy of each subgroup, weighted towards those where it is high.
+/// Images without a group add their plain cross-entropy, in proportion to their share of the batch.
 package struct SubgroupLoss: ReweightedLoss {
-  private let subgroups: [Int]
+  private let subgroups: [Int?]
   private let logWeights: Buffer
   private let stepSize: Float
   private let labelSmoothing: Float
 
   /// - Parameters:
-  ///   - subgroups: that of each image of the batch.
+  ///   - subgroups: that of each image of the batch; `nil` for an image without a group.
   ///   - logWeights: 1 x subgroups, the logarithms of their weights before this step.
-  package init(subgroups: [Int], logWeights: Tensor, stepSize: Double, labelSmoothing: Double = 0) {
+  package init(subgroups: [Int?], logWeights: Tensor, stepSize: Double, labelSmoothing: Double = 0) {
     self.subgroups = subgroups
     self.logWeights = logWeights.buffer
     self.stepSize = Float(stepSize)
@@ -77,28 +85,40 @@ package struct SubgroupLoss: ReweightedLoss {
   }
 
   package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
-    (exp(updatedLogWeights(logits: logits, classes: classes)) * losses(logits, classes)).sum()
+    let byImage = crossEntropies(logits, classes)
+    let weighted = (exp(updatedLogWeights(logits: logits, classes: classes)) * subgroupMeans(of: byImage)).sum()
+    guard subgroups.contains(nil) else { return weighted }
+    let shares = subgroups.map { $0 == nil ? 1 / Float(subgroups.count) : 0 }
+    return weighted * (1 - shares.reduce(0, +)) + (byImage * Tensor(byImage.shape, shares)).sum()
   }
 
   /// Does not wait for the device.
   package func updatedLogWeights(logits: Tensor, classes: [Int]) -> Tensor {
-    logSoftmax(Tensor([1, logWeights.count], logWeights) + losses(logits.detached, classes) * stepSize)
+    logSoftmax(
+      Tensor([1, logWeights.count], logWeights) + subgroupMeans(of: crossEntropies(logits.detached, classes)) * stepSize
+    )
+  }
+
+  /// Returns the loss of each image, 1 x batch.
+  private func crossEntropies(_ logits: Tensor, _ classes: [Int]) -> Tensor {
+    let classCount = logits.shape[1]
+    var targets = [Float](repeating: labelSmoothing / Float(classCount), count: logits.shape.count)
+    for (image, classIndex) in classes.enumerated() {
+      targets[image * classCount + classIndex] += 1 - labelSmoothing
+    }
+    return (-(Tensor(logits.shape, targets) * logSoftmax(logits)).sum(axes: [1])).reshaped([1, classes.count])
   }
 
   /// Returns the mean loss of each subgroup, 1 x subgroups. It is 0 for those that the batch lacks.
-  private func losses(_ logits: Tensor, _ classes: [Int]) -> Tensor {
-    let classCount = logits.shape[1]
+  private func subgroupMeans(of losses: Tensor) -> Tensor {
     let subgroupCount = logWeights.count
-    var targets = [Float](repeating: labelSmoothing / Float(classCount), count: logits.shape.count)
-    var shares = [Float](repeating: 0, count: subgroupCount * classes.count)
-    for (subgroup, images) in Dictionary(grouping: classes.indices, by: { subgroups[$0] }) {
+    var shares = [Float](repeating: 0, count: subgroupCount * subgroups.count)
+    for case (let subgroup?, let images) in Dictionary(grouping: subgroups.indices, by: { subgroups[$0] }) {
       for image in images {
-        targets[image * classCount + classes[image]] += 1 - labelSmoothing
         shares[image * subgroupCount + subgroup] = 1 / Float(images.count)
       }
     }
-    let byImage = -(Tensor(logits.shape, targets) * logSoftmax(logits)).sum(axes: [1])
-    return matrixProduct(byImage.reshaped([1, classes.count]), Tensor([classes.count, subgroupCount], shares))
+    return matrixProduct(losses, Tensor([subgroups.count, subgroupCount], shares))
   }
 }
 

@@ -23,7 +23,7 @@ struct LastLayerRetraining: Mitigation {
   }
 
   func didEndTraining(_ model: inout some RetrainableModel) throws {
-    guard let images = model.counterexamples else {
+    guard let images = model.counterexamples, !images.training.imagesBySubgroup.isEmpty else {
       model.warn("no counterexamples to train the last layer on")
       return
     }

@@ -133,9 +133,6 @@ struct ColumnCoding: Sendable {
 
 /// The categorical values of a column, and the index of the value to which each raw text maps.
 struct ColumnValues: Sendable {
-  /// The value given to images whose cell is empty or marked as missing.
-  static let unknown = "unknown"
-
   /// The value into which rare categories are merged.
   static let other = "other"
 
@@ -147,7 +144,7 @@ struct ColumnValues: Sendable {
   ///   - order: the names in their order, apart from `other` and `unknown`; `nil` to sort them.
   init(_ nameByText: [String: String], order: [String]? = nil) {
     let all = Set(nameByText.values)
-    let last = [Self.other, Self.unknown].filter(all.contains)
+    let last = [Self.other, ImageColumn.unknown].filter(all.contains)
     names = (order ?? Self.sorted(all.subtracting(last))) + last
     let indexByName = Dictionary(uniqueKeysWithValues: zip(names, names.indices))
     indexByText = nameByText.compactMapValues { indexByName[$0] }

@@ -117,9 +117,9 @@ struct ColumnTexts {
     return ColumnValues(names)
   }
 
-  /// A table that gives every text the name `ColumnValues.unknown`. Callers overwrite the texts that have a value.
+  /// A table that gives every text the name `ImageColumn.unknown`. Callers overwrite the texts that have a value.
   var unknownNames: [String: String] {
-    Dictionary(uniqueKeysWithValues: entries.map { ($0.text, ColumnValues.unknown) })
+    Dictionary(uniqueKeysWithValues: entries.map { ($0.text, ImageColumn.unknown) })
   }
 }
 

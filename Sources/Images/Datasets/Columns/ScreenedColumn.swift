@@ -54,7 +54,7 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// The index of the value that means "absent", such as `no` in a column `ruler`, or `nil` if there is no such value.
   package var absence: Int? {
     values.firstIndex {
-      ["no", "n", "false", "0", "0.0", "none", "absent", ColumnValues.unknown].contains($0.lowercased())
+      ["no", "n", "false", "0", "0.0", "none", "absent", ImageColumn.unknown].contains($0.lowercased())
     }
   }
 
@@ -106,7 +106,7 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
     // A column that restates the diagnosis still does so if its value is rare or missing for some patients, so `other`
     // and `unknown` are not counted as exceptions. They are counted if only one class has actual values, such as an `x`
     // beside empty cells.
-    let named = zip(values, counts).filter { ![ColumnValues.unknown, ColumnValues.other].contains($0.0) }.map(\.1)
+    let named = zip(values, counts).filter { ![ImageColumn.unknown, ColumnValues.other].contains($0.0) }.map(\.1)
     let hasSeveralClasses = named.transposed.count { $0.contains { $0 > 0 } } > 1
     let count = min(counts.exceptionCount, hasSeveralClasses ? named.countBesideMaxima : .max)
     return count >= Self.minExceptionsOfGroup

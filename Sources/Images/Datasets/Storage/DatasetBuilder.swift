@@ -173,7 +173,7 @@ struct DatasetBuilder {
   }
 
   private func checkGroupCount() throws {
-    let count = Set(images.samples.map { $0.group.flatMap(TextNormalization.normalizedValue) }).count
+    let count = Set(images.samples.compactMap { $0.group.flatMap(TextNormalization.normalizedValue) }).count
     guard count > ColumnCoding.maxGroupCount else { return }
     throw DatasetError(
       settings.source.path, expected: "at most \(ColumnCoding.maxGroupCount) groups", found: "\(count)")

@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Documents
 import Foundation
+import Images
 import Report
 import Studies
 import StudyRuns
@@ -59,8 +60,10 @@ extension StudyRun {
     let otherLabels = images.labelSummaries.map(\.name).filter {
       !labels.contains($0) && !screening.hasColumn(named: $0)
     }
+    let ungroupedCount = images.group?.texts.count { $0 == ImageColumn.unknown } ?? 0
+    let ungrouped = ungroupedCount > 0 ? ", unknown for \(ungroupedCount.counted("image"))" : ""
     let lists = [
-      ("group", "", [screening.group].compactMap(\.self)), ("screened", "", screened),
+      ("group", "", screening.group.map { [$0 + ungrouped] } ?? []), ("screened", "", screened),
       ("not used", "columns: ", columns),
       ("not used", "labels: ", otherLabels),
     ]

@@ -2,6 +2,7 @@ import Attribution
 import Conclusions
 import Datasets
 import Documents
+import Images
 import Statistics
 import Studies
 import TrialResults
@@ -102,7 +103,9 @@ extension ExperimentAnalysis {
     let rows = screening.columns.filter { $0.kind == .site || $0.name == screening.group }.flatMap { column in
       let scope = column.kind == .site ? testSets[0].accuracy.scope : []
       return arms.flatMap { arm in
-        ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope).map { results -> [RichText] in
+        let all = ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope)
+        return all.filter { column.name != screening.group || $0.value != ImageColumn.unknown }.map {
+          results -> [RichText] in
           let size = results.count.counted(scope.isEmpty ? "image" : "patient")
           return [RichText(results.value.written(withColumn: column.name)), .arm(arm), RichText(size)]
             + quantities.map { quantity in

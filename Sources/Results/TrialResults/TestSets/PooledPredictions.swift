@@ -78,7 +78,8 @@ package struct PooledPredictions: Sendable {
     let groups = folds.flatMap(\.groups)
     guard groups.count == classes.count else { return nil }
     let indices = Dictionary(uniqueKeysWithValues: zip(Set(groups).sorted(), 0...))
-    return largeCells(values: groups.compactMap { indices[$0] }).min { accuracy(on: $0) < accuracy(on: $1) }
+    return largeCells(values: groups.compactMap { indices[$0] }).filter { !groups[$0[0]].isEmpty }
+      .min { accuracy(on: $0) < accuracy(on: $1) }
   }
 
   /// Returns the mean accuracy of the models on the images with the given indices, of which there must be at least one.

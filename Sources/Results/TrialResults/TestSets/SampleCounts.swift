@@ -98,7 +98,9 @@ package struct SampleCounts {
     case .all: "in all"
     case .positiveClass: classIndex == format.positiveClass ? ofClass : nil
     case .classes: ofClass
-    case .subgroups: format.hasGroupColumn ? format.groups.map { "\(ofClass) in group \($0[group])" } : nil
+    case .subgroups:
+      format.hasGroupColumn && format.groups?[group] != ImageColumn.unknown
+        ? format.groups.map { "\(ofClass) in group \($0[group])" } : nil
     case .masks: hasMask ? "with a mask" : nil
     case .masksByClass: hasMask && classIndex != format.backgroundClass ? "\(ofClass) with a mask" : nil
     }

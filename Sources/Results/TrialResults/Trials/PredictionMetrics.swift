@@ -25,7 +25,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
     self.byGroup = byGroup
   }
 
-  /// - Parameter groups: the subgroup of each prediction; empty if there are none.
+  /// - Parameter groups: see `ImageDataset.groupNames`.
   package init(_ predictions: ClassifierPredictions, format: ImageFormat, groups: [String] = []) {
     let all = predictions.withPositiveClass(format.positiveClass)
     let confusion = all.confusion
@@ -39,7 +39,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
       ]
       byClass[name] = estimates.compactMapValues(\.self)
     }
-    for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) {
+    for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) where !group.isEmpty {
       byGroup[group] = all.subset(indices).map {
         $0.estimates(auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
       }
