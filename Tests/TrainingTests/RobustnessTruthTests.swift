@@ -99,7 +99,8 @@ import TrialTestKit
       let actual = balancedAccuracy(areCorrect, classes: truth.classIndices)
       let robustness = try #require(
         try RobustnessTest(
-          of: model.network, model.parameters, on: sets.test, donors: .init(for: sets.training), seed: 7)?.run())
+          of: model.network, model.parameters, on: sets.test, training: sets.training,
+          selection: .init(for: sets.training), seed: 7)?.run())
       if let unreliability = robustness.unreliability {
         #expect(robustness.robustAccuracy == nil)
         #expect(
@@ -123,7 +124,7 @@ import TrialTestKit
   ) {
     let painted = PaintedShortcut(
       .ruler, annotation: annotation, frequencies: [1 - frequency, frequency], shares: [1, 1])
-    #expect(RobustnessTest.Donors(for: painted.images().0.training) == (frequency > 0.5 ? .typical : .all))
+    #expect(RegionDonors.Selection(for: painted.images().0.training) == (frequency > 0.5 ? .typical : .all))
   }
 
   private struct Model {
@@ -172,11 +173,12 @@ import TrialTestKit
 }
 
 extension RobustnessTest {
-  init?(of network: Network, _ parameters: Parameters, on images: ImageDataset, donors: Donors = .typical, seed: UInt64)
-    throws
-  {
-    let model = TrainedModel(network, parameters)
-    let decisions = try Predictions.all(of: [model], for: BatchedImages(images))[0].images
-    try self.init(model, on: images, decisions: decisions, donors: donors, seed: seed)
+  /// - Parameter training: `nil` if the model has learned from `images`.
+  init?(
+    of network: Network, _ parameters: Parameters, on images: ImageDataset, training: ImageDataset? = nil,
+    selection: RegionDonors.Selection = .typical, seed: UInt64
+  ) throws {
+    let donors = RegionDonors(BatchedImages(training ?? images), selection: selection)
+    try self.init(TrainedModel(network, parameters), on: images, donors: donors, seed: seed)
   }
 }

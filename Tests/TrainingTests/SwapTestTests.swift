@@ -35,7 +35,7 @@ import TrialResults
     var result = TrialResult(test: nil, testByClass: [:])
     result.predictions = images.classIndices
     var examples = TrialExamples(regionsIn: images) { _ in nil }
-    try SwapTest(on: images, objectCount: 12, seed: 1, locate: locate).run(pipeline, into: &result, &examples)
+    try SwapTest(on: (images, locate), training: nil, objectCount: 12, seed: 1).run(pipeline, into: &result, &examples)
     return try #require(result.swap)
   }
 

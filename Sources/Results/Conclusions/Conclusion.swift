@@ -39,9 +39,13 @@ extension TaskAnalysis {
     let confounded = experiments.filter { !$0.confoundedProperties.isEmpty }.map {
       Finding.confounded(experiment: $0.name, properties: $0.confoundedProperties)
     }
-    // If the test images were built to mislead, a model that uses the shortcut is expected to score below chance, so
-    // that is not reported as a separate finding.
-    let isMisled = experiments[0].source.hasMisleadingTestImages && !shortcuts.isEmpty
+    // A model that follows a region has learned something. If it scores no better than chance on the study's own test
+    // images, their regions mislead it, which is no separate finding.
+    let isMisled =
+      testSet.name == nil
+      && experiments.allSatisfy { experiment in
+        experiment.shortcuts.contains { $0.column == nil && $0.arms.contains(experiment.chosenArm.name) }
+      }
     let chance = [isMisled ? nil : chance].compactMap(\.self)
     // Results on an external test set come first, since they show whether a model generalizes better than any test for
     // shortcuts does. If a model falls to chance only on that set, the generalization gap leads, since the training

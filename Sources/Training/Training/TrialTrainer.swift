@@ -47,9 +47,11 @@ package struct TrialTrainer {
     let measuresRobustness = trial.experiment.comparesModelsByRobustness
     // A demo plants its shortcut.
     let checksRegions = measuresRobustness && trial.experiment.source.customDataset != nil
+    let donors = RegionDonors(
+      features.batches(.training, of: images.sets), selection: checksRegions ? .init(for: images.training) : .typical)
     let validator = Validator(
       trial: trial, images: images, features: features, shared: shared,
-      donors: checksRegions ? .init(for: images.training) : .typical, measuresRobustness: measuresRobustness)
+      donors: donors, measuresRobustness: measuresRobustness)
     var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, validator) }
     var result = TrialResult(test: nil, testByClass: [:])
     do {
@@ -140,7 +142,8 @@ package struct TrialTrainer {
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
       tester.willEvaluate("test images with swapped backgrounds")
-      try swapTest(on: test, preparation).run(tester.classifier, into: &result, &examples)
+      try swapTest(on: test, donors: validator.donors.training, preparation)
+        .run(tester.classifier, into: &result, &examples)
     }
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
     let file = try trial.safetensors(of: model, pretrained: weights).encoded()
@@ -151,18 +154,25 @@ package struct TrialTrainer {
   }
 
   /// Returns the swap test on the regions that all arms with the same pretrained network have.
-  private func swapTest(on test: BatchedImages, _ preparation: ModelPreparation) throws -> SwapTest {
+  private func swapTest(on test: BatchedImages, donors: BatchedImages, _ preparation: ModelPreparation) throws
+    -> SwapTest
+  {
     let format = test.images.format
     let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
-    let locate: SwapTest.Localizer = { indices in
-      let localizer = try preparation.withoutSteps(of: images).localizer(maskFraction: 1)
-      return try ImageBatch.ranges(indices.count).flatMap {
-        try localizer.objects(in: test.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
+    let canLocate = hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, in: format)
+
+    func source(_ input: BatchedImages) -> SwapTest.Source {
+      let locate: SwapTest.Localizer = { indices in
+        let localizer = try preparation.withoutSteps(of: images).localizer(maskFraction: 1)
+        return try ImageBatch.ranges(indices.count).flatMap {
+          try localizer.objects(in: input.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
+        }
       }
+      return (input.images, canLocate ? locate : nil)
     }
+
     return try SwapTest(
-      on: test.images, objectCount: trial.swappedObjectCount,
-      seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"),
-      locate: hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, in: format) ? locate : nil)
+      on: source(test), training: source(donors), objectCount: trial.swappedObjectCount,
+      seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"))
   }
 }

@@ -11,7 +11,7 @@ struct Validator {
   let images: TrialImages
   let features: StoredFeatures
   let shared: SharedEvaluation?
-  let donors: RobustnessTest.Donors
+  let donors: RegionDonors
 
   /// Whether the robust accuracy is measured, which takes long.
   var measuresRobustness: Bool
@@ -33,7 +33,7 @@ struct Validator {
     var model = TrainedModel(branches: branches)
     model.rule = rule.withPrevalences(of: classes)
     let decisions = heldOut.logits.map { model.rule($0) }
-    let robust = try robustAccuracy(of: model, decisions: decisions)
+    let robust = try robustAccuracy(of: model)
     let score = ValidationScore(
       SelectionMetric(of: trial.experiment), decisions: decisions, classes: classes,
       subgroups: images.validation.scoredSubgroups,
@@ -44,11 +44,12 @@ struct Validator {
       score: score)
   }
 
-  private func robustAccuracy(of model: TrainedModel, decisions: [Decision]) throws -> Double? {
+  private func robustAccuracy(of model: TrainedModel) throws -> Double? {
     guard measuresRobustness, images.validation.hasMask.contains(true) else { return nil }
     let test = try RobustnessTest(
       EditedImageClassifier(models: [model], isCancelled: features.progress.isCancelled, shared: shared),
-      on: features.batches(.validation, of: images.sets), decisions: decisions, donors: donors, seed: trial.imageSeed)
-    return try checkingDevice { try test?.withMisleadingRegions().accuracy }
+      on: images.validation, donors: donors, seed: trial.imageSeed)
+    guard let test, test.hasDonors else { return nil }
+    return try checkingDevice { try test.withMisleadingRegions().accuracy }
   }
 }

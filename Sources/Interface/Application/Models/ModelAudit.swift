@@ -173,10 +173,11 @@ package struct ModelAudit {
 
   /// Measures the accuracy with swapped backgrounds.
   private func testBackground(result: inout TrialResult, examples: inout TrialExamples, progress: ProgressLine) throws {
-    let test = try SwapTest(on: images, objectCount: SwapTest.maxObjectCount, seed: 1) { indices in
+    let locate: SwapTest.Localizer = { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
+    let test = try SwapTest(on: (images, locate), training: nil, objectCount: SwapTest.maxObjectCount, seed: 1)
     progress.update("Swapping the backgrounds")
     try test.run(pipeline, into: &result, &examples)
   }

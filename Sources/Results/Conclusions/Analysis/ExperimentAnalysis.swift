@@ -210,8 +210,7 @@ package struct ExperimentAnalysis: Sendable {
   /// shortcuts, since each label may have different shortcuts.
   private func makeTestSets(named: [Metric]) -> [TestSet] {
     let named = named + (settings.evaluation.metric == .score ? [] : [selectionMetric])
-    let isMarked =
-      source.customDataset == nil || (source.format.masksMarkIrrelevantRegion && source.stampedClass == nil)
+    let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
     let ofShortcuts = shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])
     let preferred =
       named.filter { !$0.scope.contains(.external) } + (arms.count > 1 && source.labelCount == 1 ? ofShortcuts : [])

@@ -26,7 +26,7 @@ package struct Reliance: Encodable, Sendable, Equatable {
       } else if source.hasMisleadingTestImages {
         arm.validationAccuracy(testCount: testCount)
       } else {
-        arm.testSets.scoresBeforeExchange(of: arm.included).mean(testCount: testCount)
+        arm.testSets.scoresWithAgreeingRegions(of: arm.included).mean(testCount: testCount)
           ?? arm.scores(of: arm.scoreMetrics.accuracy).mean(testCount: testCount)
       }
     guard let drop = Drop(from: control, to: arm.scores(of: metric).mean(testCount: testCount)) else { return nil }

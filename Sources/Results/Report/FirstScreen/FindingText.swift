@@ -159,7 +159,7 @@ extension SwapResult.Obstacle {
     case .body: "the images look like scans, skin or tissue"
     case .noObjects: "most images have no object that stands out"
     case .notRun: "the swap test is off, or needs masks or a transformer"
-    case .fewImages: "the swap test needs two classes with at least two test images each"
+    case .fewImages: "the swap test needs two classes with two test objects and two training objects each"
     }
   }
 }

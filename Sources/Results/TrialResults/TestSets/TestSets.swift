@@ -238,18 +238,18 @@ extension TestSets {
     return scores
   }
 
-  /// Returns the models' balanced accuracy on the unedited versions of exactly those test images that were edited to
-  /// measure the robust accuracy.
-  package func scoresBeforeExchange(of records: [TrialRecord]) -> ModelScores {
+  /// Returns the control of the robust accuracy: the models' balanced accuracy on the same test images with regions of
+  /// their own class. The unedited images, which may mislead already, serve only for results that lack the control.
+  package func scoresWithAgreeingRegions(of records: [TrialRecord]) -> ModelScores {
     scores(of: records, like: .robustAccuracy) { record, set in
       let classes = set.predictions.trueClasses
       guard let exchanged = record.result?.robustness?.outcomes?[.robustAccuracy]?.values,
         exchanged.count == classes.count
       else { return nil }
-      let outcomes = classes.indices.map { image -> Double? in
+      let unedited = classes.indices.map { image -> Double? in
         exchanged[image].map { _ in set.predictions.predictedClasses[image] == classes[image] ? 1 : 0 }
       }
-      return LinearizedMetric(meanOf: outcomes, strata: classes)
+      return LinearizedMetric(meanOf: record.result?.robustness?.controlOutcomes?.values ?? unedited, strata: classes)
     }
   }
 

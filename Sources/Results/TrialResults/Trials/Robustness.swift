@@ -20,7 +20,7 @@ package struct Robustness: Codable, Sendable, Equatable {
     /// The reason as a clause for reports.
     package var text: String {
       switch self {
-      case .fewMasks: "too few test images of a class have a mask that marks a region"
+      case .fewMasks: "too few training or test images of a class have a mask that marks a region"
       case .missedArtifacts:
         "images whose artifact was removed or added are classified differently from unchanged ones: the masks seem to "
           + "miss artifacts or parts of them"
@@ -39,8 +39,8 @@ package struct Robustness: Codable, Sendable, Equatable {
     }
   }
 
-  /// The accuracy after the irrelevant region of each image was replaced by the region of an image of another class, or
-  /// the reason why that accuracy is unknown.
+  /// The accuracy after the irrelevant region of each image was replaced by that of a training image of another class,
+  /// or the reason why that accuracy is unknown.
   package enum MisledAccuracy: Codable, Sendable, Equatable {
     /// The images have no irrelevant regions.
     case undefined
@@ -64,6 +64,10 @@ package struct Robustness: Codable, Sendable, Equatable {
   /// For each of the accuracies on edited images, whether each test image was classified correctly; `nil` for generated
   /// images.
   package var outcomes: [Metric.Quantity: ImageOutcomes]?
+
+  /// Whether each test image was classified correctly with the irrelevant region of a training image of its own class;
+  /// `nil` for generated images, and in results of heatsweep 3.0.
+  package var controlOutcomes: ImageOutcomes?
 
   /// The number of masks that each class needs for the check of whether objects depend on their backgrounds.
   package static let minMasksPerClass = 100

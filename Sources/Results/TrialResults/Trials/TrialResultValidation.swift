@@ -85,7 +85,8 @@ extension TrialResult {
     guard Set(robustness?.accuracyByGroup.keys.map(\.self) ?? []).isSubset(of: names) else {
       return "robustness: unknown class or group"
     }
-    guard robustness?.outcomes?.values.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) != false else {
+    let outcomes = (robustness?.outcomes?.values.map(\.self) ?? []) + [robustness?.controlOutcomes].compactMap(\.self)
+    guard outcomes.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) else {
       return "robustness.outcomes: expected one per test image"
     }
     guard swap?.isValid(imageCount: trueClasses.count) != false else {

@@ -108,11 +108,15 @@ package struct TrialWork {
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let swaps = 2 * min(trial.swappedObjectCount, counts.test)
-    let others = variants + swaps + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
+    let controls = source.customDataset == nil ? 0 : test
+    let others =
+      variants + swaps + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
     // With more than two classes, a second exchange follows, with the most misleading class.
     let secondExchanges = classCount > 2 ? 1 : 0
     guard trial.sharesEvaluation else {
-      editedFromPixels = (1 + secondExchanges) * (validation + test) + others
+      let donorCount = min(counts.training, classCount * RegionDonors.maxCountPerClass(classCount: classCount))
+      let rankingCount = (exchangesRegions ? validationCount : 0) + (testsRobustness ? 1 : 0)
+      editedFromPixels = (1 + secondExchanges) * (validation + test) + others + rankingCount * donorCount
       return
     }
     let sharesPairs = classCount <= RobustnessTest.maxSharedClassCount

@@ -17,6 +17,11 @@ struct EditedImageClassifier {
   /// `ImageBatch` both divide it.
   private static let chunkSize = 320
 
+  /// Returns the decisions by which unedited images are ranked as `RegionDonors`.
+  func rankingDecisions(for batch: ImageBatch) throws -> [Decision] {
+    try shared?.probeDecisions(for: batch) ?? Decision.means(of: models.map { try $0.decisions(for: batch) })
+  }
+
   /// Returns the model's decision on each image after its edit.
   /// - Parameter edit: returns the edited image for a position below `count`, as a dataset of its own. Called on
   ///   several threads.

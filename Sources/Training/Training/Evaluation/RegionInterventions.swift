@@ -11,15 +11,17 @@ struct RegionInterventions {
     /// The region is inpainted from the pixels around it.
     case remove([Bool])
 
-    /// The irrelevant region is replaced by the irrelevant region of another image; see `RegionEditor.exchange`.
+    /// The irrelevant region is replaced by the irrelevant region of one of the `donors`; see `RegionEditor.exchange`.
     case exchange([Bool], with: Int, region: [Bool])
   }
 
   var classifier: EditedImageClassifier
   private let images: ImageDataset
+  private let donors: ImageDataset
   private let editor: RegionEditor
 
-  init(_ classifier: EditedImageClassifier, images: ImageDataset) {
+  init(_ classifier: EditedImageClassifier, images: ImageDataset, donors: ImageDataset) {
+    self.donors = donors
     self.classifier = classifier
     self.images = images
     editor = RegionEditor(images.format, channels: images.format.channels)
@@ -47,7 +49,8 @@ struct RegionInterventions {
       editor.remove(&changed, region: images.irrelevantPixels(of: other))
     case .remove(let region): editor.remove(&changed, region: region)
     case .exchange(let region, let source, let sourceRegion):
-      editor.exchange(&changed, region: region, with: (pixels(of: source), sourceRegion))
+      editor.exchange(
+        &changed, region: region, with: (donors.pixels(of: source, channels: images.format.channels), sourceRegion))
     }
   }
 

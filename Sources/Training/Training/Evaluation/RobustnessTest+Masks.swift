@@ -123,14 +123,13 @@ extension RobustnessTest {
 
     /// The enlarged region moved by half of the image's height and width.
     case enlargedAndShifted
-  }
 
-  func region(of image: Int, _ extent: Extent) -> [Bool] {
-    switch extent {
-    case .exact: return images.irrelevantPixels(of: image)
-    case .enlarged: return images.enlargedIrrelevantPixels(of: image)
-    case .enlargedAndShifted:
-      return images.enlargedIrrelevantPixels(of: image).shiftedByHalf(width: images.format.width)
+    func region(of image: Int, in images: ImageDataset) -> [Bool] {
+      switch self {
+      case .exact: images.irrelevantPixels(of: image)
+      case .enlarged: images.enlargedIrrelevantPixels(of: image)
+      case .enlargedAndShifted: images.enlargedIrrelevantPixels(of: image).shiftedByHalf(width: images.format.width)
+      }
     }
   }
 }

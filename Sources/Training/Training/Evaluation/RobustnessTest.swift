@@ -7,20 +7,6 @@ import TrialResults
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
 package struct RobustnessTest {
-  /// The images of each class whose irrelevant regions are pasted into others.
-  package enum Donors: Sendable {
-    case all
-
-    /// The correctly classified half with the highest confidence. These have the shortcut even if other test images
-    /// lack it. For heads on frozen layers, the probe of their `SharedEvaluation` classifies them.
-    case typical
-
-    /// Without a shortcut in the training images, typical donors would only be those whose noise sways the model most.
-    package init(for training: ImageDataset) {
-      self = RelatedObjects(training).irrelevantRegionsRevealClass ? .typical : .all
-    }
-  }
-
   /// The maximum number of classes with which heads share the images of all pairs of classes. With more, most of these
   /// images would serve no head.
   static let maxSharedClassCount = 5
@@ -33,47 +19,37 @@ package struct RobustnessTest {
   let seed: UInt64
   let hasIrrelevantRegion: [Bool]
 
-  /// The images whose irrelevant region is known. With artifact masks, these are all images: one without a mask has no
-  /// artifact.
+  /// The images whose irrelevant region is known.
   let imagesWithKnownRegion: [Int]
 
-  /// The `Donors` of each class.
-  private var sourceImages: [[Int]] = []
+  /// The training images. A `source` is an index of these.
+  private let training: ImageDataset
 
-  /// - Parameter decisions: the decisions of the model on the unchanged images.
+  /// The `RegionDonors` of each class, and those of any class that have an irrelevant region.
+  private let sourceImages: [[Int]]
+  private let sourcesWithRegion: [Int]
+
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
-  package init?(_ model: TrainedModel, on images: ImageDataset, decisions: [Decision], donors: Donors, seed: UInt64)
-    throws
-  {
-    let classifier = EditedImageClassifier(models: [model], isCancelled: { false })
-    try self.init(classifier, on: BatchedImages(images), decisions: decisions, donors: donors, seed: seed)
+  package init?(_ model: TrainedModel, on images: ImageDataset, donors: RegionDonors, seed: UInt64) throws {
+    try self.init(
+      EditedImageClassifier(models: [model], isCancelled: { false }), on: images, donors: donors, seed: seed)
   }
 
-  init?(
-    _ classifier: EditedImageClassifier, on input: BatchedImages, decisions: [Decision], donors: Donors, seed: UInt64
-  ) throws {
-    let images = input.images
+  init?(_ classifier: EditedImageClassifier, on images: ImageDataset, donors: RegionDonors, seed: UInt64) throws {
     guard let (hasIrrelevantRegion, known) = Self.regions(of: images) else { return nil }
-    interventions = RegionInterventions(classifier, images: images)
+    training = donors.training.images
+    interventions = RegionInterventions(classifier, images: images, donors: training)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
     self.seed = seed
-    sourceImages = images.format.classes.indices.map { classIndex in
-      known.filter { images.classIndices[$0] == classIndex }
-    }
-    guard donors == .typical else { return }
+    (sourceImages, sourcesWithRegion) = try donors.choose(by: classifier, seed: seed)
+  }
 
-    let margins = margins(try classifier.shared?.probeDecisions(on: input) ?? decisions, Array(0..<images.count))
-    sourceImages = sourceImages.map { members in
-      let imagesOfClass = members.sorted { first, second in
-        margins[first] == margins[second] ? first < second : margins[first] > margins[second]
-      }
-      let correctCount = imagesOfClass.count { margins[$0] > 0 }
-      // At least one image, even if none is classified correctly.
-      let sourceCount = max((correctCount + 1) / 2, 1)
-      return Array(imagesOfClass.prefix(sourceCount))
-    }
+  /// Whether the training images show which regions go with each of the tested classes. Nothing can be measured
+  /// otherwise.
+  var hasDonors: Bool {
+    !sourcesWithRegion.isEmpty && imagesWithKnownRegion.allSatisfy { !sourceImages[images.classIndices[$0]].isEmpty }
   }
 
   /// Returns whether a test of some images can be created.
@@ -84,13 +60,14 @@ package struct RobustnessTest {
   /// Returns `hasIrrelevantRegion` and `imagesWithKnownRegion`; `nil` if they allow no test.
   private static func regions(of images: ImageDataset) -> (hasIrrelevantRegion: [Bool], known: [Int])? {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
-    let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
+    let known = (0..<images.count).filter(images.hasKnownIrrelevantRegion)
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
     return (hasIrrelevantRegion, known)
   }
 
   /// The accuracies, or the reason why they would be unreliable.
   package func run() throws -> Robustness {
+    guard hasDonors else { return Robustness(.unreliable(.fewMasks)) }
     let misled = try withMisleadingRegions()
     let isCorrectWithoutArtifact = try areCorrectWithoutArtifact()
     let isCorrectWithArtifact = try areCorrectWithArtifact()
@@ -112,12 +89,16 @@ package struct RobustnessTest {
     robustness.outcomes = isCorrect.compactMapValues { outcomes in
       outcomes.map { ImageOutcomes($0, of: imagesWithKnownRegion, imageCount: images.count) }
     }
+    let control = try marginsAfterExchange(imagesWithKnownRegion, "control") { image, _ in images.classIndices[image] }
+    robustness.controlOutcomes = ImageOutcomes(
+      control.map { $0 > 0 }, of: imagesWithKnownRegion, imageCount: images.count)
     return robustness
   }
 
-  /// The accuracy if each image gets the irrelevant region of an image of another class, and the margin of each of
+  /// The accuracy if each image gets the irrelevant region of a donor of another class, and the margin of each of
   /// `imagesWithKnownRegion`. With more than two classes, a first pass uses regions of random other classes, and finds
   /// for each class the one whose regions reduce the accuracy most. The second pass uses only regions of that class.
+  /// - Precondition: `hasDonors`.
   package func withMisleadingRegions() throws -> (accuracy: Double, margins: [Float], misleadingClasses: [Int]) {
     let classes = sourceImages.indices
     let sourceClasses = classes.filter { !sourceImages[$0].isEmpty }
@@ -152,12 +133,11 @@ package struct RobustnessTest {
 
   /// Whether each image is classified correctly after images without an artifact got one; `nil` if all have one.
   private func areCorrectWithArtifact() throws -> [Bool]? {
-    let imagesWithArtifact = imagesWithKnownRegion.filter { hasIrrelevantRegion[$0] }
-    guard imagesWithArtifact.count < imagesWithKnownRegion.count else { return nil }
+    guard imagesWithKnownRegion.contains(where: { !hasIrrelevantRegion[$0] }) else { return nil }
     return try margins(imagesWithKnownRegion) { image in
       guard !hasIrrelevantRegion[image] else { return [] }
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "added", "\(image)"))
-      return [exchange(of: image, with: imagesWithArtifact[random.uniform(below: imagesWithArtifact.count)])]
+      return [exchange(of: image, with: sourcesWithRegion[random.uniform(below: sourcesWithRegion.count)])]
     }.map { $0 > 0 }
   }
 
@@ -207,7 +187,8 @@ package struct RobustnessTest {
   private func exchange(of image: Int, with source: Int, _ extent: Extent = .exact) -> RegionInterventions.Change {
     // With object masks, an enlarged irrelevant region of the source could include the edge of its object.
     let sourceExtent = images.format.masksMarkIrrelevantRegion ? extent : .exact
-    return .exchange(region(of: image, extent), with: source, region: region(of: source, sourceExtent))
+    return .exchange(
+      extent.region(of: image, in: images), with: source, region: sourceExtent.region(of: source, in: training))
   }
 
   private func balancedAccuracy(_ isCorrect: [Bool]) -> Double {
@@ -225,15 +206,7 @@ package struct RobustnessTest {
     margins(try interventions.decisions(on: indices) { changes(indices[$0]) }, indices)
   }
 
-  /// The score of each image's class minus the largest other score: positive if the image is classified correctly.
   private func margins(_ decisions: [Decision], _ indices: [Int]) -> [Float] {
-    zip(decisions, indices).map { decision, image in
-      let scores = decision.scores
-      let trueClass = images.classIndices[image]
-      let otherScores = scores.indices.filter { $0 != trueClass }.map { scores[$0] }
-      let margin = scores[trueClass] - (otherScores.max() ?? 0)
-      // The classes of a constant model can be tied, and it still predicts one of them.
-      return margin == 0 && decision.classIndex == trueClass ? .leastNormalMagnitude : margin
-    }
+    zip(decisions, indices).map { $0.margin(of: images.classIndices[$1]) }
   }
 }

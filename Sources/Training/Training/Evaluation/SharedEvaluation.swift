@@ -44,14 +44,11 @@ final class SharedEvaluation {
   }
 
   /// Returns the probe's decision on each image.
-  func probeDecisions(on input: BatchedImages) throws -> [Decision] {
+  func probeDecisions(for batch: ImageBatch) throws -> [Decision] {
     let (network, regression) = try probe ?? fitProbe()
     probe = (network, regression)
     let classCount = sets.training.format.classes.count
-    var logits: [Float] = []
-    try input.forEachBatch { batch, _ in
-      logits += matrixProduct(try headInputs(of: batch, in: network), regression.kernel, bias: regression.bias).array
-    }
+    let logits = matrixProduct(try headInputs(of: batch, in: network), regression.kernel, bias: regression.bias).array
     return Decision.all(logits: logits, classCount: classCount, operatingPoint: OperatingPoint(classCount: classCount))
   }
 

@@ -18,7 +18,9 @@ package struct Tester {
 
   /// What the model shares with the other heads on its frozen layers; `nil` if it runs all layers itself.
   var shared: SharedEvaluation?
-  var donors = RobustnessTest.Donors.typical
+
+  /// The source of misleading regions; `nil` to measure no robust accuracy.
+  var donors: RegionDonors?
 
   /// Receives the images on which the evaluation continues, such as `test images`.
   var willEvaluate: (_ images: String) -> Void = { _ in }
@@ -80,7 +82,7 @@ package struct Tester {
     result.regionOverlap = regions.isEmpty ? nil : RegionOverlap(regions, of: images)
     add(predictions, of: images, to: &result)
     result.variantResults = try variantResults(images, result.predictions)
-    result.robustness = try robustness(input, predictions.images, seed: seed)
+    result.robustness = try robustness(images, predictions.images, seed: seed)
     return result
   }
 
@@ -173,20 +175,21 @@ package struct Tester {
     return (tuners.compactMapValues { $0.best }, means.mapValues { Float($0.value) })
   }
 
-  private func robustness(_ input: BatchedImages, _ decisions: [Decision], seed: UInt64) throws -> Robustness? {
-    let images = input.images
+  private func robustness(_ images: ImageDataset, _ decisions: [Decision], seed: UInt64) throws -> Robustness? {
     var accuracies: [String: Mean] = [:]
-    for (image, group) in images.groupNames.enumerated() {
+    for (image, group) in images.groupNames.enumerated() where !group.isEmpty {
       let name = "\(images.className(of: image)) \(group)"
       let isCorrect = decisions[image].classIndex == images.classIndices[image]
       accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
     var robustness = Robustness(.undefined)
-    if plan.skipsRobustness {
-      if RobustnessTest.applies(to: images) { robustness = Robustness(.unreliable(.notTested)) }
-    } else if let test = try RobustnessTest(classifier, on: input, decisions: decisions, donors: donors, seed: seed) {
-      willEvaluate("test images with changed regions")
-      robustness = try test.run()
+    if let donors, !plan.skipsRobustness {
+      if let test = try RobustnessTest(classifier, on: images, donors: donors, seed: seed) {
+        willEvaluate("test images with changed regions")
+        robustness = try test.run()
+      }
+    } else if RobustnessTest.applies(to: images) {
+      robustness = Robustness(.unreliable(.notTested))
     }
     robustness.accuracyByGroup = accuracies.mapValues(\.value)
     return robustness.accuracies.isEmpty && robustness.unreliability == nil ? nil : robustness
