@@ -55,6 +55,44 @@ struct SearchVerdictTests {
     #expect(report.choice?.arm == chosen && report.choice?.reason == .default && report.advisedArms.isEmpty)
   }
 
+  @Test func `only the winner of a search is included, also in the table`() throws {
+    let report = try report(Self.range, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
+    let table = ResultsTable(report.completedRecords)
+    let column = try #require(table.header.firstIndex(of: "included"))
+    #expect(table.rows.map { $0[column] } == ["false", "true", "false", "false"])
+    #expect(report.analysis.counts.included == 1 && report.analysis.counts.lost == 0)
+  }
+
+  /// Returns a baseline and a list of three values, of which the first is the best on the validation images.
+  private func list(skills: [Double], foldCount: Int? = nil) throws -> PatientStudy {
+    var study = PatientStudy(.init(skills: skills, foldCount: foldCount, hasMasks: false))
+    try study.replaceArms(by: "arms: [{name: a}, {name: b, batch_size: [2, 4, 8]}]")
+    for index in study.records.indices {
+      let isBest = study.records[index].trial.arm.name == "b-batch_size_2"
+      study.records[index].result?.epochs[0].setValidationAccuracy(isBest ? 0.6 : 0.55)
+    }
+    return study
+  }
+
+  @Test(arguments: [nil, 5]) func `only the value that validation selects is compared`(foldCount: Int?) throws {
+    let report = try list(skills: [0, 2, 4, 3], foldCount: foldCount).report()
+    #expect(report.experiment.challenges.map(\.arm.name) == ["b-batch_size_2"])
+    #expect(report.choice?.arm == "b-batch_size_2" && report.advisedArms == ["b-batch_size_2"])
+    #expect(report.verdicts == [.better, .undecided(.notSelected), .undecided(.notSelected)])
+  }
+
+  @Test func `list is no better than chance if its selected value is not`() throws {
+    let report = try list(skills: [0, 0, 4, 3]).report()
+    #expect(report.findingKinds[0] == .chance && report.choice?.arm == "a")
+  }
+
+  @Test func `value that a comparison names gets a verdict, but is not chosen`() throws {
+    var study = try list(skills: [0, 2, 4, 3])
+    study.study.comparisons = [PlannedComparison(metric: Metric(.auroc), reference: "a", arm: "b-batch_size_4")]
+    let report = study.report()
+    #expect(report.verdicts == [.better, .better, .undecided(.notSelected)] && report.choice?.arm == "b-batch_size_2")
+  }
+
   @Test func `models that are clearly below chance are called worse than guessing`() {
     #expect(PatientStudy(.init(skills: [-1.5])).report().findingKinds[0] == .belowChance)
     #expect(PatientStudy(.init(skills: [0])).report().findingKinds[0] == .chance)
@@ -153,7 +191,9 @@ struct SearchVerdictTests {
     let report = try report(Self.range + "\npruner: asha", [(0.5, 0.5), (0.875, .nan), (0.25, .nan), (0.75, 0.625)])
     #expect(report.choice?.trials == ["e-a-03"] && report.warningKinds == [.untested], "\(report.warnings)")
     let html = try report.html()
-    #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
+    #expect(
+      html.contains("1 included, 1 only part of a search, 2 pruned") && html.contains("successive halving")
+        && html.contains("Jamieson"))
     #expect(!html.contains("Excluded trials"))
   }
 

@@ -45,6 +45,17 @@ import TrialTestKit
     return study.leaderboards(of: zip(trials, outcomes).map(record))[0]
   }
 
+  /// A rounding error could let a tied configuration lead for a while, and the winner's weights would be deleted.
+  @Test(arguments: 1..<20) func `unfinished configuration does not change the value of a finished one`(step: Int) throws
+  {
+    let finished = (1...4).map { Outcome.accuracy(Double(step * $0 % 23) / 23) }
+    let values = try [Outcome.state(.pending), 0.5].map { first in
+      let outcomes = finished + [first] + repeatElement(Outcome.state(.pending), count: 3)
+      return try leaderboard(of: outcomes).ranking.configurations[0].value
+    }
+    #expect(values[0] == values[1])
+  }
+
   @Test(arguments: [
     "learning_rate: {choice: [0.1, 0.2]}\nsampler: sobol", "learning_rate: {low: 1e-4, high: 1e-2}",
     "learning_rate: {low: 1e-4, high: 1e-2}\nsampler: sobol", "ema_decay: {low: 0.5, high: 0.9}",

@@ -29,6 +29,26 @@ struct LeaderboardTests {
       trial: trial, state: result == nil ? .pending : .done, result: result, failure: nil, worker: nil, attempts: 1)
   }
 
+  @Test func `search with final trials needs the weights of its leader and of unfinished configurations`() throws {
+    let search = try study("trials_per_arm: 5\nfinal_trials: 2\nsampler: sobol\nlearning_rate: {low: 1e-4, high: 1}")
+    var records = zip(search.trials(), [0.5, 0.9, 0.9, 0.7, nil]).map { record($0, accuracy: $1) }
+    #expect(search.trialsWithUnneededWeights(among: records).map(\.number) == [0, 2, 3])
+    #expect(TrialCounts(search.markingComparedTrials(records)).included == 0)
+    // The pending trial repeats the settings of another, whose mean may therefore still rise.
+    records[4].trial.sampledValues = records[3].trial.sampledValues
+    #expect(search.trialsWithUnneededWeights(among: records).map(\.number) == [0, 2])
+  }
+
+  @Test func `result of a search with final trials must have weights, and no test`() throws {
+    let trial = try study("epochs: 1\nfinal_trials: 2\nlearning_rate: {low: 1e-4, high: 1}").trials()[0]
+    var result = try #require(record(trial, accuracy: 0.5).result)
+    result.testedEpoch = 1
+    #expect(result.rejectionReason(for: trial, files: [TrialResult.weightsFileName]) == nil)
+    #expect(result.rejectionReason(for: trial, files: [])?.hasPrefix("files") == true)
+    result.test = Evaluation(imageCount: 8, accuracy: 1, loss: 1, mapMetrics: [:])
+    #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames)?.hasPrefix("expected no test") == true)
+  }
+
   @Test func `lists are categories, and ranges are logarithmic unless they begin at 0`() throws {
     let fields = """
       optimizer: [sgd, adamw]

@@ -190,9 +190,9 @@ struct TrialResultTests {
   }
 
   @Test func `minimum accuracy is inclusive`() {
-    #expect(RecordSamples.done(number: 0, validationAccuracy: 0.95).isIncluded)
-    #expect(!RecordSamples.done(number: 0, validationAccuracy: 0.95.nextDown).isIncluded)
-    #expect(!RecordSamples.done(number: 0, validationAccuracy: .nan).isIncluded)
+    #expect(RecordSamples.done(number: 0, validationAccuracy: 0.95).isUsable)
+    #expect(!RecordSamples.done(number: 0, validationAccuracy: 0.95.nextDown).isUsable)
+    #expect(!RecordSamples.done(number: 0, validationAccuracy: .nan).isUsable)
   }
 }
 

@@ -333,11 +333,11 @@ import TrialTestKit
       failure: nil, worker: nil, attempts: 1)
     record.trial.experiment.minValidationAccuracy = 0
     record.trial.experiment.minSelectionAccuracy = 0.9
-    #expect(record.isIncluded)
+    #expect(record.isUsable)
     record.result?.epochs[0].robustAccuracy = 0.41
-    #expect(!record.isIncluded && record.exclusionReason == "robust accuracy 0.41 is below 0.9")
+    #expect(!record.isUsable && record.exclusionReason == "robust accuracy 0.41 is below 0.9")
     record.result?.epochs[0].validationAccuracy = 0.78
     record.result?.epochs[0].robustAccuracy = 0.93
-    #expect(record.isIncluded)
+    #expect(record.isUsable)
   }
 }

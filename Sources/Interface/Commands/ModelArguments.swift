@@ -10,25 +10,26 @@ import TrialResults
 
 /// The options that choose trained models of a study.
 struct ModelSelectionOptions: ParsableArguments {
-  @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
+  @Option(help: .value("id", "Use the model of a trial: its ID or number, as in results.csv. Repeat for an ensemble."))
+  var trial: [String] = []
 
   @Option(help: .value("name", "Use the ensemble of this arm's models (default: the one that the report recommends)."))
   var arm: String?
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
 
-  var isEmpty: Bool { trial == nil && arm == nil && experiment == nil }
+  var isEmpty: Bool { trial.isEmpty && arm == nil && experiment == nil }
 
   func validate() throws {
-    guard trial == nil || (arm == nil && experiment == nil) else {
-      throw ValidationError("--trial names one model; remove --arm and --experiment")
+    guard trial.isEmpty || (arm == nil && experiment == nil) else {
+      throw ValidationError("--trial names the models; remove --arm and --experiment")
     }
   }
 
   /// Returns the trials of the selected ensemble, or of one per label. By default, they are of the arm that the report
   /// recommends, and an outdated report is written again so that it names the same arm.
   func ensembles(in results: StudyDirectory) throws -> [[TrialRecord]] {
-    if let trial { return [[try results.trainedTrial(trial)]] }
+    guard trial.isEmpty else { return [try results.ensembleMembers(trials: trial)] }
     // Errors are ignored, since the directory may be read-only.
     if arm == nil { try? results.updateReport() }
     return try results.ensembles(experiment: experiment, arm: arm)
@@ -40,7 +41,7 @@ struct ModelSelectionOptions: ParsableArguments {
       return results.logSelection(of: "the models of \(ensembles.count) labels; --experiment selects one")
     }
     let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the ensemble of \(members.count) models"
-    let hasOtherArms = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
+    let hasOtherArms = arm == nil && trial.isEmpty && results.study.experiments.flatMap(\.arms).count > 1
     let hint = hasOtherArms ? "; --arm selects another" : ""
     results.logSelection(of: "\(model) of the arm \(members[0].trial.arm.name)\(hint)")
   }

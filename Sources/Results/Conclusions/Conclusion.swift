@@ -1,3 +1,4 @@
+import Documents
 import Statistics
 import Studies
 import TrialResults
@@ -80,7 +81,8 @@ extension TaskAnalysis {
   }
 
   private var chance: Finding? {
-    let scores = armNames.compactMap { self.scores(of: $0, by: testSet.overall) }
+    let selected = experiments.flatMap(\.arms).filter(\.isSelected).map(\.name).uniqued()
+    let scores = selected.compactMap { self.scores(of: $0, by: testSet.overall) }
     let testCount = experiments[0].testCount(of: testSet.arms)
     guard let chance = testSet.chance, !scores.contains(where: { $0.isAboveChance(chance, testCount: testCount) }),
       let best = scores.compactMap({ $0.mean() }).max(by: { $0.value < $1.value })
@@ -96,6 +98,9 @@ extension TaskAnalysis {
   /// Arms that are significantly better than their own reference, and whose mean also beats the main reference, are
   /// preferred. Among them, the chosen arm is preferred. Otherwise, the arm with the best mean leads. The condition on
   /// the main reference excludes an arm that has only beaten a reference with a poor value of a swept setting.
+  ///
+  /// Of a list of values, only the selected one can lead. If that is the reference and the study has no other arm, the
+  /// next value in validation is compared with it.
   package var leadingComparison: ArmComparison? {
     let sign = testSet.metric.quantity.higherIsBetter ? 1.0 : -1
     let toBeat = estimate(of: armNames[0], by: testSet.metric).map { sign * $0.value } ?? -.infinity
@@ -104,8 +109,10 @@ extension TaskAnalysis {
       guard comparison.verdict == .better, value > toBeat else { return (0, value) }
       return (isChosen(comparison.arm.name) ? 2 : 1, value)
     }
+    let tested = verdicts.filter { $0.test != nil }
+    let runnerUp = experiments[0].ranked.lazy.compactMap { name in tested.first { $0.arm.name == name } }.first
     // The name decides between equal means, so that the order of the arms in the study file does not matter.
-    return verdicts.filter { $0.test != nil }.sorted { $0.arm.name < $1.arm.name }.max { rank($0) < rank($1) }
+    return tested.filter(\.arm.isSelected).sorted { $0.arm.name < $1.arm.name }.max { rank($0) < rank($1) } ?? runnerUp
   }
 
   /// Returns whether the named arm provides the model that `heatsweep predict` uses for every label.

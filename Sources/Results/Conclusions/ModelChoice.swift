@@ -65,6 +65,6 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   /// Returns the records of the models that `predict` and `export` load and average.
   package func models(among records: [TrialRecord]) -> [TrialRecord] {
     let chosen = Set(trials)
-    return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isIncluded }
+    return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isUsable }
   }
 }

@@ -90,7 +90,8 @@ extension TaskAnalysis {
       ($0.verdict == .better && isChosen($0.reference.name)) || ($0.verdict == .worse && isChosen($0.arm.name))
     }
     .sorted { abs($0.gain) > abs($1.gain) }
-    .map { $0.gain > 0 ? $0.arm.name : $0.reference.name }
+    .map { $0.gain > 0 ? $0.arm : $0.reference }
+    .filter(\.isSelected).map(\.name)
     .first(where: hasLearned)
   }
 }

@@ -16,6 +16,9 @@ package enum Verdict: Sendable, Equatable {
     /// rate of false positives.
     case pending
 
+    /// The arm is a value of a list, of which validation images have selected another.
+    case notSelected = "not_selected"
+
     /// An arm's result is biased upward, since the arm won a search on the same images that it is tested on.
     case optimistic
 

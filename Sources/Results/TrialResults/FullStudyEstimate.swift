@@ -12,9 +12,14 @@ extension Study {
   package func fullStudySeconds(from records: [TrialRecord]) -> Double? {
     var seconds = 0.0
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
-      for arm in experiment.arms {
+      // Final trials take longer than those of their search, which are not tested.
+      let groups = experiment.arms.flatMap {
+        [($0, false, fullExperiment.searchTrialCount(of: $0)), ($0, true, fullExperiment.finalTrialCount(of: $0))]
+      }
+      for (arm, isFinal, trialCount) in groups where trialCount > 0 {
         let results = records.filter {
           $0.state == .done && $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name
+            && $0.trial.isFinal == isFinal
         }.compactMap(\.result)
         guard !results.isEmpty else { return nil }
         let counts = experiment.images
@@ -40,13 +45,13 @@ extension Study {
           / evaluatedImageCount(counts)
         seconds +=
           (trainingSeconds + evaluationSeconds + slowMethodSeconds * slowMethodScale)
-          * Double(fullExperiment.trialCount(of: arm))
+          * Double(trialCount)
 
         let featureSeconds = results.map { $0.featureSeconds ?? 0 }
         let readingSeconds = featureSeconds.min() ?? 0
         let computingSeconds = featureSeconds.reduce(0) { $0 + $1 - readingSeconds }
         seconds +=
-          (readingSeconds * Double(fullExperiment.trialCount(of: arm)) + computingSeconds) * Double(fullCounts.total)
+          (readingSeconds * Double(trialCount) + computingSeconds) * Double(fullCounts.total)
           / Double(counts.total)
       }
     }

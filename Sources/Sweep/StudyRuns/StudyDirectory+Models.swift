@@ -1,4 +1,6 @@
+import Documents
 import Files
+import Foundation
 import Logging
 import Models
 import Report
@@ -15,6 +17,15 @@ extension StudyDirectory {
     let experiment = try findExperiment(named: experiment, withArm: arm)
     let members = try arm.map { bestModels(of: $0, in: experiment) } ?? recommendedModels(of: experiment)
     guard !members.isEmpty else { throw noModelError(arm: arm, in: experiment) }
+    return members
+  }
+
+  /// Returns the trials with these IDs or numbers, which must have models and belong to one arm.
+  package func ensembleMembers(trials names: [String]) throws -> [TrialRecord] {
+    let members = try names.map(trainedTrial).uniqued(by: \.trial.number)
+    guard Set(members.map(\.trial.armID)).count == 1 else {
+      throw HeatsweepError("\(url.path): the trials \(names.list("and")) are of different arms; name those of one arm")
+    }
     return members
   }
 
@@ -89,9 +100,17 @@ extension StudyDirectory {
   }
 
   /// Loads the model of a trained trial.
-  /// - Throws: `WeightsError` if the model's file is damaged.
+  /// - Throws: `HeatsweepError` if the model's file is missing, and `WeightsError` if it is damaged.
   package func model(of record: TrialRecord) throws -> TrainedModel {
-    try record.trial.model(contentsOf: weightsFile(of: record.trial))
+    let file = weightsFile(of: record.trial)
+    guard FileManager.default.fileExists(atPath: file.path) else {
+      let fix =
+        record.trial.isTested
+        ? "to train it again, run: heatsweep run \(url.relativePath.shellWord) --retry \(record.trial.id)"
+        : "a search keeps only the weights of its best configuration so far, so use its final trials"
+      throw HeatsweepError("\(file.path): the model's file is missing; \(fix)")
+    }
+    return try record.trial.model(contentsOf: file)
   }
 }
 

@@ -36,7 +36,7 @@ package struct StudyDirectory: Sendable {
     allRecords = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
       TrialRecord(trials[number], storedTrials[number], in: study)
     }
-    records = study.withoutFormerWinners(allRecords)
+    records = study.markingComparedTrials(study.withoutFormerWinners(allRecords))
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
@@ -129,7 +129,7 @@ package struct StudyDirectory: Sendable {
   /// Returns a trial as `trial` does, but also throws `HeatsweepError` if it has no model.
   package func trainedTrial(_ name: String) throws -> TrialRecord {
     let record = try trial(name)
-    guard record.result?.hasModel == true else {
+    guard record.state == .done else {
       throw HeatsweepError(
         "\(url.path): the trial '\(name)' has no model: \(record.exclusionReason ?? "it is not finished")")
     }

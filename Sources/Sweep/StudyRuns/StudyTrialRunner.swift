@@ -154,9 +154,6 @@ extension TrialSession {
 }
 
 extension TrialResult {
-  /// Whether the trial has saved weights. Diverged and pruned trials save none, and are not tested.
-  var hasModel: Bool { test != nil }
-
   var kind: ResultKind {
     if divergence != nil { return .diverged }
     return isPruned ? .pruned : .done
@@ -166,7 +163,7 @@ extension TrialResult {
   fileprivate func outcome() throws -> TrialOutcome {
     TrialOutcome(
       payload: try JSONEncoder.stable.encode(self), reproducible: try JSONEncoder.stable.encode(reproduciblePart),
-      kind: kind, outputFiles: hasModel ? Self.fileNames : [])
+      kind: kind, outputFiles: outputFiles)
   }
 }
 

@@ -37,6 +37,9 @@ final class StudyWorkload: Workload {
   private let placement = Mutex(Placement())
   private let rankingThrottle = Mutex(Throttle())
 
+  /// The searches that may have weights to remove.
+  private let changedSearches = Mutex(Set<ArmID>())
+
   /// The images and the pretrained weights, by the names under which workers request them.
   private let images: [String: ImageSets.Source]
   private let weights: [String: WeightsFile]
@@ -77,6 +80,8 @@ final class StudyWorkload: Workload {
       $0 = Placement()
       $0.append(records.map(\.trial))
     }
+    // An earlier coordinator may have died between storing a result and removing weights.
+    changedSearches.withLock { $0 = Set(run.trials.filter { !$0.isTested }.map(\.armID)) }
     return try addFinalTrials(of: run.trials.map(\.armID).uniqued())
   }
 
@@ -88,7 +93,21 @@ final class StudyWorkload: Workload {
       return search.end(keepsResult ? previous : record(of: previous.trial, ended))
     }
     let trial = trial(ended.number)
-    return isLastOfSearch && trial.experiment.finalTrials != nil ? try addFinalTrials(of: [trial.armID]) : nil
+    guard !trial.isTested else { return nil }
+    changedSearches.withLock { _ = $0.insert(trial.armID) }
+    return isLastOfSearch ? try addFinalTrials(of: [trial.armID]) : nil
+  }
+
+  func didStoreChanges() {
+    guard rankingThrottle.withLock(\.isReady) else { return }
+    for arm in changedSearches.withLock({ exchange(&$0, with: []) }) {
+      let records = search.withLock { $0.records(of: arm) }
+      for trial in run.study.trialsWithUnneededWeights(among: records) {
+        // Most of these files are gone already, and one that cannot be removed only takes space.
+        let directory = OutputEntry.modelDirectory(ofTrial: trial.id, in: run.directory)
+        unlink(directory.appending(path: TrialResult.weightsFileName).path)
+      }
+    }
   }
 
   /// Returns the record of a trial as a search needs it.

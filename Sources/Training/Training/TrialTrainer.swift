@@ -92,7 +92,7 @@ package struct TrialTrainer {
       validator: validator)
   }
 
-  /// Completes the trained branches to a model, and tests it.
+  /// Completes the trained branches to a model, tests it if `Trial.isTested`, and saves it.
   private func evaluate(_ trainers: [BranchTrainer], _ features: StoredFeatures, _ validator: Validator) throws
     -> TrialResult
   {
@@ -111,7 +111,11 @@ package struct TrialTrainer {
     var model = fit.model
     model.trainingImages = trainingImages
     model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
-    var result = try test(model, features, validator, preparation: trainers[0].preparation)
+    var result = TrialResult(test: nil, testByClass: [:])
+    if trial.isTested { result = try test(model, features, validator, preparation: trainers[0].preparation) }
+    let file = try trial.safetensors(of: model, pretrained: weights).encoded()
+    result.modelDigest = blake2b(file)
+    try DurableFile.write(file, to: stagingDirectory.appending(path: TrialResult.weightsFileName).path)
     result.epochs = epochs
     result.testedEpoch = kept + 1
     result.completedEpoch = epochs[kept] == completed ? nil : completed
@@ -124,7 +128,7 @@ package struct TrialTrainer {
     return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [pretrainingImages])
   }
 
-  /// Tests the model, and saves it and its example heatmaps.
+  /// Tests the model, and saves its example heatmaps.
   private func test(
     _ model: TrainedModel, _ features: StoredFeatures, _ validator: Validator, preparation: ModelPreparation
   ) throws -> TrialResult {
@@ -146,9 +150,6 @@ package struct TrialTrainer {
         .run(tester.classifier, into: &result, &examples)
     }
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
-    let file = try trial.safetensors(of: model, pretrained: weights).encoded()
-    result.modelDigest = blake2b(file)
-    try DurableFile.write(file, to: stagingDirectory.appending(path: TrialResult.weightsFileName).path)
     try examples.write(to: stagingDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
   }

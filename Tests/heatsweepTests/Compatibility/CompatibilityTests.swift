@@ -31,15 +31,19 @@ extension EndToEndTests {
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
     private func expectSameTables(in sandbox: StudySandbox) throws {
       let files = Self.tables.map(sandbox.file)
-      let promised = try files.map { try PromisedOutput($0) }
+      // Since 4.0, the trials of a search with final trials show no test results.
+      let untested = Set(try StudyDirectory(sandbox.output).records.map(\.trial).filter { !$0.isTested }.map(\.id))
+      let promised = try files.map { try PromisedOutput($0, omitting: untested) }
       for file in files {
         try FileManager.default.removeItem(at: file)
       }
       try sandbox.succeed("report", "output", "--format", "json")
       for (file, old) in zip(files, promised) {
-        let broken = try old.brokenPromises(in: PromisedOutput(file))
+        let broken = try old.brokenPromises(in: PromisedOutput(file, omitting: untested))
         #expect(broken == [], "\(file.lastPathComponent)")
       }
+      let results = try sandbox.results()
+      #expect(untested.allSatisfy { results[$0]?["test_accuracy"] == "" && results[$0]?["validation_loss"] != "" })
     }
 
     private func expect(_ later: PromisedOutput, toKeep name: String, in sandbox: StudySandbox)

@@ -2,17 +2,24 @@ import Documents
 import Foundation
 
 /// The values of a table or a JSON document, by their paths. A later version may add values and reword sentences.
+///
+/// Since 4.0, the other models of a search are not `included`. They are counted as they were in 3.0.
 struct PromisedOutput {
   /// These describe the program that prints them, the moment or the location. `other_shards` went with `--shard`.
   private static let changingKeys: Set = ["versions", "results_digest", "time", "report", "other_shards"]
 
   private var values: [String: String] = [:]
 
-  init(csv file: URL) throws {
+  /// - Parameter omitted: the IDs of trials whose rows are left out.
+  init(csv file: URL, omitting omitted: Set<String> = []) throws {
     let table = try CSVTable(path: file.path)
-    for (index, row) in table.rows.enumerated() {
+    for (index, row) in table.rows.filter({ omitted.isDisjoint(with: $0.cells) }).enumerated() {
       for (column, cell) in zip(table.columns, row.cells) {
         values["\(column)[\(index)]"] = cell
+      }
+      if values["exclusion_reason[\(index)]"] == "only part of the search" {
+        values["exclusion_reason[\(index)]"] = ""
+        values["included[\(index)]"] = "true"
       }
     }
   }
@@ -21,8 +28,8 @@ struct PromisedOutput {
     add(try JSONSerialization.jsonObject(with: data), at: "")
   }
 
-  init(_ file: URL) throws {
-    self = try file.pathExtension == "csv" ? Self(csv: file) : Self(json: Data(contentsOf: file))
+  init(_ file: URL, omitting omitted: Set<String> = []) throws {
+    self = try file.pathExtension == "csv" ? Self(csv: file, omitting: omitted) : Self(json: Data(contentsOf: file))
   }
 
   private mutating func add(_ json: Any, at path: String) {
@@ -31,6 +38,9 @@ struct PromisedOutput {
       if object.isEmpty { values[path] = "{}" }
       for (key, value) in object where !Self.changingKeys.contains(key) {
         add(value, at: "\(path).\(key)")
+      }
+      if let searched = object["searched"] as? Int, let included = object["included"] as? Int {
+        add(included + searched, at: "\(path).included")
       }
     } else if let list = json as? [Any] {
       for (index, item) in list.enumerated() {

@@ -20,17 +20,18 @@ struct InProcessWorker {
     images = ImageCache(datasets: datasets)
   }
 
-  /// Returns the model of a trial and the digest of its file; `nil` if the training diverges.
+  /// Returns the model of a trial and its result; `nil` if the training diverges.
   /// - Parameter sets: the images that replace those of the trial.
   @discardableResult
-  func train(_ trial: Trial, on sets: ImageSets? = nil) throws -> (model: TrainedModel, digest: String)? {
+  func train(_ trial: Trial, on sets: ImageSets? = nil) throws -> (model: TrainedModel, result: TrialResult)? {
     let folder = directory.appending(path: trial.id)
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     var trainer = TrialTrainer(
       trial: trial, images: try sets.map { TrialImages($0) } ?? images.images(for: trial),
       pretrained: try weights.weights(for: trial), directory: folder)
     trainer.featureCache = features
-    guard let digest = try trainer.run().modelDigest else { return nil }
-    return (try trial.model(contentsOf: folder.appending(path: TrialResult.weightsFileName)), digest)
+    let result = try trainer.run()
+    guard result.state == .done else { return nil }
+    return (try trial.model(contentsOf: folder.appending(path: TrialResult.weightsFileName)), result)
   }
 }

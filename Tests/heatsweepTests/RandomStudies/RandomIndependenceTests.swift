@@ -8,9 +8,21 @@ import Studies
 import StudyTestKit
 import TestKit
 import Testing
+import TrialResults
 
 /// Holds studies against the guarantee that a model owes nothing to its test images, to other trials or to the cache.
 @Suite(.serialized) struct RandomIndependenceTests {
+  /// The weights of a trial, and the validation results by which it is pruned and ranked.
+  private struct Outcome: Equatable {
+    let digest: String?
+    let epochs: [EpochResult?]
+
+    init(_ result: TrialResult) {
+      digest = result.modelDigest
+      epochs = result.epochs + [result.selectedEpoch]
+    }
+  }
+
   private let sandbox: StudySandbox
   private let datasets = DatasetStore(cache: nil)
 
@@ -24,20 +36,20 @@ import Testing
 
   /// Trains a trial after some others, and again with empty caches and other test images.
   private func expectIndependence(of trial: Trial, after others: [Trial], in text: String) throws {
-    func digestAlone(on sets: ImageSets) throws -> String? {
-      try InProcessWorker(in: sandbox, datasets: datasets).train(trial, on: sets)?.digest
+    func outcomeAlone(on sets: ImageSets) throws -> Outcome? {
+      try InProcessWorker(in: sandbox, datasets: datasets).train(trial, on: sets).map { Outcome($0.result) }
     }
 
     let worker = InProcessWorker(in: sandbox, datasets: datasets)
     for other in others {
       try worker.train(other)
     }
-    let digest = try worker.train(trial)?.digest
+    let outcome = try worker.train(trial).map { Outcome($0.result) }
     let sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
     // The Winograd convolutions of this network round the stored features of an image by the others in its batch.
     let keepsPixels = text.contains("model: compact") && trial.arm.trainableLayers != .all
-    guard try digestAlone(on: sets.withOtherTestImages(keepingPixels: keepsPixels)) != digest else { return }
-    let cause = try digestAlone(on: sets) == digest ? "its test images" : "the earlier trials \(others.map(\.id))"
+    guard try outcomeAlone(on: sets.withOtherTestImages(keepingPixels: keepsPixels)) != outcome else { return }
+    let cause = try outcomeAlone(on: sets) == outcome ? "its test images" : "the earlier trials \(others.map(\.id))"
     Issue.record("\(trial.id) depends on \(cause):\n\(text)")
   }
 

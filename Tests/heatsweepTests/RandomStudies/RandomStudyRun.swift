@@ -82,7 +82,8 @@ final class RandomStudyRun {
       let text = sandbox.text("output/\(name)")
       try require((0...9).allSatisfy { strstr(text, "patient\($0)") == nil }, "\(name) names a patient")
     }
-    let trained = records.filter { $0.state == .done }
+    try requireChoicesByValidation(among: records)
+    let trained = records.filter { $0.state == .done && $0.trial.isTested }
     if !trained.isEmpty {
       let record = draw.one(of: trained)
       try requireOnePath(for: record)
@@ -149,6 +150,38 @@ final class RandomStudyRun {
       "the order of a list matters: \(before.finding) \(after.finding)")
   }
 
+  // MARK: Validation chooses, and the test only measures
+
+  /// Gives each model the test results of another one on its fold, and requires the same choices within each arm.
+  private func requireChoicesByValidation(among records: [TrialRecord]) throws {
+    let directory = try StudyDirectory(sandbox.output)
+    for record in records where !record.trial.isTested {
+      try require(!sandbox.text("output/images.csv").contains("\(record.trial.id),"), "\(record.trial.id) was tested")
+    }
+    var exchanged = records
+    let tested = records.indices.filter { records[$0].result?.test != nil }
+    for group in Dictionary(grouping: tested, by: { "\(records[$0].trial.fold ?? 0) \(records[$0].trial.imageSeed)" }) {
+      for (own, other) in zip(group.value, group.value.dropFirst() + group.value.prefix(1)) {
+        exchanged[own].result = records[other].result
+        exchanged[own].result?.epochs = records[own].epochs
+        exchanged[own].result?.testedEpoch = records[own].result?.testedEpoch
+        exchanged[own].result?.completedEpoch = records[own].result?.completedEpoch
+      }
+    }
+    let testSets = TestSets(datasets: try directory.storedDatasets(), external: [])
+    let choices = [records, exchanged].map { records in
+      let analysis = Analysis(study: directory.study, records: records, testSets: testSets) { $0.map(\.name) }
+      return analysis.experiments.flatMap { experiment in
+        experiment.arms.map { arm in
+          let challenges = experiment.challenges.contains { $0.arm.name == arm.name }
+          let models = [arm.included, experiment.members(of: arm)].map { $0.map(\.trial.id) }
+          return "\(experiment.name) \(arm.name) \(arm.isSelected) \(challenges) \(models)"
+        }
+      }.sorted()
+    }
+    try require(choices[0] == choices[1], "test results change a choice within an arm: \(choices)")
+  }
+
   // MARK: Predictions and exported files give the probabilities of images.csv
 
   private func requireOnePath(for record: TrialRecord) throws {
@@ -168,10 +201,8 @@ final class RandomStudyRun {
         try requirePredictions(by: model, of: path, expected)
       }
     }
-    // Models below a minimum accuracy are not tested on external sets.
-    guard file.study["external"] != nil, try StudyDirectory(sandbox.output).records.candidates.contains(record) else {
-      return
-    }
+    // Only included models are tested on external sets.
+    guard file.study["external"] != nil, record.isIncluded else { return }
     let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
     try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
     let mean = all.filter { $0["trial_id"] == "\(trial.experiment.name)-\(trial.arm.name)-mean" }
@@ -344,8 +375,11 @@ final class RandomStudyRun {
     let weights = ["output", "moved"].map {
       try? Data(contentsOf: sandbox.root.appending(path: "\($0)/models/\(id)/weights.safetensors"))
     }
+    // A search with final trials deletes the weights of its losers, whose digests are compared with their results.
+    let isKept = records.contains { $0.trial.id == id && $0.trial.isTested }
     try require(
-      weights[0] == weights[1], "\(id) has other weights after it continued from \(checkpoint ?? "the start")")
+      !isKept || weights[0] == weights[1],
+      "\(id) has other weights after it continued from \(checkpoint ?? "the start")")
     let results = try ["output", "moved"].map { name in
       try StudyDirectory(sandbox.root.appending(path: name)).records.first { $0.trial.id == id }?.result?
         .reproduciblePart

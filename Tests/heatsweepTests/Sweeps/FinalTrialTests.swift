@@ -47,8 +47,22 @@ extension EndToEndTests {
         #expect(!searches.map(\.trial.seed).contains(record.trial.seed))
         #expect(try results.ensembleMembers(experiment: nil, arm: name).allSatisfy(\.trial.isFinal))
       }
+      if results.study.experiments[0].finalTrials != nil { try expectOnlyFinalTrialsAreTested(in: results) }
       #expect(!log.contains(/unusable|failed|refused/), "\(log)")
       return (finals, log)
+    }
+
+    private func expectOnlyFinalTrialsAreTested(in results: StudyDirectory) throws {
+      for row in try sandbox.results().values {
+        let isCompared = row["final"] == "true" && row["state"] == "done"
+        #expect(row["included"] == "\(isCompared)" && (row["test_accuracy"] != "") == isCompared, "\(row)")
+      }
+      let searches = results.records.filter { !$0.trial.isFinal }
+      let winners = Dictionary(grouping: searches, by: \.trial.armID).values.compactMap(results.study.winnerToRepeat)
+      let kept = searches.map(\.trial).filter {
+        FileManager.default.fileExists(atPath: results.weightsFile(of: $0).path)
+      }
+      #expect(Set(kept.map(\.id)) == Set(winners.map(\.id)))
     }
 
     @Test func `each arm searches in its own way, and a killed study resumes`() throws {
@@ -115,7 +129,12 @@ extension EndToEndTests {
         "DELETE FROM result WHERE trial = \(number); UPDATE trial SET state = 'pending' WHERE number = \(number)")
       try sandbox.succeed("cancel", "output", "\(number)")
       try write(arms: Self.slowStart, trials: 5, "final_trials: 2")
-      #expect(try run().finals.map(\.state) == [.done, .done])
+      let last = try run().finals
+      #expect(last.map(\.state) == [.done, .done])
+      let named = last.flatMap { ["--trial", $0.trial.id] }
+      #expect(try sandbox.succeed(["predict", "output"] + named).errors.contains("the ensemble of 2 models"))
+      let loser = try sandbox.run("export", "output", "--trial", "0")
+      #expect(try loser.waitForExit() == 1 && loser.errors.contains("keeps only the weights of its best"))
     }
 
     @Test func `printed winner is the first configuration of a search that starts from it`() throws {

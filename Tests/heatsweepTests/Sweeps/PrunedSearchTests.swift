@@ -145,7 +145,8 @@ extension EndToEndTests {
       let status = try sandbox.succeed(["status", "output"]).output
       #expect(status.contains("complete, 12/12 trials finished") && status.contains(" pruned \(count), "), "\(status)")
       let report = sandbox.text("output/report.html")
-      #expect(report.contains("included, \(count) pruned") && !report.contains("Excluded trials"))
+      let outcomes = "1 included, \(11 - count) only part of a search, \(count) pruned"
+      #expect(report.contains(outcomes) && !report.contains("Excluded trials"))
     }
   }
 }

@@ -20,7 +20,7 @@ class Configuration:
     value     the mean of that metric over the models
     loss      their mean validation loss, which breaks ties
     trials    the IDs of the models: the column `trial_id` of the tables
-    options   the options with which `heatsweep export` and `predict` use these models
+    options   the options with which `heatsweep export` and `predict` use these models, even after the study has grown
     """
 
     experiment: str
@@ -39,7 +39,7 @@ class Configuration:
     def chosen_by(cls, choice, directory):
         experiment = choice["experiment"]
         trials = choice["trials"]
-        options = ["--trial", trials[0]] if len(trials) == 1 else ["--experiment", experiment, "--arm", choice["arm"]]
+        options = [word for trial in trials for word in ("--trial", trial)]
         fields = {name: choice.get(name) for name in ["label", "arm", "settings", "metric", "value", "loss", "trials"]}
         return cls(experiment=experiment, reason=choice["reason"], options=options, directory=directory, **fields)
 

@@ -59,6 +59,11 @@ package struct Predictor {
     heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = ensembles[0][0].trial
+    if let untested = ensembles.joined().first(where: { !$0.trial.isTested }) {
+      throw HeatsweepError(
+        "\(results.url.path): \(untested.trial.id) is a trial of a search, which sees no test images; name other images"
+      )
+    }
     let usable = ensembles.map { modelsForTestImages(among: $0.filter { $0.trial.fold == trial.fold }) }.filter {
       !$0.isEmpty
     }

@@ -30,7 +30,8 @@ struct StudyPlan {
       experiment.arms.map { arm in
         let planned = trialsByArm[ArmID(experiment: experiment.name, arm: arm.name)] ?? []
         // The winner of a search is not known yet, so its final trials are estimated by those of the search.
-        let trials = (0..<experiment.trialCount(of: arm)).map { planned[$0 % planned.count] }
+        var trials = (0..<experiment.trialCount(of: arm)).map { planned[$0 % planned.count] }
+        for index in trials.indices.dropFirst(planned.count) { trials[index].isFinal = true }
         let seconds = trials.reduce(0) { $0 + estimate.seconds(of: $1) }
         return Row(experiment: experiment, arm: arm, trials: trials, seconds: seconds)
       }

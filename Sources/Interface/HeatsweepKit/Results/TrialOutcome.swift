@@ -24,7 +24,7 @@ public struct TrialOutcome: Sendable {
   /// and fractions are from 0 to 1. Undefined metrics are missing, and all are if there is no model.
   public let metrics: [String: Double]
 
-  /// The path of the model's weights in the safetensors format; `nil` if there is no model.
+  /// The path of the model's weights in the safetensors format; `nil` if there is no model, or they are deleted.
   public let weightsPath: String?
 
   init(_ record: TrialRecord, in directory: StudyDirectory) {
@@ -38,6 +38,7 @@ public struct TrialOutcome: Sendable {
       metrics[metric.name] = metric.value(of: record)
     }
     self.metrics = metrics
-    weightsPath = record.result?.test == nil ? nil : directory.weightsFile(of: record.trial).path
+    let path = directory.weightsFile(of: record.trial).path
+    weightsPath = record.state == .done && FileManager.default.fileExists(atPath: path) ? path : nil
   }
 }

@@ -18,7 +18,7 @@ package struct Analysis: Sendable {
 
   /// - Parameter titles: takes the arms of an experiment, and returns the title that each arm has in figures.
   package init(study: Study, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]) {
-    let sorted = testSets.completing(records).sortedByNumber()
+    let sorted = study.markingComparedTrials(testSets.completing(records).sortedByNumber())
     let names = study.experiments.flatMap(\.arms).map(\.name).uniqued()
     let styleIndices = Dictionary(uniqueKeysWithValues: zip(names, 0...))
     let leaderboards = study.leaderboards(of: sorted)
@@ -64,12 +64,16 @@ package struct Analysis: Sendable {
   /// lower validation loss breaks a tie.
   /// - Parameter labels: one leaderboard per label of an experiment.
   private static func rankedArms(in labels: [Leaderboard]) -> [String] {
-    let best = labels.flatMap { $0.ranking.configurations.uniqued(by: \.arm.name) }
+    let names = labels.flatMap(\.experiment.arms).map(\.name).uniqued()
+    let best = labels.map(\.ranking).flatMap { ranking in
+      ranking.configurations.uniqued(by: \.arm.name).filter { own in ranking.best { $0.name == own.arm.name } != nil }
+    }
+    guard labels.count > 1 else { return (best.map(\.arm.name) + names.sorted()).uniqued() }
     func key(of name: String) -> (Double, Double, String) {
       let own = best.filter { $0.arm.name == name }
       return (-own.map(\.value).reduce(0, +), own.compactMap(\.loss).reduce(0, +), name)
     }
-    return labels.flatMap(\.experiment.arms).map(\.name).uniqued().map(key).sorted(by: <).map(\.2)
+    return names.map(key).sorted(by: <).map(\.2)
   }
 
   /// - Parameter all: new values for `comparisons`, in the same order.

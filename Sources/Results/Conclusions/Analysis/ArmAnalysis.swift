@@ -3,8 +3,7 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The trials of an arm, and the metrics of the models that represent the arm in comparisons. If the arm is a
-/// hyperparameter search, only the models of the winning configuration represent it.
+/// The trials of an arm, and the metrics of the models that represent the arm in comparisons.
 package struct ArmAnalysis: Sendable {
   package let settings: Arm
   package let legend: Legend
@@ -25,7 +24,7 @@ package struct ArmAnalysis: Sendable {
   /// The configuration that has won the arm's search; `nil` if all trials represent the arm.
   package let winner: Configuration?
 
-  /// The trials that represent the arm, in any state.
+  /// The trials that represent the arm, in any state; see `TrialRecord.isCompared`.
   package let representatives: [TrialRecord]
 
   /// The `representatives` whose models are included in comparisons; see `TrialRecord.isIncluded`.
@@ -38,6 +37,13 @@ package struct ArmAnalysis: Sendable {
   /// The metrics from which the metric `score` is computed: `(2 * accuracy + lowest of worstCases) / 3`. They are the
   /// same for all arms of an experiment.
   var scoreMetrics: (accuracy: Metric, worstCases: [Metric]) = (Metric(.balancedAccuracy), [])
+
+  /// Whether validation images have selected this arm among those that were expanded from the same list of values.
+  /// It is `true` without a list. With several labels, it is the same for all.
+  package internal(set) var isSelected = true
+
+  /// Whether a comparison in the study file names this very arm, and not only its list.
+  var isNamed = false
 
   // These caches exist because many tables and figures need the same values, and computing a value takes a pass over
   // all models or all patients.
@@ -56,8 +62,7 @@ package struct ArmAnalysis: Sendable {
     self.testSet = testSet
     self.records = records
     self.winner = winner
-    let numbers = winner.map { Set($0.trials.filter { $0.state != .pruned }.map(\.trial.number)) }
-    representatives = numbers.map { numbers in records.filter { numbers.contains($0.trial.number) } } ?? records
+    representatives = records.filter(\.isCompared)
     included = representatives.filter(\.isIncluded)
     counts = TrialCounts(records, planned: experiment.plannedTrialCount(of: arm))
   }
@@ -254,11 +259,11 @@ extension TrialCounts {
     pending += absent
   }
 
-  package var belowThreshold: Int { done - included }
+  package var belowThreshold: Int { done - included - (searched ?? 0) }
 
   package var finished: Int { planned - pending - (unreadable ?? 0) }
 
-  package var excluded: Int { finished - included - (pruned ?? 0) }
+  package var excluded: Int { finished - included - (searched ?? 0) - (pruned ?? 0) }
 
   /// The number of trials that diverged, failed, or ended below a minimum accuracy.
   package var lost: Int { belowThreshold + diverged + failed }

@@ -12,6 +12,9 @@ package struct ExperimentAnalysis: Sendable {
   /// The arms, of which there is at least one.
   package let arms: [ArmAnalysis]
 
+  /// The names of the arms, sorted by validation score, the best first. The order is the same for all labels.
+  let ranked: [String]
+
   /// The metrics that the report shows, restricted to those for which at least one arm has a value.
   package let metrics: [Metric]
 
@@ -36,28 +39,28 @@ package struct ExperimentAnalysis: Sendable {
   package internal(set) var comparisons: [ArmComparison] = []
 
   /// The comparisons by which the model is chosen: every other arm against the `defaultArm`, by the `selectionMetric`.
+  /// Of a list of values, only the best value in validation takes part.
   package private(set) var challenges: [ArmComparison] = []
 
   /// The chosen model; `nil` if no arm has a model.
   package private(set) var choice: ModelChoice?
 
-  /// - Parameter ranked: the names of the arms, sorted by validation score, the best first. The same order is passed
-  ///   for all labels of an experiment.
   init(
     _ leaderboard: Leaderboard, arms unscored: [ArmAnalysis], ranked: [String], study: Study,
     planned: [PlannedComparison], isFinished: Bool
   ) {
     self.leaderboard = leaderboard
-    arms = Self.scoring(unscored)
+    arms = Self.scoring(Self.selecting(unscored, ranked: ranked, in: study))
+    self.ranked = ranked
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
     references = Self.references(among: arms, in: planned, ranked: ranked)
     if isFinished, let defaultArm {
-      let all = arms.filter { $0.name != defaultArm.name && !$0.included.isEmpty }.map {
+      let others = arms.filter { $0.settings.baseName != defaultArm.settings.baseName && !$0.included.isEmpty }
+      let all = others.filter { bestArm(inListOf: $0)?.name == $0.name }.map {
         ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .choice)
       }
-      let count = testCount(of: all.map(\.arm)) * source.labelCount
-      challenges = all.decided(
-        margin: study.equivalenceMargin, otherCount: count - all.count, isFinished: true)
+      let count = testCount(of: others) * source.labelCount
+      challenges = all.decided(margin: study.equivalenceMargin, otherCount: count - all.count, isFinished: true)
     }
     choice = ModelChoice(in: self)
     if isFinished { findShortcuts(in: study) }
@@ -105,6 +108,18 @@ package struct ExperimentAnalysis: Sendable {
 
   // MARK: The choice of the model
 
+  /// Returns the arms with `isSelected` and `isNamed` set.
+  private static func selecting(_ arms: [ArmAnalysis], ranked: [String], in study: Study) -> [ArmAnalysis] {
+    let selected = ranked.compactMap { arms[named: $0] }.uniqued(by: \.settings.baseName)
+    let named = study.comparisons.map(\.arm) + study.published.map(\.treatment.arm)
+    return arms.map { original in
+      var arm = original
+      arm.isSelected = selected[named: arm.name] != nil
+      arm.isNamed = named.contains(arm.name)
+      return arm
+    }
+  }
+
   /// Returns the arms with their `scoreMetrics` set. The worst case of the score is the lowest of the worst-group
   /// accuracy, the robust accuracy and the swap test's accuracy, as far as any arm has them. An arm that lacks a metric
   /// which another arm has gets no score, since ignoring the missing metric would favor that arm.
@@ -143,20 +158,25 @@ package struct ExperimentAnalysis: Sendable {
   /// expanded from a list of values, the list's best arm in validation is used. If none of these arms has a model, the
   /// best of all arms in validation is used.
   package var defaultArm: ArmAnalysis? {
-    let intended = arms.first { $0.settings.isAlwaysRecommended && !$0.included.isEmpty } ?? mainReference
-    let names = arms.filter { $0.settings.baseName == intended.settings.baseName }.map(\.name)
-    let best = leaderboard.ranking.best { names.contains($0.name) } ?? leaderboard.ranking.best { _ in true }
-    return best.flatMap { arms[named: $0.arm.name] }
+    let intended = arms.first { $0.settings.isAlwaysRecommended && !members(of: $0).isEmpty } ?? mainReference
+    return bestArm(inListOf: intended) ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
+  }
+
+  /// Returns the arm of a list of values that is best on this label's validation images; `nil` if none has a model.
+  private func bestArm(inListOf arm: ArmAnalysis) -> ArmAnalysis? {
+    let names = arms.filter { $0.settings.baseName == arm.settings.baseName }.map(\.name)
+    return leaderboard.ranking.best { names.contains($0.name) }.flatMap { arms[named: $0.arm.name] }
   }
 
   /// The arm of the chosen model, or the `mainReference` if no arm has a model.
   package var chosenArm: ArmAnalysis { choice.flatMap { arms[named: $0.arm] } ?? mainReference }
 
   /// Returns the number of hypothesis tests that the given arms count as in a correction for multiple comparisons. An
-  /// arm normally counts as 1. A search in a cross-validation counts once per configuration, since every configuration
-  /// was evaluated on the test images.
+  /// arm counts as 1, and so does a whole list of values. In a cross-validation, every configuration counts, since the
+  /// validation images that select among them are also the test images.
   func testCount(of arms: [ArmAnalysis]) -> Int {
-    arms.reduce(0) { $0 + ($1.isOptimistic ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
+    guard source.foldCount != nil, arms.first?.testSet == nil else { return Set(arms.map(\.settings.baseName)).count }
+    return arms.reduce(0) { $0 + ($1.isOptimistic ? leaderboard.ranking.triedCounts[$1.name, default: 1] : 1) }
   }
 
   /// Returns whether an arm is significantly better than guessing on a test set, with Bonferroni's correction for all
@@ -274,9 +294,12 @@ extension ExperimentAnalysis {
   package func arms(on test: ExternalTest) -> [ArmAnalysis] {
     arms.map { arm in
       let testSets = arm.testSets.only(test)
-      return ArmAnalysis(
+      var copy = ArmAnalysis(
         arm.settings, legend: arm.legend, in: settings, records: testSets.completing(arm.records),
         testSets: testSets, testSet: test.name, winner: arm.winner)
+      copy.isSelected = arm.isSelected
+      copy.isNamed = arm.isNamed
+      return copy
     }
   }
 

@@ -35,8 +35,8 @@ private struct SweepAnalysis {
     /// trials count as chance level.
     let validationValue: Double?
 
-    var included: [TrialRecord] { records.filter(\.isIncluded) }
-    var modelCountText: String { "\(included.count) of \(records.count)" }
+    var usable: [TrialRecord] { records.filter(\.isUsable) }
+    var modelCountText: String { "\(usable.count) of \(records.count)" }
   }
 
   private static let maxRankedCount = 10
@@ -61,7 +61,8 @@ private struct SweepAnalysis {
   private var metric: SelectionMetric { leaderboard.ranking.metric }
 
   private var testMetrics: [Metric] {
-    isInterim ? [] : [experiment.source.accuracyMetric] + [Metric.robustAccuracy].filter(experiment.hasValues)
+    guard !isInterim, records.allSatisfy(\.trial.isTested) else { return [] }
+    return [experiment.source.accuracyMetric] + [Metric.robustAccuracy].filter(experiment.hasValues)
   }
 
   // MARK: Configurations
@@ -137,18 +138,18 @@ private struct SweepAnalysis {
   }
 
   /// A sentence, with a leading space, that explains how pruned, excluded and failed trials are counted. Empty if all
-  /// models are included.
+  /// models are usable.
   private var missingModelNote: String {
-    guard !records.allSatisfy(\.isIncluded) else { return "" }
+    guard !records.allSatisfy(\.isUsable) else { return "" }
     let kinds = records.contains { $0.state == .pruned } ? "a pruned or excluded" : "an excluded"
     return """
        On validation images, \(kinds) model counts with its value, and a diverged or failed one as chance; test \
-      results are those of the included models.
+      results are those of the other models.
       """
   }
 
   private var meanColumns: [Table.Column] {
-    [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
+    [.number("models", "usable, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
       + testMetrics.map { .number(($0 == .testAccuracy ? "" : "test ") + $0.phrase(in: experiment.source)) }
   }
 
@@ -156,7 +157,7 @@ private struct SweepAnalysis {
   /// - Parameter reference: if not `nil`, each cell also shows the difference from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
     let values: [(Group) -> Double?] =
-      [\.validationValue] + testMetrics.map { metric in { $0.included.mean(of: metric.value) } }
+      [\.validationValue] + testMetrics.map { metric in { $0.usable.mean(of: metric.value) } }
     return values.map { value -> RichText in
       let mean = value(group)
       guard let mean, let base = reference.flatMap(value) else { return RichText(NumberText.percent(mean)) }

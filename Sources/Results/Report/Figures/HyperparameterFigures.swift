@@ -1,5 +1,6 @@
 import Conclusions
 import Studies
+import TrialResults
 
 /// Metrics by hyperparameter, with a point per trial.
 extension ExperimentAnalysis {
@@ -17,14 +18,14 @@ extension ExperimentAnalysis {
   private func scatterPlots(
     _ name: String, title: String, by hyperparameter: Hyperparameter, _ arms: [ArmAnalysis]
   ) -> Figure? {
-    let records = arms.flatMap(\.records).filter(\.hasKnownOutcome)
+    let records = arms.flatMap(\.records).filter(\.isPlotted)
     let shown = [Metric.hirescamInside, .testAccuracy].filter(metrics.contains)
     guard Set(records.compactMap { hyperparameter.value(of: $0.trial) }).count > 1 else { return nil }
     return figure(
       name, title: title,
       caption: """
-        metrics by \(hyperparameter.rawValue). Filled: included models; hollow: below the accuracy threshold; crosses: \
-        trials without a model.
+        metrics by \(hyperparameter.rawValue). Filled: included models; hollow: other models; crosses: trials \
+        without a model.
         """,
       legend: arms, panels: shown.map { panel($0, hyperparameter, arms) },
       data: DataTable(
@@ -39,7 +40,7 @@ extension ExperimentAnalysis {
 
   private func panel(_ metric: Metric, _ hyperparameter: Hyperparameter, _ arms: [ArmAnalysis]) -> Panel {
     let plot = Plot(height: 300)
-    let records = arms.flatMap(\.records).filter(\.hasKnownOutcome)
+    let records = arms.flatMap(\.records).filter(\.isPlotted)
     let settings = records.compactMap { hyperparameter.value(of: $0.trial) }
     let ends = plot.xRange(margin: 8)
     let xScale: Scale = settings.contains(0) ? .linear(settings, on: ends) : .logarithmic(settings, on: ends)
@@ -51,7 +52,7 @@ extension ExperimentAnalysis {
       plot.yAxis(yScale, title: metric.quantity.axisTitle)
       plot.xAxis(xScale, title: hyperparameter.rawValue + (xScale.isLogarithmic ? " (log)" : ""))
       for arm in arms {
-        for record in arm.records where record.hasKnownOutcome && hyperparameter.value(of: record.trial) != nil {
+        for record in arm.records where record.isPlotted && hyperparameter.value(of: record.trial) != nil {
           let setting = hyperparameter.value(of: record.trial) ?? 0
           let x = xScale.position(setting)
           let note = "at \(NumberText.significant(setting))"
@@ -68,6 +69,10 @@ extension ExperimentAnalysis {
       }
     }
   }
+}
+
+extension TrialRecord {
+  fileprivate var isPlotted: Bool { hasKnownOutcome && trial.isTested }
 }
 
 enum Hyperparameter: String {

@@ -24,7 +24,12 @@ package struct ModelExamples: Sendable {
   /// - Parameter models: the directory with a folder for each trained trial.
   package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
     for experiment in study.experiments {
-      let arms = Self.candidates(in: experiment, records: records, study: study, models: models)
+      let arms = experiment.arms.map { arm in
+        // The files may be missing from a copied output directory.
+        records.included(experiment: experiment.name, arm: arm.name).filter {
+          FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path)
+        }
+      }
       let chosen = Self.modelsOfOneFold(arms)
       if chosen.isEmpty, records.contains(where: { $0.isIncluded && $0.trial.experiment.name == experiment.name }) {
         warnings.append(
@@ -64,21 +69,6 @@ package struct ModelExamples: Sendable {
     let unranked = maps.filter { $0.experiment == experiment && $0.rank == nil }
     let common = Dictionary(grouping: unranked.filter { $0.error == nil }, by: \.trialID)
     return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.error != nil }
-  }
-
-  /// Returns, for each arm, the included models that have an examples file, restricted to the winning configuration if
-  /// the arm has one. The files may be missing from a copied output directory.
-  private static func candidates(in experiment: Experiment, records: [TrialRecord], study: Study, models: URL)
-    -> [[TrialRecord]]
-  {
-    let leaderboard = study.leaderboard(of: records, in: experiment)
-    return experiment.arms.map { arm in
-      let winners = leaderboard.winner(of: arm)?.members.map(\.trial.id)
-      return records.included(experiment: experiment.name, arm: arm.name).filter {
-        winners?.contains($0.trial.id) != false
-          && FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path)
-      }
-    }
   }
 
   /// Returns each arm's median model within a single fold, so that all arms show the same images. It uses the first of

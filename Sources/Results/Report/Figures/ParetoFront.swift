@@ -34,7 +34,7 @@ extension ExperimentAnalysis {
 
   /// Whether a mitigation is trained with several weights.
   var sweepsWeight: Bool {
-    let mitigations = arms.flatMap(\.records).filter(\.isIncluded).flatMap(\.trial.arm.mitigations)
+    let mitigations = arms.flatMap(\.included).flatMap(\.trial.arm.mitigations)
     return Dictionary(grouping: mitigations, by: \.type).values.contains { Set($0.map(\.weight)).count > 1 }
   }
 

@@ -75,7 +75,7 @@ extension ExperimentAnalysis {
         if let result {
           style.mark(
             x: x, y: yScale.position(result), radius: best.contains(record.trial.id) ? 6 : 3.2,
-            filled: record.isIncluded, title: "\(name): \(NumberText.percent(result))")
+            filled: record.isUsable, title: "\(name): \(NumberText.percent(result))")
         } else {
           style.cross(x: x, y: plot.yRange.start - 5, title: "\(name): \(record.state.rawValue)")
         }

@@ -51,7 +51,7 @@ extension ExperimentAnalysis {
       for record in arm.records {
         let points = (record.result?.epochs ?? []).enumerated().filter { $0.element.validationAccuracy.isFinite }
           .map { (xScale.position(Double($0.offset + 1)), yScale.position($0.element.validationAccuracy)) }
-        arm.style.path(points, style: record.isIncluded ? "curve" : "curve excluded", title: record.trial.id)
+        arm.style.path(points, style: record.isUsable ? "curve" : "curve excluded", title: record.trial.id)
       }
       if threshold > 0 { plot.horizontalLine(yScale.position(threshold)) }
     }

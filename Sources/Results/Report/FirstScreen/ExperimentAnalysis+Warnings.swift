@@ -77,7 +77,9 @@ extension ExperimentAnalysis {
         \($0.differenceText.text).
         """
       }
-    let learned = arms.filter { isAboveChance($0.name, on: testSets[0]) }
+    let learned = arms.filter {
+      ($0.isSelected || $0.name == chosenArm.name) && isAboveChance($0.name, on: testSets[0])
+    }
     let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
       "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
     }
@@ -127,9 +129,11 @@ extension ExperimentAnalysis {
     for metric in planned.uniqued() where choice != nil && !hasValues(metric) {
       texts.append("The arms cannot be compared in \(metric.phrase(in: source)), since no model has a value.")
     }
-    for arm in arms where arm.winner == nil && arm.counts.excluded * 10 > arm.counts.planned {
-      let counts = "\(arm.counts.excluded) of \(arm.counts.planned) trials of \(arm.quotedName)"
-      texts.append("The results leave out \(counts) (\(arm.counts.exclusionSummary)).")
+    for arm in arms {
+      let counts = TrialCounts(arm.representatives)
+      guard counts.excluded * 10 > counts.planned else { continue }
+      let trials = "\(counts.excluded) of \(counts.planned) trials of \(arm.quotedName)"
+      texts.append("The results leave out \(trials) (\(counts.exclusionSummary)).")
     }
     for test in mainReference.testSets.externalTests(of: name) {
       let count = arms.flatMap(\.included).count { !test.hasResults(of: $0.trial) }

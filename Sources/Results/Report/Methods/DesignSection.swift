@@ -72,6 +72,7 @@ extension StudyReport {
       ("planned", \.planned), ("included", \.included), ("below accuracy threshold", \.belowThreshold),
       ("diverged", \.diverged), ("failed", \.failed), ("pending", \.pending),
     ]
+    if analysis.counts.searched != nil { columns.append(("only part of a search", { $0.searched ?? 0 })) }
     if analysis.counts.pruned != nil { columns.append(("pruned", { $0.pruned ?? 0 })) }
     if analysis.counts.cancelled != nil { columns.append(("cancelled", { $0.cancelled ?? 0 })) }
     return Table(

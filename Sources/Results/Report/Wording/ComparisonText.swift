@@ -26,6 +26,7 @@ extension ArmComparison {
     switch verdict.reason {
     case nil, .pending: nil
     case .noValues: "no models with a value can be compared"
+    case .notSelected: "there is no verdict, since validation images have selected another value of the list"
     case .optimistic: "a verdict on the method needs an external test set, since a search has seen these images"
     case .lostModels: "excluded models may explain the result"
     case .upperBound: "an upper bound (≤) allows no verdict"
@@ -96,7 +97,8 @@ extension TrialCounts {
   var exclusionSummary: String { Self.list(exclusions) }
 
   var outcomeSummary: String {
-    Self.list([(pruned ?? 0, "pruned")] + exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")])
+    let ofSearches = [(searched ?? 0, "only part of a search"), (pruned ?? 0, "pruned")]
+    return Self.list(ofSearches + exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")])
   }
 
   private var exclusions: [(count: Int, reason: String)] {

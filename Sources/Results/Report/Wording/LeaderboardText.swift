@@ -60,9 +60,9 @@ extension Leaderboard {
 }
 
 extension Configuration {
-  /// The number of included models, such as `5`, or `3 of 5` if some trials were excluded or some folds have no model.
+  /// The number of usable models, such as `5`, or `3 of 5` if some trials were excluded or some folds have no model.
   var modelCountText: String {
-    let lostCount = trials.count { $0.hasKnownOutcome && !$0.isIncluded && $0.state != .pruned }
+    let lostCount = trials.count { $0.hasKnownOutcome && !$0.isUsable && $0.state != .pruned }
     let missingCount = lostCount + (trials[0].trial.experiment.source.foldCount ?? 1) - foldCount
     return "\(members.count)" + (missingCount > 0 ? " of \(members.count + missingCount)" : "")
   }

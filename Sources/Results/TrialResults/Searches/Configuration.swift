@@ -4,7 +4,7 @@ import Studies
 
 /// The trials of an arm that have the same hyperparameters, and their mean validation metric.
 ///
-/// Configurations are compared on the same folds, and each fold counts equally. Trials without an included model count
+/// Configurations are compared on the same folds, and each fold counts equally. Trials without a usable model count
 /// as follows:
 ///
 /// - A trial that missed a minimum accuracy counts with its own validation value.
@@ -42,7 +42,9 @@ package struct Configuration: Sendable {
     }
     let difficulties = difficulties(byFold)
     return zip(groups, byFold).compactMap { trials, values in
-      guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + difficulties[$0, default: 0] }).mean else {
+      // For a complete configuration, the difficulties would only add rounding errors, which reorder ties.
+      let offsets = values.count < difficulties.count ? difficulties : [:]
+      guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + offsets[$0, default: 0] }).mean else {
         return nil
       }
       return Configuration(trials: trials, value: min(max(mean, 0), 1), foldCount: values.count)
@@ -82,6 +84,8 @@ package struct Configuration: Sendable {
 
   package var arm: Arm { trials[0].trial.arm }
 
+  var isPending: Bool { trials.contains { $0.state == .pending } }
+
   /// Whether `value` is representative of the whole cross-validation: every fold has a trial that has ended, and more
   /// than half of the folds count toward `value`.
   package var isRepresentative: Bool {
@@ -89,11 +93,11 @@ package struct Configuration: Sendable {
     return 2 * foldCount > count && Set(trials.filter { $0.state != .pending }.map(\.trial.fold)).count == count
   }
 
-  /// The included models, which are averaged into the configuration's ensemble. If training is deterministic, only one
+  /// The usable models, which are averaged into the configuration's ensemble. If training is deterministic, only one
   /// model per fold is listed, since the others are identical.
   package var members: [TrialRecord] {
     var folds: Set<Int?> = []
-    return trials.filter { $0.isIncluded && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
+    return trials.filter { $0.isUsable && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
   }
 
   /// The mean validation loss of the trained models, which breaks ties; `nil` unless it is finite.

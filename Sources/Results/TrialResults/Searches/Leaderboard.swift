@@ -59,6 +59,25 @@ package struct Leaderboard: Sendable {
 }
 
 extension Study {
+  /// Returns the records with `isCompared` set. This is the only definition of the models by which an arm is judged:
+  /// its final trials, or else the trials of its search's winner, or else all of its trials.
+  /// - Parameter records: ordered by trial number, without the final trials of former winners.
+  package func markingComparedTrials(_ records: [TrialRecord]) -> [TrialRecord] {
+    var winners: [ArmID: Set<Int>] = [:]
+    for leaderboard in experiments.contains(where: \.isSearch) ? leaderboards(of: records) : [] {
+      for winner in leaderboard.experiment.arms.compactMap(leaderboard.winner) {
+        winners[winner.trials[0].trial.armID] = Set(winner.trials.filter { $0.state != .pruned }.map(\.trial.number))
+      }
+    }
+    return records.map { record in
+      var marked = record
+      let hasLost = !record.trial.isFinal && winners[record.trial.armID]?.contains(record.trial.number) == false
+      // If a search has no winner, its failures are those of the arm, even though they would not have been tested.
+      marked.isCompared = !hasLost && (record.trial.isTested || !record.isUsable)
+      return marked
+    }
+  }
+
   /// Returns a leaderboard per experiment.
   /// - Parameter records: ordered by trial number.
   package func leaderboards(of records: [TrialRecord]) -> [Leaderboard] {

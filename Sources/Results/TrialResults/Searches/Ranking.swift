@@ -4,12 +4,12 @@ import Studies
 package struct Ranking: Sendable {
   package let metric: SelectionMetric
 
-  /// The configurations that have an included model, sorted by validation value, the best first. The lower validation
+  /// The configurations that have a usable model, sorted by validation value, the best first. The lower validation
   /// loss breaks a tie. Configurations with pending folds, or with results for at most half of the folds, come last,
   /// since their values are less certain.
   package let configurations: [Configuration]
 
-  /// The number of configurations that each arm has tried, keyed by the arm's name. Configurations without an included
+  /// The number of configurations that each arm has tried, keyed by the arm's name. Configurations without a usable
   /// model count too.
   package let triedCounts: [String: Int]
 
@@ -36,13 +36,13 @@ package struct Ranking: Sendable {
     repeatedWinners = Dictionary(uniqueKeysWithValues: repeated.map { ($0.arm.name, $0) })
     let all = Configuration.all(of: own.filter { !$0.trial.repeatsWinner }, in: experiment)
     triedCounts = Dictionary(all.map { ($0.arm.name, 1) }, uniquingKeysWith: +)
-    configurations = all.filter { $0.trials.contains(where: \.isIncluded) }
+    configurations = all.filter { $0.trials.contains(where: \.isUsable) }
       .map { (configuration: $0, key: key(of: $0)) }
       .sorted { $0.key < $1.key }.map(\.configuration)
   }
 
   /// Returns the best configuration among the arms for which `isCandidate` is true; `nil` if those arms have no
-  /// included model. An arm without a search has a single configuration. If the winner of a search was retrained in
+  /// usable model. An arm without a search has a single configuration. If the winner of a search was retrained in
   /// final trials, the configuration of the final trials is returned instead.
   package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
     configurations.filter { isCandidate($0.arm) }.lazy.map { repeatedWinners[$0.arm.name] ?? $0 }
@@ -52,13 +52,24 @@ package struct Ranking: Sendable {
 
 extension Study {
   /// Returns the trial whose settings the final trials of a search repeat; `nil` without `final_trials`, and if the
-  /// search has no included model.
+  /// search has no usable model.
   /// - Parameter records: the trials of one arm, ordered by number.
   package func winnerToRepeat(among records: [TrialRecord]) -> Trial? {
     guard let first = records.first, let (experiment, _) = arm(of: first.trial), experiment.finalTrials != nil else {
       return nil
     }
     return Ranking(records, in: experiment).configurations.first?.members.first?.trial
+  }
+
+  /// Returns the trained trials of a search with final trials whose weights are no longer needed: all except those of
+  /// the best finished configuration, and those of unfinished configurations, which may yet overtake it.
+  /// - Parameter records: the trials of one arm's search, ordered by number.
+  package func trialsWithUnneededWeights(among records: [TrialRecord]) -> [Trial] {
+    guard let first = records.first, let (experiment, _) = arm(of: first.trial) else { return [] }
+    let ranked = Ranking(records, in: experiment).configurations
+    let kept = ranked.filter(\.isPending) + ranked.filter { !$0.isPending }.prefix(1)
+    let numbers = Set(kept.flatMap(\.trials).map(\.trial.number))
+    return records.filter { $0.state == .done && !$0.trial.isTested && !numbers.contains($0.trial.number) }.map(\.trial)
   }
 
   /// Returns the records without outdated final trials. Final trials are outdated if the search was continued later and

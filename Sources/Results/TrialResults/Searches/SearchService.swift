@@ -122,7 +122,7 @@ package struct SearchService: Sendable {
     guard case .pruned(let epoch) = states[number].ending, records[number].trial.arm.pruner != .none else {
       return result.isPruned ? "the trial was not pruned" : nil
     }
-    return result.test == nil && result.epochs.count <= epoch ? nil : "the trial was pruned after epoch \(epoch)"
+    return result.state != .done && result.epochs.count <= epoch ? nil : "the trial was pruned after epoch \(epoch)"
   }
 
   // MARK: Final trials
@@ -133,11 +133,15 @@ package struct SearchService: Sendable {
       .reduce(0) { $0 + $1.experiment.finalTrialCount(of: $1.arm) }
   }
 
+  /// Returns the records of an arm's search, without its final trials, ordered by number.
+  package func records(of arm: ArmID) -> [TrialRecord] {
+    indexes[arm, default: Index()].rounds.values.joined().sorted().map { records[$0] }
+  }
+
   /// Creates the missing final trials for the winner of an arm's search, adds them to `records`, and returns them.
   /// Returns an empty array while the search has unfinished trials.
   package mutating func addFinalTrials(of arm: ArmID) -> [Trial] {
-    guard let index = indexes[arm], index.unfinishedTrials.isEmpty,
-      let winner = study.winnerToRepeat(among: index.rounds.values.joined().sorted().map { records[$0] })
+    guard indexes[arm]?.unfinishedTrials.isEmpty == true, let winner = study.winnerToRepeat(among: records(of: arm))
     else { return [] }
     var added = study.finalTrials(repeating: winner).filter { !finalTrialIDs.contains($0.id) }
     for position in added.indices {

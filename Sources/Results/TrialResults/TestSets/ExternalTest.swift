@@ -154,9 +154,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
 
-  /// Removes the results of models that have been replaced since they were tested.
+  /// Removes the results of models that have been replaced since they were tested, also by final trials.
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
-    for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {
+    for record in records where !record.trial.isTested || modelDigests[record.trial.id] != record.result?.modelDigest {
       let id = record.trial.id
       metrics[id] = nil
       regionOverlaps[id] = nil

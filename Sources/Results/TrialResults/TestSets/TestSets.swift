@@ -328,13 +328,13 @@ private struct Round: Hashable {
   let experiment: String
   let arm: String
   let number: Int
-  let isIncluded: Bool
+  let isUsable: Bool
 
   init(of record: TrialRecord) {
     experiment = record.trial.experiment.name
     arm = record.trial.arm.name
     number = record.trial.round
-    isIncluded = record.isIncluded
+    isUsable = record.isUsable
   }
 }
 

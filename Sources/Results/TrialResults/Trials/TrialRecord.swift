@@ -38,6 +38,9 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// The values that `TestSets.completing(_:)` adds; see `Metric.needsTestSets(in:)`.
   package var scopedMetrics: [Metric: Double] = [:]
 
+  /// Whether the trial is one of those by which its arm is judged, in any state; see `Study.markingComparedTrials(_:)`.
+  package var isCompared = true
+
   package init(trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int) {
     self.trial = trial
     self.state = state
@@ -57,8 +60,11 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// Whether the trial has ended with results on validation images.
   package var isValidated: Bool { state == .done || state == .pruned }
 
-  /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
-  package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
+  /// Whether the trial has given a model that reaches the experiment's minimum accuracies.
+  package var isUsable: Bool { state == .done && accuracyShortfall == nil }
+
+  /// Whether the model is one of the compared models of its arm.
+  package var isIncluded: Bool { isCompared && isUsable }
 
   /// A description of the first minimum accuracy that the model misses, such as `validation accuracy 0.5 is below 0.7`;
   /// `nil` if the model reaches all minimums.
@@ -83,7 +89,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"
     case .unreadable: return "the stored result cannot be read"
-    case .done: return accuracyShortfall
+    case .done: return accuracyShortfall ?? (isCompared ? nil : "only part of the search")
     }
   }
 }
@@ -103,17 +109,10 @@ extension Sequence where Element == TrialRecord {
       .sortedByNumber()
   }
 
-  /// The included records. For an arm whose search winner has been retrained in final trials, only the final trials are
-  /// listed.
-  package var candidates: [TrialRecord] {
-    let replaced = Set(filter { $0.trial.isFinal && $0.hasKnownOutcome }.map(\.trial.armID))
-    return filter { $0.isIncluded && ($0.trial.isFinal || !replaced.contains($0.trial.armID)) }
-  }
-
-  /// Returns the records of finished trials that are excluded from comparisons, ordered by trial number. Pruned trials
-  /// are not listed, since pruning is a normal part of a search and not a problem.
+  /// Returns the records of finished trials without a usable model, ordered by trial number. Pruned trials are not
+  /// listed, since pruning is a normal part of a search and not a problem.
   package func excluded() -> [TrialRecord] {
-    filter { $0.state != .pending && $0.state != .pruned && !$0.isIncluded }.sortedByNumber()
+    filter { $0.state != .pending && $0.state != .pruned && !$0.isUsable }.sortedByNumber()
   }
 }
 
@@ -134,6 +133,9 @@ package struct TrialCounts: Codable, Sendable, Equatable {
   /// The number of pruned trials; `nil` if there are none.
   package var pruned: Int?
 
+  /// The number of usable models that are only part of a search, and are not compared; `nil` if there are none.
+  package var searched: Int?
+
   package var included = 0
 
   package init(_ records: some Sequence<TrialRecord>) {
@@ -149,6 +151,7 @@ package struct TrialCounts: Codable, Sendable, Equatable {
       case .unreadable: unreadable = (unreadable ?? 0) + 1
       }
       if record.isIncluded { included += 1 }
+      if record.isUsable, !record.isCompared { searched = (searched ?? 0) + 1 }
     }
   }
 }

@@ -4,12 +4,16 @@ import Search
 import Statistics
 import Studies
 
-/// The result of a trial. Diverged and pruned trials have one too, but without an evaluation on the test images.
+/// The result of a trial. It has no evaluation on the test images if the trial has diverged or was pruned, and
+/// unless `Trial.isTested`.
 package struct TrialResult: Codable, Sendable, Equatable {
   package static let weightsFileName = "weights.safetensors"
 
   /// The files of a tested model.
   package static let fileNames = [weightsFileName, TrialExamples.fileName]
+
+  /// The names of the files that come with this result.
+  package var outputFiles: [String] { test != nil ? Self.fileNames : state == .done ? [Self.weightsFileName] : [] }
 
   /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
   package var divergence: String?
@@ -29,7 +33,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The number of the epoch whose weights were tested and saved, from 1.
   package var testedEpoch: Int?
 
-  /// The metrics on the test images; `nil` if the training was not completed. Metrics of maps are averaged within each
+  /// The metrics on the test images; `nil` if the model was not tested. Metrics of maps are averaged within each
   /// class, then over the classes.
   package var test: Evaluation?
 
@@ -121,6 +125,23 @@ package struct TrialResult: Codable, Sendable, Equatable {
     if let completedEpoch { return completedEpoch }
     guard let testedEpoch, epochs.indices.contains(testedEpoch - 1) else { return epochs.last }
     return epochs[testedEpoch - 1]
+  }
+
+  /// The result without anything that was measured on test images.
+  package var withoutTest: TrialResult {
+    var result = TrialResult(
+      divergence: divergence, epochs: epochs, test: nil, testByClass: [:], imageDigest: imageDigest,
+      trainingSeconds: trainingSeconds, evaluationSeconds: evaluationSeconds, featureSeconds: featureSeconds)
+    result.isPruned = isPruned
+    result.sampledValues = sampledValues
+    result.completedEpoch = completedEpoch
+    result.testedEpoch = testedEpoch
+    result.modelDigest = modelDigest
+    result.trainingVersion = trainingVersion
+    result.slowMethodSeconds = slowMethodSeconds
+    result.loadingSeconds = loadingSeconds
+    result.machine = machine
+    return result
   }
 
   /// The result without timings and machine information. It is identical for every run of the trial with the same

@@ -14,11 +14,12 @@ extension TrialResult {
     guard !trial.hasUnsampledValues, sampledValues == expectedValues else {
       return "sampledValues: expected \(trial.hasDeferredValues ? "those that the sampler has chosen" : "none")"
     }
-    guard [divergence != nil, isPruned, test != nil].count(where: \.self) == 1 else {
+    guard trial.isTested || test == nil else { return "expected no test, since final trials follow the search" }
+    let isComplete = trial.isTested ? test != nil : state == .done
+    guard [divergence != nil, isPruned, isComplete].count(where: \.self) == 1 else {
       return "expected either divergence, pruning or test"
     }
     guard !isPruned || (trial.arm.pruner != .none && !epochs.isEmpty) else { return "the trial was not pruned" }
-    let isComplete = test != nil
     guard epochs.count <= trial.arm.epochs, !isComplete || trial.arm.isComplete(after: epochs) else {
       return "epochs: expected \(trial.arm.epochs), found \(epochs.count)"
     }
@@ -26,15 +27,13 @@ extension TrialResult {
     guard testedEpoch == expectedEpoch else {
       return "testedEpoch: expected \(expectedEpoch ?? 0), found \(testedEpoch ?? 0)"
     }
-    let expectedFiles = isComplete ? TrialResult.fileNames : []
-    guard files == expectedFiles else { return "files: expected \(expectedFiles), found \(files)" }
+    guard files == outputFiles else { return "files: expected \(outputFiles), found \(files)" }
     return valueError(in: trial.experiment)
   }
 
   /// Returns an error message for the first value that no version of heatsweep can produce; `nil` if there is none. The
   /// check does not depend on the version, so that it also applies to stored results.
   package func valueError(in experiment: Experiment) -> String? {
-    let isComplete = test != nil
     guard testedEpoch.map({ $0 >= 1 && $0 <= epochs.count }) ?? true else { return "testedEpoch: no such epoch" }
     let seconds =
       [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, loadingSeconds].compactMap(\.self)
@@ -48,18 +47,9 @@ extension TrialResult {
     guard texts.allSatisfy(Limits.allows) else {
       return "expected texts of at most \(Limits.textLength) bytes without control characters"
     }
-    guard isComplete || hasNoTestResults else {
-      return "expected no results of a test, since the training is incomplete"
-    }
-    return epochs.lazy.compactMap(\.rejectionReason).first ?? completedEpoch?.rejectionReason
-      ?? test.flatMap { rejectionReason(in: $0, of: experiment) }
-  }
-
-  /// Whether all fields that only a tested model has are empty. The field `test` itself is not checked.
-  private var hasNoTestResults: Bool {
-    testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
-      && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
-      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil && swap == nil
+    if let reason = (epochs + [completedEpoch]).lazy.compactMap({ $0?.rejectionReason }).first { return reason }
+    if let test { return rejectionReason(in: test, of: experiment) }
+    return self == withoutTest ? nil : "expected no results of a test, since the model is untested"
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {

@@ -30,6 +30,11 @@ extension Experiment {
     searchTrialCount(of: arm) + finalTrialCount(of: arm)
   }
 
+  /// Returns the number of an arm's models whose weights are kept. Before final trials, only the winner's are.
+  package func keptModelCount(of arm: Arm) -> Int {
+    min(searchTrialCount(of: arm), finalTrials == nil ? .max : source.foldCount ?? 1) + finalTrialCount(of: arm)
+  }
+
   /// The maximum number of trials in all arms.
   package var trialCount: Int { arms.map(trialCount(of:)).reduce(0, +) }
 

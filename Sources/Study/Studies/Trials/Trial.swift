@@ -70,6 +70,9 @@ package struct Trial: Codable, Sendable, Equatable {
   /// Whether this is a final trial that trains the best configuration of a search again.
   package var repeatsWinner: Bool { winnerRound != nil }
 
+  /// Whether the model is evaluated on the test images. The trials of a search are not if final trials follow it.
+  package var isTested: Bool { isFinal || experiment.finalTrials == nil }
+
   /// Whether a Bayesian sampler on the coordinator chooses the trial's values when it begins.
   package var hasDeferredValues: Bool { arm.isAdaptive && !isFinal }
 

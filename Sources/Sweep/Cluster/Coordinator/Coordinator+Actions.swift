@@ -26,6 +26,7 @@ extension Coordinator {
     for task in actions.fileTasks {
       files.perform(task, stateMachine.trials)
     }
+    options.workload.didStoreChanges()
     // If a queue is full or a peer has left, the protocol repeats the message.
     for outgoing in actions.messages {
       _ = try socket.send([outgoing.recipient.bytes] + MessageCodec.encode(outgoing.message))

@@ -23,6 +23,9 @@ package protocol Workload: Sendable {
   /// - Parameter trial: with its `result`, if it is done.
   func didEnd(_ trial: StoredTrial) throws -> TrialAddition?
 
+  /// Tells the workload that all ends of which it knows are stored, so that it may remove files that they supersede.
+  func didStoreChanges()
+
   /// Returns the reason to reject a result, which a faulty or malicious worker may have made up; `nil` if it is valid.
   /// - Parameter files: the directory of the result's output files, if they are stored.
   func rejectionReason(of report: ResultReport, files: URL?) -> String?
@@ -56,6 +59,8 @@ extension Workload {
   package func didEnd(_ trial: StoredTrial) -> TrialAddition? {
     nil
   }
+
+  package func didStoreChanges() {}
 
   package func rejectionReason(of report: ResultReport, files: URL?) -> String? {
     nil

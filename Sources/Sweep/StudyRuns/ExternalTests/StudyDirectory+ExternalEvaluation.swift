@@ -6,7 +6,7 @@ import Studies
 import TrialResults
 
 extension StudyDirectory {
-  /// Evaluates the models on an external test set, except those below their minimum accuracies, and stores the results.
+  /// Evaluates the included models on an external test set, and stores the results.
   /// - Parameters:
   ///   - datasets: provides the training images, which are excluded if the test set contains them.
   ///   - executor: runs the models, in this process or on workers.
@@ -15,7 +15,7 @@ extension StudyDirectory {
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void, executor: ExternalTestJob.Executor
   ) throws -> Bool {
     let jobs = try study.experimentsByBaseName.compactMap { experiments -> ExternalTestJob? in
-      let included = records.candidates.filter { $0.trial.experiment.baseName == experiments[0].baseName }
+      let included = records.filter { $0.isIncluded && $0.trial.experiment.baseName == experiments[0].baseName }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
       var images = try ExternalImages(dataset.withAbsolutePath, for: experiments[0], datasets: datasets, warn: warn)

@@ -41,7 +41,7 @@ extension StudyDirectory {
 
   /// The external test sets of the study file, and previously used ones that lack results for some models.
   package var pendingExternalTests: [ExternalDataset] {
-    let trials = records.candidates.map(\.trial)
+    let trials = records.filter(\.isIncluded).map(\.trial)
     let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
     let others = incomplete.map(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
     return study.external + others

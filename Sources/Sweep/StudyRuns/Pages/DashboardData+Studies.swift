@@ -87,7 +87,7 @@ extension TrialRecord {
   /// - Parameter stored: the trial's scheduling state.
   package func dashboardRow(_ stored: StoredTrial, metrics: [Metric]) -> DashboardTrial {
     // The dashboard lists every trial that has a `reason` as a problem. Pruned trials are not problems.
-    let problem = state == .pruned ? nil : exclusionReason
+    let problem = state == .pruned || isUsable ? nil : exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     var row = DashboardTrial(
       number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.arm.name,
@@ -111,7 +111,7 @@ extension DashboardTrial.State {
   fileprivate init(_ record: TrialRecord, _ stored: StoredTrial) {
     self =
       switch record.state {
-      case .done: record.isIncluded ? .done : .excluded
+      case .done: record.isUsable ? .done : .excluded
       case .diverged: .diverged
       case .pruned: .pruned
       case .failed, .unreadable: .failed

@@ -19,7 +19,7 @@ package struct HeatmapFeed {
   var throttle = Throttle()
 
   mutating func add(_ changes: [StoredTrial]) {
-    let trained = changes.compactMap(directory.record(of:)).filter { $0.state == .done }
+    let trained = changes.compactMap(directory.record(of:)).filter { $0.result?.test != nil }
     unsent = (unsent + trained).suffix(DashboardState.maxModels)
   }
 

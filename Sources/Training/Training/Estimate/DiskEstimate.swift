@@ -8,7 +8,7 @@ extension Study {
     var arms: Set<[String]> = []
     return trials.filter { arms.insert([$0.experiment.name, $0.arm.name]).inserted }.reduce(0) { sum, trial in
       let experiment = fullExperiments.first { $0.name == trial.experiment.name } ?? trial.experiment
-      let count = experiment.arms.first { $0.name == trial.arm.name }.map(experiment.trialCount) ?? 0
+      let count = experiment.arms.first { $0.name == trial.arm.name }.map(experiment.keptModelCount) ?? 0
       return sum + Double(count) * Double(trial.modelBytes)
     }
   }

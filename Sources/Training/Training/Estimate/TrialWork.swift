@@ -56,14 +56,14 @@ package struct TrialWork {
     let fitCount = arm.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
     trained = fitCount * (arm.isLinearProbe ? Self.lbfgsIterations : arm.epochs) * counts.training
     validated = (arm.isLinearProbe ? 1 : arm.epochs) * counts.validation
-    explained = min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test
+    explained = trial.isTested ? min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test : 0
     let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
     classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
 
     let plan = trial.experiment.evaluation
     let slowCount = min(counts.test, plan.slowMethodImages * classCount)
     let slowExplained = slowCount + min(slowCount, counts.validation)
-    for method in plan.methods {
+    for method in plan.methods where trial.isTested {
       pixelPasses += slowCount * Self.perturbationPasses
       guard !(method.method is any ClassActivationMap) else { continue }
       pixelPasses += method.isSlow ? slowExplained * Self.slowMethodPasses : 3 * explained
@@ -113,16 +113,19 @@ package struct TrialWork {
       variants + swaps + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
     // With more than two classes, a second exchange follows, with the most misleading class.
     let secondExchanges = classCount > 2 ? 1 : 0
+    // The stored features count in any case, since the final trials need them.
+    let exchanged = validation + (trial.isTested ? test : 0)
+    let otherwiseEdited = trial.isTested ? others : 0
     guard trial.sharesEvaluation else {
       let donorCount = min(counts.training, classCount * RegionDonors.maxCountPerClass(classCount: classCount))
-      let rankingCount = (exchangesRegions ? validationCount : 0) + (testsRobustness ? 1 : 0)
-      editedFromPixels = (1 + secondExchanges) * (validation + test) + others + rankingCount * donorCount
+      let rankingCount = (exchangesRegions ? validationCount : 0) + (testsRobustness && trial.isTested ? 1 : 0)
+      editedFromPixels = (1 + secondExchanges) * exchanged + otherwiseEdited + rankingCount * donorCount
       return
     }
     let sharesPairs = classCount <= RobustnessTest.maxSharedClassCount
     let sharedExchanges = 1 + (sharesPairs ? secondExchanges * (classCount - 1) : 0)
-    editedFromFeatures = sharedExchanges * (validation + test) + others
-    editedFromPixels = sharesPairs ? 0 : validation + test
+    editedFromFeatures = sharedExchanges * exchanged + otherwiseEdited
+    editedFromPixels = sharesPairs ? 0 : exchanged
     let distinctCount = sharedExchanges * (min(validation, counts.validation) + test) + others
     let foldKey = key + ["edited", "\(trial.fold ?? 0)"]
     stored[foldKey] = distinctCount
