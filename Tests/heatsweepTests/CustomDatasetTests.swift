@@ -125,11 +125,11 @@ extension EndToEndTests {
       #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")
 
       // A file that is listed twice counts once for its patient, and a missing file keeps its row.
-      let files = ["b/patient29/1.png", "a/patient28/0.png", "a/patient28/missing.png", "b/patient29/1.png"]
-      try sandbox.write((["file"] + files).joined(separator: "\n"), to: "new/listed.csv")
+      let inputs = ["b/patient29/1.png", "a/patient28/0.png", "a/patient28/missing.png", "b/patient29/1.png"]
+      try sandbox.write((["file"] + inputs).joined(separator: "\n"), to: "new/listed.csv")
       try sandbox.succeed("predict", "output", "new/listed.csv", "--output", "listed.csv")
       let listed = try sandbox.rows("listed.csv")
-      #expect(listed.map { $0["file"] } == files.map { "new/\($0)" })
+      #expect(listed.map { $0["file"] } == inputs.map { "new/\($0)" })
       #expect(listed[0] == listed[3] && listed.map { $0["predicted"] == "" } == [false, false, true, false])
 
       // The study has no masks, so that any pixel that is not 0 is inside.

@@ -52,7 +52,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     arm = name
     reason = winner == nil ? .default : .better
     isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: configuration.arm) > 1
-    trials = configuration.members.map(\.trial.id)
+    trials = leaderboard.ensemble(of: configuration).map(\.trial.id)
     settings = Dictionary(
       uniqueKeysWithValues: leaderboard.values(of: configuration).map {
         (configuration.arm.title(ofSetting: $0.name), $0.value)

@@ -14,7 +14,7 @@ package enum SuspectSetting: Encodable, Sendable, Equatable {
   case smallSize, crop, intensityWindow
   case fewSteps, weightDecay, augmentation, labelSmoothing
 
-  /// The training loss has risen far above that of guessing.
+  /// The training loss was far above that of guessing, or not finite.
   case highLearningRate
 
   /// The training loss has not moved, and the rate is tiny or no other setting explains that.
@@ -23,7 +23,9 @@ package enum SuspectSetting: Encodable, Sendable, Equatable {
   /// Returns the settings that are suspect in most trials of an arm. Pruned trials count as well: a few survivors say
   /// nothing about the settings that were pruned.
   static func all(of records: [TrialRecord]) -> [SuspectSetting] {
-    let byTrial = records.filter { [.done, .pruned].contains($0.state) }.map { $0.inputSuspects + $0.trainingSuspects }
+    let byTrial = records.filter { [.done, .pruned, .diverged].contains($0.state) }.map {
+      $0.inputSuspects + $0.trainingSuspects
+    }
     return byTrial.joined().reduce(into: []) { frequent, suspect in
       guard !frequent.contains(suspect), 2 * byTrial.count(where: { $0.contains(suspect) }) > byTrial.count else {
         return
@@ -60,6 +62,7 @@ extension TrialRecord {
   fileprivate var trainingSuspects: [SuspectSetting] {
     let arm = trial.arm
     let losses = result?.epochs.map(\.trainingLoss) ?? []
+    if state == .diverged, !arm.isLinearProbe { return [.highLearningRate] }
     guard state == .done, !arm.isLinearProbe, let first = losses.first, let last = losses.last else { return [] }
     // Only for plain cross-entropy is the loss of guessing known. The first epoch's loss is a poor substitute: it may
     // be far higher if the learning rate is too high, and far lower if epochs are long.

@@ -107,11 +107,12 @@ const makeTrialHeader = () => {
   for (const experiment of dashboard.study.experiments)
     for (const metric of experiment.metrics.slice(0, 3)) titles.set(metric.name, metric.title);
   trialMetrics = [...titles].slice(0, 4);
-  const settingTitles = new Map(dashboard.study.experiments.flatMap((experiment) => experiment.settings.map(({ name, title }) => [name, title])));
-  trialSettings = [...settingTitles.keys()];
+  const settings = dashboard.study.experiments.flatMap((experiment) => experiment.settings);
+  const settingTitle = (name) => [...new Set(settings.filter((setting) => setting.name === name).map(({ title }) => title))].join(" or ");
+  trialSettings = [...new Set(settings.map(({ name }) => name))];
   const columns = [
     ["trial", "", (trial) => trial.id], ["state", "", (trial) => trial.state],
-    ...trialSettings.map((name) => [settingTitles.get(name), "setting", (trial) => settingSortValue(trial.settings[name])]),
+    ...trialSettings.map((name) => [settingTitle(name), "setting", (trial) => settingSortValue(trial.settings[name])]),
     ["", "number", validationValue], ["progress", "", (trial, worker) => worker?.fraction],
     ["worker", "minor", (trial, worker) => worker?.name ?? trial.worker], ["attempts", "number minor", (trial) => trial.attempts],
     ...trialMetrics.map(([name, title], index) => [title, index === 0 ? "number" : "number minor", (trial) => trial.metrics[name]]),

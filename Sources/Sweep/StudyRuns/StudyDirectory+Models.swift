@@ -66,7 +66,9 @@ extension StudyDirectory {
 
   private func bestModels(of name: String, in experiment: Experiment) -> [TrialRecord] {
     let isGrid = !experiment.arms.contains { $0.name == name }
-    return Ranking(records, in: experiment).best { arm in (isGrid ? arm.baseName : arm.name) == name }?.members ?? []
+    let leaderboard = study.leaderboard(
+      of: records.filter { $0.trial.experiment.name == experiment.name }, in: experiment)
+    return leaderboard.ranking.best { (isGrid ? $0.baseName : $0.name) == name }.map(leaderboard.ensemble) ?? []
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {

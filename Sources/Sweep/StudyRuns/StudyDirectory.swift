@@ -111,7 +111,12 @@ package struct StudyDirectory: Sendable {
 
   /// Returns the trial whose ID or number is `name`, as in the columns `trial_id` and `trial` of `results.csv`.
   package func trial(_ name: String) throws -> TrialRecord {
-    guard let record = allRecords.first(where: { $0.trial.id == name || "\($0.trial.number)" == name }) else {
+    // The IDs of trials get more digits as an arm grows.
+    func unpadded(_ id: String) -> String { id.replacing(/-0+(?=\d+(?:\.final\d+)?$)/, with: "-") }
+
+    guard
+      let record = allRecords.first(where: { unpadded($0.trial.id) == unpadded(name) || "\($0.trial.number)" == name })
+    else {
       let hint = SpellingSuggestion.text(for: name, among: records.map(\.trial.id))
       throw HeatsweepError("\(url.path): has no trial '\(name)'; see results.csv for the trials' IDs\(hint)")
     }

@@ -169,8 +169,11 @@ final class RandomStudyRun {
       }
     }
     let testSets = TestSets(datasets: try directory.storedDatasets(), external: [])
-    let choices = [records, exchanged].map { records in
+    let choices = try [records, exchanged].map { records in
       let analysis = Analysis(study: directory.study, records: records, testSets: testSets) { $0.map(\.name) }
+      for lists in analysis.experiments.map({ $0.challenges.map(\.arm.settings.baseName) }) {
+        try require(Set(lists).count == lists.count, "test results choose among the values of a list: \(lists)")
+      }
       return analysis.experiments.flatMap { experiment in
         experiment.arms.map { arm in
           let challenges = experiment.challenges.contains { $0.arm.name == arm.name }

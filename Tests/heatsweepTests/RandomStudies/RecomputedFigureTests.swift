@@ -20,26 +20,42 @@ private let python = Python.withModules("pandas", "sklearn")
                 compared += 1
     assert compared, "no figure was compared"
 
-    def figures(experiment, arm):
-        """Returns all figures of an arm, with the score by its formula."""
-        found = [table.loc[experiment, arm].dropna() for table in arms.values() if (experiment, arm) in table.index]
-        if not found:
-            return []
-        own = arms["internal"].loc[experiment, arm].dropna()
-        worst = own.filter(regex="^(robust|swap|worst_group)_accuracy").min()
-        return [*pd.concat(found), *(2 * own.filter(regex="balanced_accuracy$") + worst) / 3]
+    caption = summary["first_screen"]["table"]["caption"]
+    positive = re.search("The positive class is “(.*)”", caption)
+
+    def recomputed(title, experiment, arm):
+        """Returns the figure that a column of the first screen should show, on the latest test set."""
+        table = arms[next((name for name in arms if name != "internal"), "internal")]
+        own = (table if (experiment, arm) in table.index else arms["internal"]).loc[experiment, arm]
+        prefix = "patient_" if "per patient" in title else ""
+        name = re.sub(r" per patient| of .*| \(95.*", "", title).lower().replace(" ", "_").replace("-", "_")
+        classes = next(item["classes"] for item in summary["arms"] if item["experiment"] == experiment)
+        if name in ("sensitivity", "specificity"):
+            name = "recall_" + next(item for item in classes if (item == positive[1]) == (name == "sensitivity"))
+        if name == "average_precision":
+            name += "_" + next(item["label"] for item in summary["labels"] if item.get("experiment") == experiment)
+        if name == "score":
+            worst = own.filter(regex="^(robust|swap|worst_group)_accuracy").min()
+            per_patient = "balanced accuracy per patient" in " ".join(titles + [caption])
+            return (2 * own["patient_balanced_accuracy" if per_patient else "balanced_accuracy"] + worst) / 3
+        return own.filter(regex=f"^{prefix}{re.escape(name)}(_upper_bound)?$").dropna().iloc[0]
 
     titles, *rows = summary["first_screen"]["table"]["rows"]
+    compared = 0
     for name, *cells in rows:
-        if titles[0] == "arm":
-            known = figures(summary["arms"][0]["experiment"], name.removeprefix("* "))
-        else:
-            labels = [label for label in summary["labels"] if label.get("label") == name]
-            known = [value for label in labels for value in figures(label["experiment"], label["arm"])]
         for title, cell in zip(titles[1:], cells):
-            shown = re.match(r"(?:[*≤]\s*)?(\d+\.\d)\s%", cell)
-            if shown and (titles[0] == "arm" or labels):
-                assert any(abs(100 * value - float(shown[1])) < 0.0501 for value in known), (name, title, cell, known)
+            shown = re.match(r"(?:[*≤]\s*)?([\d.]+)\s%(?! to)", cell)
+            if not shown or name == "mean":
+                continue
+            if titles[0] == "arm":
+                place = summary["arms"][0]["experiment"], name.removeprefix("* ")
+            else:
+                label = next(item for item in summary["labels"] if item.get("label") == name)
+                place = label["experiment"], title.partition(" of ")[2] or label["arm"]
+            value = recomputed(title, *place)
+            assert abs(100 * value - float(shown[1])) < 0.0501, (name, title, cell, value)
+            compared += 1
+    assert compared, "no cell was compared"
     """#
 
   /// The first seeds with each feature that changes how a figure is computed.

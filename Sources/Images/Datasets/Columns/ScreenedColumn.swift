@@ -63,7 +63,8 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   package var isNamed: Bool { isAssociated && !isDismissed }
 
   /// Whether no training image contradicts the column: each value has a single class, or each class a single value.
-  package var determinesClass: Bool { patientCounts.exceptionCount == 0 }
+  /// Images without a value do not count, since they are in no group.
+  package var determinesClass: Bool { withoutUnknown(patientCounts).exceptionCount == 0 }
 
   /// Whether some class has at least two different values of the column among the training and test images. If not, the
   /// column merely restates the class.
@@ -79,6 +80,7 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// numbers are often clinical findings, and sex and age are often truly related to the disease.
   package var canBecomeGroup: Bool {
     isNamed && kind != .number && kind != .demographic && isContradicted
+      && withoutUnknown(allPatientCounts).exceptionCount > 0
   }
 
   /// Whether enough training and test patients are exceptions to the column's association with the class to show how
@@ -86,7 +88,7 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   package var isContradicted: Bool { isContradicted(by: allPatientCounts) }
 
   /// Whether heatsweep may also train an arm that is adjusted for the column.
-  package var canBeAdjustedFor: Bool { canBecomeGroup && isContradicted(by: patientCounts) }
+  package var canBeAdjustedFor: Bool { canBecomeGroup && !determinesClass && isContradicted(by: patientCounts) }
 
   /// Returns whether the count tables have the shape `[values.count][classCount]` and plausible counts. A column that
   /// was decoded from a file may not.
@@ -96,6 +98,10 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
     return [imageCounts, patientCounts, testPatientCounts].allSatisfy { counts in
       counts.count == values.count && counts.allSatisfy { $0.count == classCount && $0.allSatisfy(allowed.contains) }
     }
+  }
+
+  private func withoutUnknown(_ counts: [[Int]]) -> [[Int]] {
+    zip(values, counts).map { value, row in value == ImageColumn.unknown ? row.map { _ in 0 } : row }
   }
 
   private var allPatientCounts: [[Int]] { zip(patientCounts, testPatientCounts).map { zip($0, $1).map(+) } }

@@ -24,6 +24,7 @@ package struct ModelExport {
     study = results.study.name
     self.members = members
     pipeline = try results.deployedPipelines(of: [members])[0]
+    Logger.console.log(level: .warning, lines: pipeline.warnings)
   }
 
   /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.

@@ -155,11 +155,12 @@ package struct PredictionTable {
       || (try? JSONDecoder().decode([StoredRow].self, from: data)) != nil
   }
 
-  package var csv: String {
-    let cells = Column.cells(csvColumns, of: rows)
-    let body = inInputOrder(Array(cells.dropFirst())) { [$0] + cells[0].dropFirst().map { _ in "" } }
-    return ([cells[0]] + body).map(CSVWriter.line).joined()
+  /// Returns the titles and then a row per row of the input, given the titles and then the cells of the `rows`.
+  private func inInputOrder(cells: [[String]]) -> [[String]] {
+    [cells[0]] + inInputOrder(Array(cells.dropFirst())) { [$0] + cells[0].dropFirst().map { _ in "" } }
   }
+
+  package var csv: String { inInputOrder(cells: Column.cells(csvColumns, of: rows)).map(CSVWriter.line).joined() }
 
   private var csvColumns: [Column<Row>] {
     var columns: [Column<Row>] = [
@@ -210,11 +211,11 @@ package struct PredictionTable {
     if hasLabels {
       let columns: [Column<Row>] = classes.map { name in Column(name) { Self.rounded($0.probabilities[name]) } }
       let cells = Column.cells([Column("file", \.file), Column("predicted", \.predicted)] + columns, of: rows)
-      return TextTable(cells, textColumns: 2).description
+      return TextTable(inInputOrder(cells: cells), textColumns: 2).description
     }
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let patients = rows.compactMap(\.patient).uniqued().compactMap { byPatient[$0] }
-    var tables = [Column.cells(Self.imageColumns + furtherHeatmapColumns, of: rows)]
+    var tables = [inInputOrder(cells: Column.cells(Self.imageColumns + furtherHeatmapColumns, of: rows))]
     // Patients have their own threshold, so that even a patient with one image can get another class than that image.
     let addsInformation = patients.contains { $0.count > 1 || $0[0].patientPredicted != $0[0].predicted }
     if addsInformation { tables.append(Column.cells(Self.patientColumns, of: patients)) }

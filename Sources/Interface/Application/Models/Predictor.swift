@@ -112,7 +112,7 @@ package struct Predictor {
   }
 
   private func logModelNotes() {
-    Logger.console.log(level: .warning, lines: pipeline.warnings)
+    Logger.console.log(level: .warning, lines: outputs.flatMap(\.pipeline.warnings).uniqued())
     Logger.console.log(level: .info, lines: outputs.flatMap(\.pipeline.decisionRules))
     if let hint = outputs[0].writer?.speedHint(for: pipeline) { Logger.console.info("\(hint)") }
   }

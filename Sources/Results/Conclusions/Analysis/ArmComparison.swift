@@ -94,8 +94,8 @@ package struct ArmComparison: Sendable {
 
   fileprivate func verdict(margin: Double) -> Verdict {
     guard let test, let adjustedP else { return .undecided(.noValues) }
-    // Arms that have a list in common show the effect of its values, or are compared at equal values.
-    guard role == .choice || arm.isSelected || arm.isNamed || arm.settings.sharesList(with: reference.settings) else {
+    // Arms that have their lists in common show the effect of the values, or are compared at equal values.
+    guard role == .choice || arm.isSelected || arm.isNamed || arm.settings.sharesLists(with: reference.settings) else {
       return .undecided(.notSelected)
     }
     guard role == .choice || !pairs.contains(where: { $0.arm.isOptimistic || $0.reference.isOptimistic }) else {

@@ -210,10 +210,11 @@ package struct ExperimentAnalysis: Sendable {
     return (ranked + [first.name]).uniqued().filter(ofOtherArms.contains).compactMap { listed[named: $0] }
   }
 
-  /// Returns the reference against which an arm is compared; `nil` if the arm is the `mainReference`. If the arm and
-  /// the references sweep the same setting, this is the best reference with the same value of that setting.
+  /// Returns the reference against which an arm is compared; `nil` if the arm is the `mainReference`. For a value that
+  /// validation has not selected, this is the best reference with the same value, if the references list that setting.
   package func reference(for arm: ArmAnalysis) -> ArmAnalysis? {
     guard arm.name != mainReference.name else { return nil }
+    guard !arm.isSelected else { return mainReference }
     return references.first { $0.name != arm.name && $0.settings.hasSameGridValues(as: arm.settings) } ?? mainReference
   }
 
@@ -305,7 +306,7 @@ extension ExperimentAnalysis {
 
   /// Returns the models of an arm that `heatsweep predict` averages into an ensemble.
   package func members(of arm: ArmAnalysis) -> [TrialRecord] {
-    leaderboard.ranking.best { $0.name == arm.name }?.members ?? []
+    leaderboard.ranking.best { $0.name == arm.name }.map(leaderboard.ensemble) ?? []
   }
 }
 

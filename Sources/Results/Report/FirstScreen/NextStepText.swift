@@ -59,7 +59,7 @@ extension SuspectSetting {
     case .weightDecay: "lower `weight_decay`, which shrinks the weights strongly"
     case .augmentation: "weaken `augmentation`, which may hide the class"
     case .labelSmoothing: "lower `label_smoothing`, with which the targets hardly differ"
-    case .highLearningRate: "lower `learning_rate`, since the training loss has risen"
+    case .highLearningRate: "lower `learning_rate`, since the training loss was far above that of guessing"
     case .ineffectiveLearningRate: "change `learning_rate` by a factor of 10, since the training loss has not moved"
     }
   }

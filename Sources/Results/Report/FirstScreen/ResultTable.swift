@@ -193,7 +193,7 @@ extension TaskAnalysis {
     let hasOneReference = verdicts.allSatisfy { $0.reference.name == reference.name }
     let matching =
       hasOneReference
-      ? [] : ["Each method is compared with the \(reference.settings.baseName.inQuotes) that has the same settings."]
+      ? [] : ["Unless selected, a value is compared with the same value of \(reference.settings.baseName.inQuotes)."]
     let doubts = verdicts.compactMap(\.doubt).uniqued().map { doubt in
       "For \(verdicts.filter { $0.doubt == doubt }.map(\.arm.quotedName).shortList(maxCount: 3)), \(doubt)."
     }

@@ -26,6 +26,13 @@ package struct Leaderboard: Sendable {
     return ranking.best { $0.name == arm.name }
   }
 
+  /// Returns the models that `predict` and `export` average for the best configuration of an arm: its own if it has won
+  /// a search, and otherwise all that the arm is judged by.
+  package func ensemble(of best: Configuration) -> [TrialRecord] {
+    guard winner(of: best.arm) == nil else { return best.members }
+    return ranking.configurations.filter { $0.arm.name == best.arm.name }.flatMap(\.members).sortedByNumber()
+  }
+
   /// Returns a configuration's value of a swept setting; `nil` if the setting does not apply, or if the configuration's
   /// models have different values.
   package func value(of setting: SearchDimension, in configuration: Configuration) -> SettingValue? {

@@ -131,6 +131,7 @@ extension ResultsColumn {
     }
     + [
       ResultsColumn("robust_accuracy_upper_bound", number: { $0.result?.robustness?.maxRobustAccuracy }),
+      ResultsColumn("robust_control_accuracy", number: { $0.result?.robustControlAccuracy }),
       ResultsColumn("robustness_unreliability") { $0.result?.robustness?.unreliability?.text },
     ]
     + intervals

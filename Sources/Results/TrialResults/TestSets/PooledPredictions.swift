@@ -1,4 +1,5 @@
 import Datasets
+import Images
 import Statistics
 import Studies
 
@@ -78,7 +79,9 @@ package struct PooledPredictions: Sendable {
     let groups = folds.flatMap(\.groups)
     guard groups.count == classes.count else { return nil }
     let indices = Dictionary(uniqueKeysWithValues: zip(Set(groups).sorted(), 0...))
-    return largeCells(values: groups.compactMap { indices[$0] }).filter { !groups[$0[0]].isEmpty }
+    // Results of heatsweep 3.0 have a name for the images without a group.
+    return largeCells(values: groups.compactMap { indices[$0] })
+      .filter { !["", ImageColumn.unknown].contains(groups[$0[0]]) }
       .min { accuracy(on: $0) < accuracy(on: $1) }
   }
 

@@ -346,6 +346,11 @@ extension TrialResult {
       classCount: logits.classCount, trueClasses: trueClasses, predictedClasses: predictions, logits: logits.values)
   }
 
+  /// The balanced accuracy of `Robustness.controlOutcomes`; `nil` without these.
+  var robustControlAccuracy: Double? {
+    robustness?.controlOutcomes.flatMap { LinearizedMetric(meanOf: $0.values, strata: trueClasses)?.value }
+  }
+
   /// The prediction for the patient of each test image; `nil` without such predictions.
   var patientPredictions: ClassifierPredictions? {
     ClassifierPredictions(meanOf: [patientDecisions], trueClasses: trueClasses)

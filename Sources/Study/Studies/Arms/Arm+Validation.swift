@@ -119,7 +119,7 @@ extension Arm {
     return """
       `\(mitigation)` needs training images whose group does not predict their class, but \
       \(DocumentField.quoted(column.name)) has a single value in each class, or a single class for each value; set \
-      `group` in `data` to another column
+      `group` in `data` to another column, or fill its blank cells, which are in no group
       """
   }
 

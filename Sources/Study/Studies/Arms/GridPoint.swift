@@ -31,9 +31,9 @@ extension Arm {
   /// The arm's name as it is written in the study file. All arms that are expanded from one grid share this name.
   package var baseName: String { sweep?.baseName ?? name }
 
-  /// Returns whether the grids of both arms vary some setting.
-  package func sharesList(with other: Arm) -> Bool {
-    !Set(sweep?.values.map(\.setting) ?? []).isDisjoint(with: other.sweep?.values.map(\.setting) ?? [])
+  /// Returns whether the grid of another arm varies every setting that the grid of this one varies.
+  package func sharesLists(with other: Arm) -> Bool {
+    Set(sweep?.values.map(\.setting) ?? []).isSubset(of: other.sweep?.values.map(\.setting) ?? [])
   }
 
   /// Returns whether the two arms have equal values for every setting that both of their grids vary.

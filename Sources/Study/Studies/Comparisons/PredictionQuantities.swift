@@ -58,7 +58,7 @@ extension Quantity {
   package static let swapAccuracy = Quantity(
     "swap_accuracy", title: "Swap accuracy",
     definition: """
-      accuracy on a sample of the test images whose objects are pasted into the background of a test image of \
+      accuracy on a sample of the test images whose objects are pasted into the background of a training image of \
       another class, from which its own object is removed
       """,
     reference: """
@@ -72,7 +72,7 @@ extension Quantity {
 
   package static let swapControlAccuracy = Quantity(
     "swap_control_accuracy", title: "Swap control accuracy",
-    definition: "accuracy on the objects of the swap test in the background of another test image of their own class")
+    definition: "accuracy on the objects of the swap test in the background of a training image of their own class")
 
   package static let accuracyRegionRemoved = Quantity(
     "accuracy_region_removed", title: "Accuracy with the shortcut removed",

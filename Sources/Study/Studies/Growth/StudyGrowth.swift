@@ -138,7 +138,8 @@ package struct StudyGrowth {
         for field in setting == "weights" ? [setting, "model"] : [setting] { require(field, false) }
         continue
       }
-      require(setting, false, else: .described("the contents of \(file.title) have changed"))
+      let part = file.digest == old.weights?.digest ? "classes" : "contents"
+      require(setting, false, else: .described("the \(part) of \(file.title) have changed"))
     }
   }
 }

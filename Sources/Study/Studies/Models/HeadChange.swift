@@ -8,10 +8,11 @@ package enum HeadChange: Codable, Sendable, Hashable {
 
   case replaced
 
-  /// Returns `nil` if the last layer fits as it is.
+  /// Returns `nil` if the last layer fits as it is, or if it has another size, and is therefore never read.
   package init?(from fileClasses: [String], to classes: [String]) {
+    guard fileClasses.count == classes.count else { return nil }
     let outputs = classes.compactMap { ClassName.matching($0, among: fileClasses).flatMap(fileClasses.firstIndex) }
-    guard fileClasses.count == classes.count, Set(outputs).count == classes.count else {
+    guard Set(outputs).count == classes.count else {
       self = .replaced
       return
     }

@@ -19,11 +19,11 @@ extension RobustnessTest {
   private static let maxHiddenAccuracy = 0.03
 
   func checkMaskCount() -> Robustness.Unreliability? {
-    for classIndex in images.format.classes.indices {
-      let all = images.classIndices.count { $0 == classIndex }
-      let known = imagesWithKnownRegion.count { images.classIndices[$0] == classIndex }
-      guard known < all, known < Self.minImagesPerClass else { continue }
-      return .fewMasks
+    for set in [images, training] {
+      for members in Dictionary(grouping: 0..<set.count, by: { set.classIndices[$0] }).values {
+        let known = members.lazy.filter(set.hasKnownIrrelevantRegion).count
+        if known < min(members.count, Self.minImagesPerClass) { return .fewMasks }
+      }
     }
     return nil
   }

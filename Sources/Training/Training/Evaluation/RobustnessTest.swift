@@ -23,7 +23,7 @@ package struct RobustnessTest {
   let imagesWithKnownRegion: [Int]
 
   /// The training images. A `source` is an index of these.
-  private let training: ImageDataset
+  let training: ImageDataset
 
   /// The `RegionDonors` of each class, and those of any class that have an irrelevant region.
   private let sourceImages: [[Int]]
