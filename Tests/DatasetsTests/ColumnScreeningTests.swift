@@ -174,7 +174,7 @@ import Testing
       ("typo", { $0.isMultiple(of: 2) != ($0 == 0) ? "healthy" : "ill" }),
     ])
     #expect(screening.columns.count(where: \.isNamed) == 7 && screening.proposedGroup == nil)
-    #expect(Set(screening.columns.filter(\.determinesClass).map(\.name)) == ["icd"])
+    #expect(Set(screening.columns.filter(\.determinesClass).map(\.name)) == ["histology", "icd"])
   }
 
   @Test func `images of a few patients are no evidence`() throws {

@@ -41,7 +41,8 @@ import Testing
       #expect(results.rows.allSatisfy { Double($0[column] ?? "") != nil }, "\(column)")
     }
     let images = try Table(directory, "images.csv").rows
-    #expect(images.count { $0["test_set"] == "hospital0" } == 4 * 30)
+    // Each of the two arms has two models, and their mean.
+    #expect(images.count { $0["test_set"] == "hospital0" } == 6 * 30)
     #expect(images.allSatisfy { $0["file"]?.hasPrefix("\($0["patient"] ?? "")-") == true })
   }
 

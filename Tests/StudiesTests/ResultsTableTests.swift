@@ -140,8 +140,8 @@ import TrialTestKit
     #expect(
       lines[0].hasPrefix(
         """
-        trial,trial_id,experiment,arm,replicate,learning_rate,mitigation_weight,seed,state,included,\
-        exclusion_reason,epochs,
+        trial,trial_id,experiment,arm,replicate,learning_rate,mitigation_weight,epochs,seed,state,included,\
+        exclusion_reason,finished_epochs,
         """
       ))
     #expect(lines[1].hasPrefix("0,size-heatmap-00,size,heatmap,0,1e-05,1.0,"))

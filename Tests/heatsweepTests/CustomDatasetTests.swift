@@ -126,8 +126,8 @@ extension EndToEndTests {
 
       // A file that is listed twice counts once for its patient, and a missing file keeps its row.
       let inputs = ["b/patient29/1.png", "a/patient28/0.png", "a/patient28/missing.png", "b/patient29/1.png"]
-      try sandbox.write((["file"] + inputs).joined(separator: "\n"), to: "new/listed.csv")
-      try sandbox.succeed("predict", "output", "new/listed.csv", "--output", "listed.csv")
+      try sandbox.write((["image"] + inputs).joined(separator: "\n"), to: "new/listed.csv")
+      try sandbox.succeed("predict", "output", "new/listed.csv", "--skip-damaged", "--output", "listed.csv")
       let listed = try sandbox.rows("listed.csv")
       #expect(listed.map { $0["file"] } == inputs.map { "new/\($0)" })
       #expect(listed[0] == listed[3] && listed.map { $0["predicted"] == "" } == [false, false, true, false])
@@ -137,7 +137,9 @@ extension EndToEndTests {
       try PNGWriter.encode(mask, width: 32, height: 32, as: .gray).write(to: sandbox.root.appending(path: "mask.png"))
       let masked = try sandbox.run(
         "predict", "output", "new/a/patient28/0.png", "--mask", "mask.png", "--heatmaps", "maps")
-      #expect(!masked.errors.contains("warning") && masked.output.contains("maps/"), "\(masked.output)\(masked.errors)")
+      #expect(
+        !masked.errors.contains(/warning: (?!this model was not)/) && masked.output.contains("maps/"),
+        "\(masked.output)\(masked.errors)")
 
       let export = try sandbox.run("export", "output", "--output", "best.onnx")
       #expect(try export.waitForExit() == 0, "\(export.errors)")
@@ -175,7 +177,10 @@ extension EndToEndTests {
         "right",
         "--heatmaps", "maps")
       let row = try #require(own.rows.first)
-      #expect(!own.errors.contains("warning") && row.predicted == "right" && row.file == "folder/1.png")
+      // The test set is too small to show that the model is better than chance.
+      #expect(
+        !own.errors.contains(/warning: (?!this model was not)/) && row.predicted == "right"
+          && row.file == "folder/1.png")
       #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
       #expect(try predict("folder/1.png").rows.map(\.probabilities) == [row.probabilities])
       #expect(row.heatmaps.map(\.method) == ["hirescam", "occlusion"] && row.heatmaps.contains { $0.overlay != nil })

@@ -200,7 +200,8 @@ extension EndToEndTests {
         #expect(run.errors.contains("Left out 1 of 6 images that cannot be used"), "\(run.errors)")
         #expect(run.errors.contains("patient300.png: the file is empty"), "\(run.errors)")
       }
-      #expect(try sandbox.rows("p.csv").count == 5)
+      let rows = try sandbox.rows("p.csv")
+      #expect(rows.count == 6 && rows.count { $0["predicted"] != "" } == 5)
       #expect(sandbox.text("output/report.html").contains("Left out 1 of 6 images that cannot be used"))
     }
 

@@ -56,6 +56,13 @@ struct PromisedOutput {
   func brokenPromises(in later: PromisedOutput, tolerance: Double = 1e-6) -> [String] {
     guard !values.isEmpty else { return ["the earlier output is empty"] }
     let lines = values.compactMap { path, old -> String? in
+      // Since 4.0, the advice names all suspect settings, and an arm without a search is used with all of its models.
+      if path.contains("change_learning_rate") { return nil }
+      if let list = path.wholeMatch(of: /(\.choices\[\d+\]\.trials)\[\d+\]/)?.1,
+        later.values.contains(where: { $0.hasPrefix(list) && $1 == old })
+      {
+        return nil
+      }
       // Since 4.0, the column `epochs` has the setting.
       guard let new = later.values[path.hasPrefix("epochs[") ? "finished_\(path)" : path] ?? later.values[path] else {
         return "\(path) is missing"

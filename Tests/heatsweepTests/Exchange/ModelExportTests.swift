@@ -94,19 +94,13 @@ extension EndToEndTests {
       #expect(run.output.hasSuffix("/tiny-\(key).onnx\n"))
     }
 
-    /// The learning rates of the study are searched, so that each configuration has one model.
-    @Test(arguments: ["cce", "heatmap"]) func `best configuration is selected by validation`(arm: String) throws {
-      let models = try sandbox.results().values.filter { $0["experiment"] == "size" && $0["arm"] == arm }
-      let curves = try sandbox.rows("output/curves.csv")
-
-      func rank(_ model: [String: String]) -> (Double, Double) {
-        let score = curves.last { $0["trial_id"] == model["trial_id"] }?["validation_score"]
-        return (score.flatMap(Double.init) ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
-      }
-
-      let best = try #require(models.max { rank($0) < rank($1) }?["trial_id"])
-      let run = try sandbox.succeed("export", "output", "--experiment", "size", "--arm", arm)
-      #expect(run.output.hasSuffix("/tiny-\(best).onnx\n"), "\(run.output)")
+    /// The learning rates of the study are sampled, but it is no search, so that the report compares all models.
+    @Test func `arm is exported with all of its included models`() throws {
+      let models = try sandbox.results().values.filter { $0["experiment"] == "size" && $0["arm"] == "cce" }
+      let included = models.filter { $0["included"] == "true" }.compactMap { $0["trial_id"] }.sorted()
+      try sandbox.succeed("export", "output", "--experiment", "size", "--arm", "cce")
+      let metadata = ONNXMetadata(try Data(contentsOf: sandbox.root.appending(path: "tiny-size-cce.onnx")))
+      #expect(included.count > 1 && metadata.properties["trial"] == included.joined(separator: ", "))
     }
 
     @Test func `model must be unambiguous`() throws {
@@ -132,7 +126,7 @@ extension EndToEndTests {
       try FileManager.default.removeItem(at: weights)
       try expectSingleLineError(
         try start("--trial", key, "--format", "safetensors"),
-        ["models/\(key)/weights.safetensors: cannot read the file"])
+        ["models/\(key)/weights.safetensors: the model's file is missing"])
       try expectSingleLineError(
         try sandbox.start(["export", "nowhere", "--trial", key, "--format", "onnx"]),
         ["nowhere: no such file or directory"])

@@ -24,7 +24,6 @@ package struct ModelExport {
     study = results.study.name
     self.members = members
     pipeline = try results.deployedPipelines(of: [members])[0]
-    Logger.console.log(level: .warning, lines: pipeline.warnings)
   }
 
   /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.
@@ -71,6 +70,7 @@ package struct ModelExport {
       guard let singleStageNetwork else { throw unsupported }
       try safetensors(like: singleStageNetwork).write(to: file)
     }
+    Logger.console.log(level: .warning, lines: pipeline.warnings)
     return file
   }
 
