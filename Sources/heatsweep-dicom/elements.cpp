@@ -14,8 +14,11 @@
 
 namespace {
 
-/* Files with an implicit syntax do not state how a value is stored. `decimals` are text, and `words` have 16 bits. */
-enum value_kind { text, decimals, words, sequence };
+/*
+ * Files with an implicit syntax do not state how a value is stored. `decimals` are text, `words` have 16 bits, and
+ * `longs` 32. An element of which only the `presence` matters becomes an empty text.
+ */
+enum value_kind { text, decimals, words, longs, floats, doubles, sequence, presence };
 
 const struct {
   uint16_t group, element;
@@ -31,40 +34,63 @@ const struct {
     {0x0008, 0x2112, sequence, "SourceImageSequence"},
     {0x0008, 0x9124, sequence, "DerivationImageSequence"},
     {0x0018, 0x0050, decimals, "SliceThickness"},
+    {0x0018, 0x0086, decimals, "EchoNumbers"},
     {0x0018, 0x0088, decimals, "SpacingBetweenSlices"},
+    {0x0018, 0x1600, presence, "ShutterShape"},
+    {0x0018, 0x9472, presence, "FrameDisplayShutterSequence"},
     {0x0020, 0x000E, text, "SeriesInstanceUID"},
     {0x0020, 0x0013, decimals, "InstanceNumber"},
     {0x0020, 0x0020, text, "PatientOrientation"},
     {0x0020, 0x0032, decimals, "ImagePositionPatient"},
     {0x0020, 0x0037, decimals, "ImageOrientationPatient"},
+    {0x0020, 0x0100, decimals, "TemporalPositionIdentifier"},
+    {0x0020, 0x9056, text, "StackID"},
+    {0x0020, 0x9111, sequence, "FrameContentSequence"},
     {0x0020, 0x9113, sequence, "PlanePositionSequence"},
     {0x0020, 0x9116, sequence, "PlaneOrientationSequence"},
+    {0x0020, 0x9128, longs, "TemporalPositionIndex"},
+    {0x0020, 0x9157, longs, "DimensionIndexValues"},
+    {0x0020, 0x9161, presence, "ConcatenationUID"},
     {0x0028, 0x0004, text, "PhotometricInterpretation"},
     {0x0028, 0x0008, decimals, "NumberOfFrames"},
     {0x0028, 0x0010, words, "Rows"},
     {0x0028, 0x0011, words, "Columns"},
     {0x0028, 0x0030, decimals, "PixelSpacing"},
+    {0x0028, 0x0034, decimals, "PixelAspectRatio"},
     {0x0028, 0x0101, words, "BitsStored"},
     {0x0028, 0x0103, words, "PixelRepresentation"},
+    {0x0028, 0x0120, words, "PixelPaddingValue"},
+    {0x0028, 0x0121, words, "PixelPaddingRangeLimit"},
+    {0x0028, 0x0122, floats, "FloatPixelPaddingValue"},
+    {0x0028, 0x0123, doubles, "DoubleFloatPixelPaddingValue"},
+    {0x0028, 0x0124, floats, "FloatPixelPaddingRangeLimit"},
+    {0x0028, 0x0125, doubles, "DoubleFloatPixelPaddingRangeLimit"},
+    {0x0028, 0x0301, text, "BurnedInAnnotation"},
     {0x0028, 0x1050, decimals, "WindowCenter"},
     {0x0028, 0x1051, decimals, "WindowWidth"},
     {0x0028, 0x1052, decimals, "RescaleIntercept"},
     {0x0028, 0x1053, decimals, "RescaleSlope"},
     {0x0028, 0x1056, text, "VOILUTFunction"},
+    {0x0028, 0x1101, presence, "RedPaletteColorLookupTableDescriptor"},
+    {0x0028, 0x2000, presence, "ICCProfile"},
     {0x0028, 0x3000, sequence, "ModalityLUTSequence"},
     {0x0028, 0x3002, words, "LUTDescriptor"},
     {0x0028, 0x3006, words, "LUTData"},
     {0x0028, 0x3010, sequence, "VOILUTSequence"},
+    {0x0028, 0x6100, presence, "MaskSubtractionSequence"},
     {0x0028, 0x9110, sequence, "PixelMeasuresSequence"},
     {0x0028, 0x9132, sequence, "FrameVOILUTSequence"},
     {0x0028, 0x9145, sequence, "PixelValueTransformationSequence"},
+    {0x0040, 0x9096, presence, "RealWorldValueMappingSequence"},
     {0x0062, 0x0001, text, "SegmentationType"},
     {0x0062, 0x000A, sequence, "SegmentIdentificationSequence"},
     {0x0062, 0x000B, words, "ReferencedSegmentNumber"},
     {0x0062, 0x000E, words, "MaximumFractionalValue"},
+    {0x2050, 0x0010, presence, "PresentationLUTSequence"},
     {0x2050, 0x0020, text, "PresentationLUTShape"},
     {0x5200, 0x9229, sequence, "SharedFunctionalGroupsSequence"},
     {0x5200, 0x9230, sequence, "PerFrameFunctionalGroupsSequence"},
+    {0x6000, 0x0010, presence, "OverlayRows"},
 };
 
 /* Valid files nest the known sequences less deeply. */
@@ -100,14 +126,29 @@ std::string decimals_json(const std::string &bytes) {
   return '[' + list + ']';
 }
 
-std::string words_json(const std::string &bytes) {
+/* The list ends before the first number that is not finite. */
+template <typename Number>
+std::string binary_json(const std::string &bytes) {
   std::string list;
-  for (size_t start = 0; start + 2 <= bytes.size(); start += 2) {
-    uint16_t word;
-    std::memcpy(&word, bytes.data() + start, sizeof word);
-    append(list, std::to_string(word));
+  for (size_t start = 0; start + sizeof(Number) <= bytes.size(); start += sizeof(Number)) {
+    Number value;
+    char number[32];
+    std::memcpy(&value, bytes.data() + start, sizeof value);
+    if (!std::isfinite((double)value)) break;
+    std::snprintf(number, sizeof number, "%.17g", (double)value);
+    append(list, number);
   }
   return '[' + list + ']';
+}
+
+std::string numbers_json(value_kind kind, const std::string &bytes) {
+  switch (kind) {
+    case words: return binary_json<uint16_t>(bytes);
+    case longs: return binary_json<uint32_t>(bytes);
+    case floats: return binary_json<float>(bytes);
+    case doubles: return binary_json<double>(bytes);
+    default: return decimals_json(bytes);
+  }
 }
 
 std::string dataset_json(const gdcm::DataSet &dataset, int depth) {
@@ -117,7 +158,9 @@ std::string dataset_json(const gdcm::DataSet &dataset, int depth) {
     if (!dataset.FindDataElement(tag) || dataset.GetDataElement(tag).IsEmpty()) continue;
     const gdcm::DataElement &element = dataset.GetDataElement(tag);
     const std::string key = '"' + std::string(known.keyword) + "\":";
-    if (known.kind == sequence) {
+    if (known.kind == presence) {
+      append(texts, key + "\"\"");
+    } else if (known.kind == sequence) {
       gdcm::SmartPointer<gdcm::SequenceOfItems> nested = element.GetValueAsSQ();
       if (!nested || depth == max_depth) continue;
       std::string list;
@@ -130,7 +173,7 @@ std::string dataset_json(const gdcm::DataSet &dataset, int depth) {
       if (known.kind == text) {
         append(texts, key + text_json(bytes));
       } else {
-        append(numbers, key + (known.kind == words ? words_json(bytes) : decimals_json(bytes)));
+        append(numbers, key + numbers_json(known.kind, bytes));
       }
     }
   }

@@ -189,7 +189,7 @@ import Testing
 
   @Test func `volumes without masks cause a warning`() throws {
     let warnings = try settings("acdc: acdc\nsize: [32, 32]").prepare(seed: 1).summary.warnings.map(\.text)
-    #expect(warnings.contains("1 volume has no region to select slices by: models learn from the middle slice."))
+    #expect(warnings.contains("1 volume has no region to select slices by: models learn from all slices."))
     let table = try settings("table: table/images.csv\nspacing: 1\nrelevant: [3]").prepare(seed: 1).summary
     #expect(table.warnings.contains { $0.text.hasPrefix("`spacing` has no effect on ") })
   }

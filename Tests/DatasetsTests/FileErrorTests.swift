@@ -266,7 +266,8 @@ import Testing
     #expect(repeated?.hasSuffix("is already listed in line 11 with another `slice`") == true, "\(repeated ?? "")")
     #expect(
       try errorMessage(replacing("deep0-mask.png,", "deep0-mask.png,1"))
-        == "images.csv line 2: the image is not a volume: remove 1 from the column `slice`")
+        == "images.csv line 2: the image is not a volume: remove 1 from the column `slice`, or state the patient whose "
+        + "volume has this slice")
     #expect(
       try errorMessage(replacing("b,volume-mask.nii", "b,deep0-mask.png"))
         == "images.csv line 11: column `mask`: expected a volume as its mask, found `deep0-mask.png`")

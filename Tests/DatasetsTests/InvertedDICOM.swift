@@ -4,23 +4,8 @@ import Randomness
 /// A DICOM file of 12 bits in which 0 is white, as in chest X-rays.
 /// - Parameter patient: the value of PatientID; empty for none.
 func invertedDICOM(_ values: [UInt16], frames: Int = 1, rows: Int, columns: Int, patient: String = "") -> Data {
-  func bytes(_ number: Int) -> Data {
-    Data([UInt8(number & 255), UInt8(number >> 8)])
-  }
-
-  func element(_ group: Int, _ element: Int, _ type: String, _ value: Data) -> Data {
-    // Values have an even length.
-    var padded = value
-    if value.count % 2 == 1 { padded.append(type == "UI" ? 0 : 32) }
-    let length =
-      type == "OW" ? bytes(0) + bytes(padded.count & 0xFFFF) + bytes(padded.count >> 16) : bytes(padded.count)
-    return bytes(group) + bytes(element) + Data(type.utf8) + length + padded
-  }
-
-  let meta =
-    element(2, 2, "UI", Data("1.2.840.10008.5.1.4.1.1.7".utf8))
-    + element(2, 16, "UI", Data("1.2.840.10008.1.2.1".utf8))
-  var file = Data(count: 128) + Data("DICM".utf8) + element(2, 0, "UL", bytes(meta.count) + bytes(0)) + meta
+  let (bytes, element) = (SmallDICOM.word, SmallDICOM.element)
+  var file = SmallDICOM.preamble
   file += element(8, 0x16, "UI", Data("1.2.840.10008.5.1.4.1.1.7".utf8))
   if !patient.isEmpty { file += element(0x10, 0x20, "LO", Data(patient.utf8)) }
   file += element(0x28, 2, "US", bytes(1))

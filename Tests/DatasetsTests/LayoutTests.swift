@@ -110,11 +110,11 @@ private struct Expected: Decodable {
     }
     #expect(prepared.training.format.classes == ["NOR", "MINF", "DCM", "HCM", "RV"])
     #expect(prepared.training.format.segments.map(\.value) == [1, 2, 3])
-    // Two of three slices have something inside; a frame without a segmentation gives its middle slice.
-    #expect(images.count == 29 * 2 + 1)
+    // Two of three slices have something inside; a frame without a segmentation gives all three.
+    #expect(images.count == 29 * 2 + 3)
     #expect(images["patient015_frame07.nii.gz slice 1"]?.mask == nil)
     let summary = prepared.summary
-    #expect(summary.splits.reduce(0) { $0 + $1.withoutMaskCount } == 1)
+    #expect(summary.splits.reduce(0) { $0 + $1.withoutMaskCount } == 3)
     #expect(summary.splits.reduce(0) { $0 + $1.patientCount } == 15)
   }
 

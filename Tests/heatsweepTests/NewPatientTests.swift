@@ -50,6 +50,23 @@ extension EndToEndTests {
       #expect(try sandbox.rows("output/images.csv").count { $0["test_set"]?.contains("slices") == true } == 24)
       try sandbox.succeed("predict", "output", "new/slices.csv", "--output", "p.csv")
       #expect(try sandbox.rows("p.csv").count == 24)
+      try expectSlicesOfLesions(in: rows[1][0])
+    }
+
+    /// Checks that the report, and the heatmap of a new volume, point to the slices 1 and 2, which show the lesion.
+    private func expectSlicesOfLesions(in file: String) throws {
+      let names = try sandbox.rows("output/images.csv").filter { $0["test_set"]?.contains("new") != true }
+      let shown = try sandbox.rows("output/figures/scans-slices.csv")
+      let first = shown.uniqued { $0["class"] }.compactMap { $0["image"].flatMap { Int($0) } }
+      #expect(first.map { names[$0]["file"]?.contains(/slice [12]$/) } == [true, true], "\(shown)")
+      #expect(shown.allSatisfy { $0["class"] == $0["patient_predicted"] })
+
+      try sandbox.succeed("predict", "output", "new/\(file)", "--heatmaps", "maps", "--output", "maps.csv")
+      let paths = Set(try sandbox.rows("maps.csv").map { $0["heatmap_volume"] ?? "" })
+      try #require(paths.count == 1 && paths.joined().contains("malignant"), "\(paths)")
+      let heatmap = try Volume(contentsOf: url(paths.joined()))
+      let peaks = (0..<heatmap.sliceCount).map { heatmap.slice($0, frame: 0).max() ?? 0 }
+      #expect(peaks.count == 12 && peaks.indices.filter { peaks[$0] > 0.3 } == [1, 2], "\(peaks)")
     }
 
     @Test func `views are pooled in the same way whatever the other arms are`() throws {

@@ -7,7 +7,10 @@ extension DatasetSettings {
   private static let ownFields = [
     FieldDefinition(
       "slices",
-      "For volumes, also those in DICOM and TIFF files: `masked` (slices with a mask; default), `all` or `middle`."),
+      """
+      The slices of each [volume](datasets.md#volumes) that models learn from: `masked` (default; those in which the \
+      mask marks something, or else all), `all` or `middle`.
+      """),
     FieldDefinition("frames", "For `acdc`, the cardiac phases: end-diastole `ED`, end-systole `ES`; both by default."),
     FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),
     FieldDefinition(

@@ -141,7 +141,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 package enum SliceSelection: String, Codable, Sendable, CaseIterable {
   case all
 
-  /// Slices whose mask has foreground pixels; the middle slice of a volume without a mask.
+  /// Slices whose mask has foreground pixels; all slices of a volume in which nothing is marked.
   case masked
 
   case middle

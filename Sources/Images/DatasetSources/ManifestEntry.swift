@@ -9,6 +9,10 @@ package struct ManifestEntry {
   /// The index of the slice to read from a volume; `nil` to select slices by `DatasetSettings.slices`.
   package var slice: Int?
 
+  /// The position of the file among the slices of a volume, which counts only if the file has a single image; `nil`
+  /// unless the dataset states one.
+  package var position: SlicePosition?
+
   package var label: String
 
   /// The labels of a multi-label dataset, from which `label` is derived for each experiment.

@@ -4,7 +4,7 @@ import Images
 
 /// Stacks the DICOM files of each series into volumes, ordered by their position along the normal of the slices.
 struct VolumeAssembler {
-  private typealias Slice = (file: IndexedFile, header: DICOMHeader, plane: VoxelAffine)
+  private typealias Slice = (file: IndexedFile, header: DICOMHeader)
 
   private struct SeriesKey: Hashable {
     var volumeKey: AnyHashable?
@@ -26,8 +26,7 @@ struct VolumeAssembler {
   init(_ files: [IndexedFile], volumeKeys: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
-      guard let header = file.header, header.frames.count == 1, let plane = header.frames[0].plane,
-        !header.series.isEmpty
+      guard let header = file.header, header.frames.count == 1, header.frames[0].plane != nil, !header.series.isEmpty
       else {
         groups.append([file])
         continue
@@ -35,10 +34,12 @@ struct VolumeAssembler {
       let size = PixelSize(rows: header.rows, columns: header.columns)
       let volumeKey = volumeKeys[file.image.path]
       let key = SeriesKey(volumeKey: volumeKey, folder: file.folder, series: header.series, size: size)
-      series[key, default: []].append((file, header, plane))
+      series[key, default: []].append((file, header))
     }
-    for stack in series.values.flatMap(Self.groupedByOrientation) {
-      addVolumes(of: stack)
+    for slices in series.values {
+      for stack in FrameStack.all(of: slices.map { $0.header.frames[0] }) {
+        addVolumes(of: stack.positions.map { $0.map { slices[$0] } })
+      }
     }
   }
 
@@ -62,34 +63,9 @@ struct VolumeAssembler {
     return ManifestNote(DatasetMessage("\(text) \(items.list("and")).", withoutNames: withoutNames), kind: .omission)
   }
 
-  private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {
-    var stacks: [[Slice]] = []
-    for slice in slices {
-      if let index = stacks.firstIndex(where: { $0[0].plane.hasSameOrientationAndSpacing(of: slice.plane) }) {
-        stacks[index].append(slice)
-      } else {
-        stacks.append([slice])
-      }
-    }
-    return stacks
-  }
-
-  private static func groupedByPosition(_ stack: [Slice]) -> [[Slice]] {
-    let plane = stack[0].plane
-    var positions: [[Slice]] = []
-    var previousOffset = -Double.infinity
-    for slice in stack.sorted(by: { plane.height(of: $0.plane) < plane.height(of: $1.plane) }) {
-      let offset = plane.height(of: slice.plane)
-      if positions.isEmpty || offset - previousOffset > plane.tolerance { positions.append([]) }
-      positions[positions.count - 1].append(slice)
-      previousOffset = offset
-    }
-    return positions
-  }
-
   /// Adds one volume per time point that has all slice positions, as in a cine series, and leaves out surplus files.
-  private mutating func addVolumes(of stack: [Slice]) {
-    let slicesByPosition = Self.groupedByPosition(stack)
+  private mutating func addVolumes(of slicesByPosition: [[Slice]]) {
+    let stack = slicesByPosition.joined().sorted { $0.file.index < $1.file.index }
     guard slicesByPosition.count > 1 else {
       groups += stack.map { [$0.file] }
       return
@@ -108,11 +84,10 @@ struct VolumeAssembler {
     }
   }
 
-  /// Returns the files at one slice position in the order of their DICOM instance numbers, without duplicate files.
+  /// Returns the files at one slice position without duplicate files.
   private static func distinctFiles(_ slices: [Slice]) -> [IndexedFile] {
-    let sorted = slices.sorted { ($0.header.instanceNumber, $0.file.index) < ($1.header.instanceNumber, $1.file.index) }
     var distinct: [Slice] = []
-    for slice in sorted where !distinct.contains(where: { isCopy(slice, of: $0) }) {
+    for slice in slices where !distinct.contains(where: { isCopy(slice, of: $0) }) {
       distinct.append(slice)
     }
     return distinct.map(\.file)

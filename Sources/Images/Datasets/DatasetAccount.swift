@@ -39,7 +39,7 @@ package struct DatasetAccount: Codable, Sendable, Equatable {
     size =
       samples.count.counted("image")
       + (hasPatients ? " of \(Set(samples.map(\.patient)).count.counted("patient"))" : "")
-    rows = dataset.sourceRows + dataset.patientRows + dataset.labelRows(labels)
+    rows = dataset.sourceRows + dataset.volumeRows + dataset.patientRows + dataset.labelRows(labels)
     rows += [Row("masks", dataset.maskText), Row("split", dataset.splitText + (hasPatients ? ", by patient" : ""))]
     let excluded =
       dataset.excludedCount > 0 ? ["Left out images whose class is not in `classes`: \(dataset.excludedCount)."] : []
@@ -69,6 +69,13 @@ extension DatasetBuilder {
     return [
       row, Row("table", "\(paths.map(fileName).list("and")): \(used < all ? "\(used) of " : "")\(all.counted("row"))"),
     ]
+  }
+
+  fileprivate var volumeRows: [Row] {
+    let count = images.files.count(where: \.stack.isVolume)
+    let learned = images.samples.count(where: \.file.stack.isVolume).counted("slice")
+    let others = images.unselectedSlices.isEmpty ? "" : ", and \(images.unselectedSlices.count) more for tests only"
+    return count == 0 ? [] : [Row("volumes", "\(count), with \(learned)\(others)")]
   }
 
   /// The source of the patients, followed by some patients with their files.

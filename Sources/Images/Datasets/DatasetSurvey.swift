@@ -54,7 +54,7 @@ package struct DatasetSurvey: Sendable {
       if case .series(let files) = entry.pixels { entry.pixels = .image(files[0]) }
       return Result {
         // Photographs are decoded as small as possible, since only their size and their colors matter.
-        let stack = try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))
+        let stack = try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))[0]
         return (entry.label, stack.fullSize, stack.colors, stack.isVolume)
       }
     }

@@ -65,8 +65,8 @@ struct DatasetWriter {
     } else {
       try draft.add(builder.metadata(of: draft, seed: seed))
     }
-    try draft.finish(
-      labels: labels, account: DatasetAccount(builder, labels: labels), splitTable: splitTable(images.samples))
+    let table = splitTable(images.samples + builder.unselectedSlices(besides: images.samples))
+    try draft.finish(labels: labels, account: DatasetAccount(builder, labels: labels), splitTable: table)
   }
 
   private func splitTable(_ samples: [Sample]) -> String {

@@ -55,11 +55,14 @@ package struct Sample {
   /// The digests by which duplicates are found; see `StoredPixels.duplicateDigests`.
   package var digests: [Int]
 
-  /// The `SourceFile.hash` and, unless the image is a slice, the hash of its prepared pixels. The first stays the same
+  /// One of `PixelStack.hashes` and, for a file of its own, the hash of its prepared pixels. The first stays the same
   /// if the image is prepared in another way, and the second if its file is saved again without loss.
   package var hashes: [UInt64]
 
   package var file: SourceFile
+
+  /// The volume of the image, and its index there; `nil` unless it is a slice of a new volume.
+  package var slice: (volume: VolumeGeometry, index: Int)?
 }
 
 extension Sample {

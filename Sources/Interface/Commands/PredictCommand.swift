@@ -46,7 +46,8 @@ struct PredictCommand: ParsableCommand {
 
   @Option(
     help: .value(
-      "folder", "Write the heatmaps to this folder: over the image as PNG, and as NumPy arrays from 0 to 1."),
+      "folder",
+      "Write the heatmaps to this folder: as PNG overlays, as NumPy arrays from 0 to 1, and per volume as NIfTI."),
     completion: .directory)
   var heatmaps: String?
 

@@ -33,8 +33,10 @@ extension StudyReport {
         id: "experiment-\(index + 1)", title: "Figures: experiment \(maps.experiment.name)", style: .collapsed,
         blocks: try maps.blocks(isMain: maps.experiment.name == main.name))
     }
-    let heatmaps = try maps.filter { $0.experiment.name == main.name }.compactMap { try $0.overlays() }
     let showsImages = !selection.experiments.isEmpty
+    let heatmaps = try maps.filter { $0.experiment.name == main.name }.flatMap {
+      try [$0.overlays(), main.sliceFigure(showsImages ? slices : [])].compactMap(\.self)
+    }
     let findings: [Section?] = try [
       Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.map(Block.figure)),
       propertySection(showsImages: showsImages), swapSection(showsImages: showsImages), tradeOffSection,

@@ -47,6 +47,9 @@ package struct StudyReport: Sendable {
   let regions: [SavedExample]
   let swaps: [SavedExample]
 
+  /// The slices that count most for some patients.
+  let slices: [SavedExample]
+
   let dataWarnings: [DataWarning]
   let testSets: TestSets
 
@@ -102,6 +105,7 @@ package struct StudyReport: Sendable {
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
+    slices: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
     versions: SoftwareVersions, hosts: [(name: String, trials: Int, lostAttempts: Int)] = [],
     expectsMoreResults: Bool = false, resultsDigest: String = ""
@@ -120,6 +124,7 @@ package struct StudyReport: Sendable {
     self.examples = examples
     self.regions = regions
     self.swaps = swaps
+    self.slices = slices
     dataWarnings = datasets.warnings.map {
       DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
     }

@@ -113,6 +113,7 @@ extension StudyDirectory {
     return StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
+      slices: examples.slices,
       datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
   }

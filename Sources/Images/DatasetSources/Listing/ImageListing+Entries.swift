@@ -18,6 +18,7 @@ extension ImageListing {
     var finder = finder
     var entries = try entries(of: recordsWithPatients(by: patients, or: defaultPatterns), finder: &finder)
     let patientNotes = entries.mergePatients()
+    setPositions(of: &entries, patterns: patients == .unstated ? defaultPatterns : patients.patterns)
     var manifest = DatasetManifest(
       entries: entries, missingFiles: found.missingFiles, unusableFiles: found.unusableFiles)
     manifest.notes = found.notes + finder.takeDICOMSeriesNotes() + patientNotes
@@ -103,6 +104,33 @@ extension ImageListing {
     }
   }
 
+  /// Makes the files with a `slice` the slices of volumes. The files of a volume have the same patient, view and
+  /// further fields in their paths. Without a patient, only a path can tell the volume.
+  /// - Parameter patterns: those that capture the patients at the ends of the paths.
+  private func setPositions(of entries: inout [ManifestEntry], patterns: [WildcardPattern]) {
+    let numbering = patterns.filter { $0.fields.contains(FieldName.slice) }
+    let captured = numbering.firstMatches(in: entries.map(\.path), atEnd: true)
+    let pathFields = layout.imageFields
+    var volumes: [[String: String]: String] = [:]
+    for (index, record) in records.enumerated() where !record.file.pixels.isVolume {
+      let patient = entries[index].patient.name
+      var fields = record.values.filter { pathFields.contains($0.key) }.merging(captured[index] ?? [:]) { own, _ in own
+      }
+      let inPath = fields.removeValue(forKey: FieldName.slice)
+      guard let number = inPath ?? record[FieldName.slice], inPath != nil || patient != nil else { continue }
+      if let patient {
+        // The slices of a volume may be in the folders of several classes.
+        fields[FieldName.label] = nil
+        fields[FieldName.patient] = patient
+      }
+      fields[FieldName.view] = entries[index].view
+      let volume = volumes[fields] ?? record.file.name
+      volumes[fields] = volume
+      entries[index].position = SlicePosition(volume: volume, number: number)
+      if patient == nil { entries[index].patient = .unknown(file: volume) }
+    }
+  }
+
   /// Returns the labels in some rows of an image; none unless it may have several.
   private func labels(of record: ImageRecord, in rows: [CSVTable.Row]) -> ImageLabels {
     guard layout.labelRule.readsLists else { return ImageLabels() }
@@ -115,7 +143,7 @@ extension ImageListing {
     throw error(in: FieldName.split, of: record, expected: DatasetSplit.expectedNames)
   }
 
-  /// Returns the slice to read from a volume. A placeholder `{slice}` in the path of an image only numbers the file.
+  /// Returns the slice to read from a volume. A placeholder `{slice}` in the path of an image is its `position`.
   private func slice(of record: ImageRecord) throws -> Int? {
     guard let text = record[FieldName.slice], !layout.imageFields.contains(FieldName.slice) else { return nil }
     if let number = Int(text), number >= 0 { return number }

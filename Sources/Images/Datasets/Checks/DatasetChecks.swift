@@ -70,11 +70,11 @@ extension DatasetChecks {
       isSerious: true, images.files.count { !$0.stack.hasConsistentMaskPosition }, "volume has", "volumes have",
       "a position in space while the mask has none, or vice versa: their voxels are matched in file order.",
       details: "Check the figures in the report.")
-    if settings.slices == .masked {
+    if settings.slices == .masked, images.entries.hasMasks {
       let withRegion = Set(
         samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
-      warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
+      warn(count, "volume has", "volumes have", "no region to select slices by: models learn from all slices.")
     }
     let skippedCount = images.files.count { $0.stack.spacing == nil }
     if settings.spacing != nil, skippedCount > 0 {

@@ -127,6 +127,11 @@ struct IntensityProfile: Codable, Sendable, Equatable {
       let text = "is a single image and is scaled on its own, and the training files were scaled as whole volumes"
       remarks.append(FileRemark(.singleImage, text))
     }
+    // Before version 4, the padding of training files counted for their percentiles.
+    if file.stack.padding(ofSlice: 0)?.contains(Float(minima.lowerBound)) == true {
+      let text = "is scaled without its padding, but training files were scaled with that value; train the model again"
+      remarks.append(FileRemark(.padding, text))
+    }
     if hasAir, file.intensities.lowerBound < minima.lowerBound - Self.minPaddingDistance {
       let text = """
         has \(file.text), and the training files have \(kind.depth.text(intensities)); padding below air changes all \

@@ -33,7 +33,7 @@ extension Preprocessing {
     return NewImages(
       images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list),
       remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize), labels: samples.map(\.labels),
-      inputRows: samples.map(\.inputRows))
+      inputRows: samples.map(\.inputRows), volumeSlices: samples.map(\.slice))
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
@@ -87,7 +87,7 @@ extension Preprocessing {
 
 /// The result of `Preprocessing.read`.
 package struct NewImages {
-  /// The images, in the order of the `ImageList`. Images without a label have the class index 0.
+  /// The images, in the order of the `ImageList` and of their volumes. Images without a label have the class index 0.
   package let images: ImageDataset
 
   /// The files that were left out.
@@ -107,4 +107,7 @@ package struct NewImages {
 
   /// For each image, the indices in `ImageList.inputNames` of the rows that list it.
   package let inputRows: [[Int]]
+
+  /// The `Sample.slice` of each image. The slices of a volume are adjacent.
+  package let volumeSlices: [(volume: VolumeGeometry, index: Int)?]
 }

@@ -57,8 +57,7 @@ struct DatasetReader {
   }
 
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
-    // A volume with several adjacent entries is read only once.
-    let files = entries.chunked { $0.pixels == $1.pixels && $0.mask == $1.mask }
+    let files = filesByVolume
     let start = ContinuousClock.now
     var images = StoredImages(planes: planes, maskEncoding: assumptions.maskEncoding, unusable: unusable)
     var fileCount = 0
@@ -81,16 +80,12 @@ struct DatasetReader {
       let results = concurrentMap(batch.count, threads: AvailableCores.count) { file in
         Result { try self.images(of: batch[file], format) }
       }
-      for (entries, result) in zip(batch, results) {
-        do {
-          images.append(try result.get())
-        } catch {
-          images.unusable += try entries.map { try UnusableFile($0.name, error) }
-        }
+      for (volume, result) in zip(batch, results) {
+        images.append(try result.get())
         if target == nil, images.files.count == StorageAssumptions.maskSampleSize {
           try assumptions.check(images.masks, isComplete: false, settings)
         }
-        entryCount += entries.count
+        entryCount += volume.joined().count
       }
       fileCount += batch.count
     }
@@ -102,6 +97,18 @@ struct DatasetReader {
     }
     try reportProgress()
     return images
+  }
+
+  /// Whether files with a `position` become volumes. A model that has learned from single images gets single images.
+  private var joinsSlices: Bool { target?.format.hasVolumes != false || settings.slices == .middle }
+
+  /// The entries of each file, which is read only once. The files that are the slices of a volume are together.
+  private var filesByVolume: [[[ManifestEntry]]] {
+    let files = entries.chunked { $0.pixels == $1.pixels && $0.mask == $1.mask }.map(Array.init)
+    let volumes = files.map { joinsSlices ? $0[0].position?.volume : nil }
+    let firstIndices = volumes.firstIndices
+    let groups = Dictionary(grouping: files.indices) { volumes[$0] == nil ? $0 : firstIndices[$0] }
+    return groups.sorted { $0.key < $1.key }.map { $0.value.map { files[$0] } }
   }
 
   private static let totalMemory = AvailableMemory().total
@@ -117,23 +124,79 @@ struct DatasetReader {
   }
 }
 
-/// Reads a single file.
+/// Reads a single image or volume.
 extension DatasetReader {
-  /// - Parameter format: the format of all images; `nil` for the first one, which determines it.
-  private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
-    var first = entries[entries.startIndex]
-    let mask = first.mask
-    let isOfAllLabels = settings.labelPolicy != nil && settings.label == nil
-    if isOfAllLabels { first.mask = mask?.selecting(nil) }
-    let stack = try target?.readStack(first) ?? StackReader.read(first, for: settings)
-    let hash = try stack.hash(of: first)
-    var images = try images(of: entries, in: stack, hash: hash, format)
+  private var isOfAllLabels: Bool { settings.labelPolicy != nil && settings.label == nil }
+
+  /// - Parameters:
+  ///   - files: an element of `filesByVolume`.
+  ///   - format: the format of all images; `nil` for the first one, which determines it.
+  private func images(of files: [[ManifestEntry]], _ format: StoredFormat?) throws -> StoredImages {
+    var all = StoredImages()
+
+    func add(_ entries: [ManifestEntry], read: () throws -> [PixelStack]) throws {
+      do {
+        var file = StoredImages()
+        for stack in try read() {
+          let known = [file, all].first { !$0.samples.isEmpty }?.format ?? format
+          // All volumes of a file have the same entries.
+          (file.entries, file.unusable) = ([], [])
+          file.append(try imagesWithMasksOfLabels(of: entries, in: stack, known))
+        }
+        all.append(file)
+      } catch {
+        all.unusable += try entries.map { try UnusableFile($0.name, error) }
+      }
+    }
+
+    var slices: [(entry: ManifestEntry, position: SlicePosition, stack: PixelStack)] = []
+    for entries in files {
+      try add(entries) {
+        let stacks = try stacks(of: entries[0])
+        guard joinsSlices, entries[0].position != nil, !stacks[0].isVolume else { return stacks }
+        slices += entries.compactMap { entry in entry.position.map { (entry, $0, stacks[0]) } }
+        return []
+      }
+    }
+    guard !slices.isEmpty else { return all }
+    slices.sort { $0.position < $1.position }
+    for (first, second) in zip(slices, slices.dropFirst()) where first.position == second.position {
+      throw DatasetError(
+        second.entry.location,
+        """
+        \(quoted(first.entry.name)) is already slice \(quoted(first.position.number)) of this volume. Tell the volumes \
+        apart by `patient`, by `view`, or by another field in their paths
+        """)
+    }
+    try add(slices.map(\.entry)) {
+      var volume = try PixelStack(joining: slices.map(\.stack), location: slices[0].entry.location)
+      volume.hasEntryPerSlice = true
+      return [volume]
+    }
+    return all
+  }
+
+  private func stacks(of listed: ManifestEntry) throws -> [PixelStack] {
+    var entry = listed
+    if isOfAllLabels { entry.mask = listed.mask?.selecting(nil) }
+    var stacks = try target?.readStacks(entry) ?? StackReader.read(entry, for: settings)
+    for index in stacks.indices {
+      stacks[index].hashes = [try stacks[index].hash(of: entry)]
+    }
+    return stacks
+  }
+
+  private func imagesWithMasksOfLabels(
+    of entries: [ManifestEntry], in stack: PixelStack, _ format: StoredFormat?
+  ) throws -> StoredImages {
+    var images = try images(of: entries, in: stack, format)
     guard isOfAllLabels, target == nil, let sample = images.samples.first else { return images }
-    for label in mask?.labels ?? [] {
+    var first = entries[0]
+    for label in entries.flatMap({ $0.mask?.labels ?? [] }).uniqued() {
       guard !stack.isVolume else {
         throw DatasetError(first.location, "a volume cannot have a mask per label; use one for all")
       }
-      first.mask = mask?.selecting(label)
+      first.mask = entries[0].mask?.selecting(label)
       var masked = stack
       try masked.readMask(of: first, settings)
       masked.reorient(to: planes)
@@ -156,9 +219,9 @@ extension DatasetReader {
   }
 
   private func images(
-    of entries: ArraySlice<ManifestEntry>, in original: PixelStack, hash: UInt64, _ format: StoredFormat?
+    of entries: [ManifestEntry], in original: PixelStack, _ format: StoredFormat?
   ) throws -> StoredImages {
-    let first = entries[entries.startIndex]
+    let first = entries[0]
     var stack = original
     stack.reorient(to: planes)
     // A wrong slice number does not affect the other slices of the volume.
@@ -174,33 +237,52 @@ extension DatasetReader {
     }
     guard !usable.isEmpty else { return StoredImages(unusable: unusable) }
     var masks = convertMasks(of: &stack)
-    let file = SourceFile(first.pixels, stack, hash: hash, keepsDetail: settings.maxResolution == nil)
+    let file = SourceFile(first.pixels, stack, keepsDetail: settings.maxResolution == nil)
     let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
     let preparation = try ImagePreparation(
       conversion.settings.resolving(assumptions.maskEncoding), stack, location: first.location)
+    let (selected, others) = slices(of: usable, in: stack, preparation)
+    let geometry = target == nil ? nil : preparation.geometry(name: first.name)
     var format = format
     var samples: [Sample] = []
-    var unselectedSlices: [Sample] = []
     var loss = preparation.intensityLoss
-    for entry in usable {
-      for slice in entry.slice.map({ [$0] }) ?? preparation.sliceIndices {
-        let image = preparation.image(of: slice)
-        let commonFormat = try commonFormat(image, entry, format)
-        format = commonFormat
-        loss = loss ?? image.contentLoss
-        masks.add(prepared: image.mask ?? [])
-        samples.append(try store(image, commonFormat, entry, slice: slice, file))
-      }
-      guard entry.slice == nil, let format else { continue }
-      for slice in preparation.unselectedSliceIndices {
-        unselectedSlices.append(try store(preparation.image(of: slice), format, entry, slice: slice, file))
-      }
+    for (entry, slice) in selected {
+      let image = preparation.image(of: slice)
+      let commonFormat = try commonFormat(image, entry, format)
+      format = commonFormat
+      loss = loss ?? image.contentLoss
+      masks.add(prepared: image.mask ?? [])
+      samples.append(try store(image, commonFormat, entry, slice: slice, file))
+      samples[samples.count - 1].slice = geometry.map { ($0, slice) }
     }
+    // The entries may refer only to slices of the file's other volumes.
+    guard let format, !samples.isEmpty else { return StoredImages(entries: usable, unusable: unusable) }
+    let unselectedSlices = try others.map { try store(preparation.image(of: $1), format, $0, slice: $1, file) }
     let remarks = stack.remarks + conversion.remarks + [loss].compactMap(\.self)
     return StoredImages(
-      format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
+      format: format, samples: samples, unselectedSlices: unselectedSlices, files: [file],
       remarks: remarks.map { $0.about(first.name) }, masks: masks, entries: usable,
       unusable: unusable)
+  }
+
+  /// Returns the slices that models learn from, and those on which they are only tested.
+  private func slices(
+    of entries: [ManifestEntry], in stack: PixelStack, _ preparation: ImagePreparation
+  ) -> (selected: [(ManifestEntry, Int)], others: [(ManifestEntry, Int)]) {
+    let hasEntryPerSlice = stack.hasEntryPerSlice
+    let all = entries.enumerated().flatMap { index, entry in
+      (hasEntryPerSlice ? [index] : stack.sliceIndices(of: entry)).map { (entry, $0) }
+    }
+    // Each class keeps slices, even if masks mark only those of another class.
+    let byClass = Dictionary(grouping: all, by: \.0.classes).values
+    let selected = Set(byClass.flatMap { preparation.selectedSlices(among: $0.map(\.1)) })
+
+    // A row that picks a slice out of a file overrules `slices`.
+    func isSelected(_ entry: ManifestEntry, _ slice: Int) -> Bool {
+      selected.contains(slice) || (entry.slice != nil && !hasEntryPerSlice)
+    }
+
+    return (all.filter(isSelected), preparation.testsAllSlices ? all.filter { !isSelected($0, $1) } : [])
   }
 
   /// Returns the converted masks of a stack, with the `irrelevant_boxes` drawn in. If masks mark the irrelevant region,
@@ -241,15 +323,19 @@ extension DatasetReader {
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
       (try draft.add(bytes), StoredPixels.duplicateDigests(bytes, size: format.size))
     }
-    // Slices get no hash of their own pixels, since different volumes can have equal slices, such as empty ones.
-    let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])
+    // The slices in a file get no hash of their own pixels, since different volumes can have equal ones, if empty.
+    let stack = file.stack
+    let isWholeFile = !stack.isVolume || stack.hasEntryPerSlice
+    let hashes =
+      isWholeFile ? [stack.hashes[slice], intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }] : stack.hashes
     return Sample(
       image, of: entry, pixelPosition: pixelPosition,
       maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       // Index 0 is a placeholder for unlabeled new images, and for multi-label images, which later get a class per
       // label.
       classIndex: classes.firstIndex(of: entry.label) ?? 0,
-      name: file.stack.isVolume ? "\(entry.name) slice \(slice)" : entry.name, digests: digests, hashes: hashes,
+      name: isWholeFile ? entry.name : "\(entry.name) slice \(stack.number(ofSlice: slice))", digests: digests,
+      hashes: hashes,
       file: file)
   }
 }

@@ -192,7 +192,8 @@ package struct ImageList {
       var entry = listed
       entry.inputRows = (manifest.rowNames.isEmpty ? [index] : listed.inputRows).map { firstRow + $0 }
       if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }
-      if !listed.patient.isNamed { entry.patient = .unknown(file: entry.name) }
+      if let volume = listed.position?.volume { entry.position?.volume = prefix + volume }
+      if !listed.patient.isNamed { entry.patient = .unknown(file: entry.position?.volume ?? entry.name) }
       return entry
     }
   }

@@ -82,7 +82,7 @@ struct TargetFormat: Sendable {
   }
 
   /// Reads an image, which must have a mask if the model needs one.
-  func readStack(_ entry: ManifestEntry) throws -> PixelStack {
+  func readStacks(_ entry: ManifestEntry) throws -> [PixelStack] {
     guard entry.mask != nil || !settings.needsMasks else {
       throw DatasetError(
         entry.location,

@@ -126,8 +126,9 @@ struct DatasetBuilder {
 
   /// Screens the columns of the dataset and the properties that reveal the class, and returns their codings.
   private func screenColumns(into summary: inout DatasetSummary, _ properties: PropertyTest) -> [ColumnCoding] {
-    var (codings, unscreened) = ColumnCoding.all(
-      of: images.samples, classes: images.samples.map(\.classIndex), names: manifest.columnNames)
+    // A slice with a row of its own may have values that no selected slice has.
+    let rows = images.samples + images.unselectedSlices.filter(\.file.stack.hasEntryPerSlice)
+    var (codings, unscreened) = ColumnCoding.all(of: rows, classes: rows.map(\.classIndex), names: manifest.columnNames)
     let all = images.samples + images.unselectedSlices
     for result in RevealingProperties(in: summary, of: images.samples, settings)?.all ?? [] {
       guard !codings.contains(where: { $0.name == result.property }) else { continue }
@@ -150,7 +151,7 @@ struct DatasetBuilder {
 
   /// Returns the unselected slices of the volumes to which `samples` belong. Each gets the patient, split and fold of
   /// its volume's selected slices.
-  private func unselectedSlices(besides samples: [Sample]) -> [Sample] {
+  func unselectedSlices(besides samples: [Sample]) -> [Sample] {
     let byFile = Dictionary(samples.map { (ObjectIdentifier($0.file), $0) }) { first, _ in first }
     return images.unselectedSlices.compactMap { slice in
       guard let selected = byFile[ObjectIdentifier(slice.file)] else { return nil }

@@ -244,6 +244,16 @@ extension DecodedImage {
     return frameCount == 1 ? [values] : (0..<frameCount).map { Array(values[$0 * length..<($0 + 1) * length]) }
   }
 
+  /// Returns the image with some of its frames.
+  package func selecting(frames indices: [Int]) -> DecodedImage {
+    let length = values.count / frameCount
+    var image = self
+    image.frameCount = indices.count
+    image.values = indices.flatMap { values[$0 * length..<($0 + 1) * length] }
+    if let frames = dicom?.frames { image.dicom?.frames = indices.map { frames[$0] } }
+    return image
+  }
+
   fileprivate var upright: DecodedImage {
     guard (2...8).contains(orientation) else { return self }
     let reorientation = Reorientation(

@@ -14,13 +14,13 @@ struct NIfTIHeader {
   private static let advice = ". Convert it, for example with `nib-convert --image-type Nifti1Image IN OUT.nii.gz`"
 
   /// The smallest offset of the voxels, in bytes.
-  private static let minOffset = 352
+  static let minOffset = 352
 
   let isBigEndian: Bool
   private let bytes: FileBytes
 
   /// The fields of the header, in the byte order of this machine.
-  private let fields: nifti_1_header
+  let fields: nifti_1_header
 
   /// - Parameter bytes: the file, or at least its first 348 bytes.
   init(_ bytes: FileBytes) throws(ImageFileError) {

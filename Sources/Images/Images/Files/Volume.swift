@@ -27,6 +27,9 @@ package struct Volume: ImageFileFormat {
   /// A clause for each way in which the header contradicts itself.
   package let contradictions: [String]
 
+  /// Writes other values on the voxels of this volume.
+  package let writer: NIfTIWriter
+
   private let format: NumberFormat
 
   /// A voxel's value is its stored number times `slope` plus `intercept`.
@@ -78,6 +81,7 @@ package struct Volume: ImageFileFormat {
     sliceAxis = fields.sliceAxis(extents)
     orientation = fields.orientation(extents)
     contradictions = fields.contradictions(extents)
+    writer = NIfTIWriter(onVoxelsOf: fields.fields)
     format = NumberFormat(kind: try fields.kind(), isBigEndian: fields.isBigEndian)
     let offset = try fields.offset()
     scaling = try fields.scaling()

@@ -57,31 +57,35 @@ package struct ImagePreparation {
     intensityWindows = keepsIntensities ? nil : stack.intensityWindows(settings)
   }
 
-  /// The slices that models learn from.
-  package var sliceIndices: [Int] {
-    guard stack.isVolume else { return [0] }
-    let middle = stack.middleSlice
+  /// Returns those of some slices that models learn from.
+  /// - Parameter slices: the indices of the slices that have one class.
+  package func selectedSlices(among slices: [Int]) -> [Int] {
+    guard stack.isVolume else { return slices }
     switch settings.slices {
-    case .all: return Array(stack.slices.indices)
-    case .middle: return [middle]
+    case .all: return slices
+    case .middle: return [stack.middleSlice].filter(slices.contains)
     case .masked:
-      let masks = stack.masks ?? []
-      let masked = masks.indices.filter { masks[$0].contains { isInside[Int($0)] } }
-      return masked.isEmpty ? [middle] : masked
+      let masked = slices.filter { stack.masks?[$0].contains { isInside[Int($0)] } == true }
+      return masked.isEmpty ? slices : masked
     }
   }
 
-  /// The other slices on which models are tested, since a new volume has no mask by which to leave them out.
-  package var unselectedSliceIndices: [Int] {
-    guard stack.isVolume, settings.slices == .masked, !settings.needsMasks else { return [] }
-    let selected = Set(sliceIndices)
-    return stack.slices.indices.filter { !selected.contains($0) }
+  /// Whether models are tested on the other slices too, since a new volume has no mask by which to leave them out.
+  package var testsAllSlices: Bool { settings.slices == .masked && !settings.needsMasks }
+
+  /// Returns the way back from the prepared slices to the voxels of their file; `nil` for a single image.
+  package func geometry(name: String) -> VolumeGeometry? {
+    guard stack.isVolume else { return nil }
+    return VolumeGeometry(stack, name: name, resampledSize: resampledSize, crop: cropWindow, preparedSize: preparedSize)
   }
 
   package func image(of slice: Int) -> PreparedImage {
     var values = stack.slices[slice]
     var channels = stack.channels
     if let intensityWindows { values = intensityWindows[slice].apply(to: values) }
+    if let padding = stack.padding(ofSlice: slice) {
+      values = zip(stack.slices[slice], values).map { padding.contains($0) ? 0 : $1 }
+    }
     if convertsToGray {
       values = Self.luma(values)
       channels = 1
@@ -186,11 +190,14 @@ extension ImagePreparation {
   /// units, or beside a value such as -9999 for missing data.
   package var intensityLoss: FileRemark? {
     guard let intensityWindows, requiredBits > 8 else { return nil }
-    let values = Set(stack.slices[stack.middleSlice].evenlySpacedSample(of: 2003)).sorted()
+    let middle = stack.middleSlice
+    let padding = stack.padding(ofSlice: middle)
+    let values = Set(stack.slices[middle].evenlySpacedSample(of: 2003)).filter { padding?.contains($0) != true }
+      .sorted()
     guard values.count >= Self.minIntensityCount else { return nil }
     let low = values[values.count / 10]
     let high = values[values.count * 9 / 10]
-    let levels = intensityWindows[stack.middleSlice].apply(to: [low, high])
+    let levels = intensityWindows[middle].apply(to: [low, high])
     guard abs(levels[1] - levels[0]) < Self.minContrast else { return nil }
     return FileRemark(
       .lostContrast,

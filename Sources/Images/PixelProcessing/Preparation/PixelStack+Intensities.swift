@@ -13,18 +13,31 @@ extension PixelStack {
       let bounds = intensityBounds
       window = .linear(black: Double(bounds.lowest), white: Double(bounds.highest))
     case .percentiles(let low, let high):
-      let histogram = PercentileHistogram(slices)
+      let histogram = PercentileHistogram(slicesWithoutPadding)
       window = .linear(black: histogram.percentile(low), white: histogram.percentile(high))
     case .range(let low, let high): window = .linear(black: low, white: high)
     }
     return slices.map { _ in window }
   }
 
+  /// Returns the intensities that the DICOM file of a slice states as padding; `nil` for none.
+  package func padding(ofSlice index: Int) -> ClosedRange<Float>? {
+    channels == 1 && !dicomFrames.isEmpty ? dicomFrames[index].padding : nil
+  }
+
+  /// The values of each slice that are no padding; all values if there is nothing else.
+  var slicesWithoutPadding: [[Float]] {
+    let values = slices.enumerated().map { index, slice in
+      padding(ofSlice: index).map { padding in slice.filter { !padding.contains($0) } } ?? slice
+    }
+    return values.allSatisfy(\.isEmpty) ? slices : values
+  }
+
   var intensityBounds: (lowest: Float, highest: Float) {
     typealias Vector = SIMD16<Float>
     var lowest = Vector(repeating: .infinity)
     var highest = Vector(repeating: -.infinity)
-    for slice in slices {
+    for slice in slicesWithoutPadding {
       slice.withUnsafeBytes { bytes in
         let vectorCount = slice.count / Vector.scalarCount
         for index in 0..<vectorCount {

@@ -10,7 +10,12 @@ extension DatasetSettings {
     guard let maskClass = source.layout?.maskClass else { return manifest }
     let masked = manifest.entries.filter { $0.mask != nil }
     let results = concurrentMap(masked.count, threads: AvailableCores.count) { index in
-      Result { try labeledSlices(of: masked[index], maskClass) }
+      // The image is not reduced, since a small mark could vanish from its mask.
+      Result {
+        try StackReader.read(masked[index], settings: self).flatMap {
+          try labeledSlices(of: masked[index], in: $0, maskClass)
+        }
+      }
     }
     var entries: [ManifestEntry] = []
     var labeled = manifest
@@ -33,9 +38,9 @@ extension DatasetSettings {
   }
 
   /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
-  private func labeledSlices(of entry: ManifestEntry, _ maskClass: MaskLabelRule) throws -> [ManifestEntry] {
-    // The image is not reduced, since a small mark could vanish from its mask.
-    let stack = try StackReader.read(entry, settings: self)
+  private func labeledSlices(of entry: ManifestEntry, in stack: PixelStack, _ maskClass: MaskLabelRule) throws
+    -> [ManifestEntry]
+  {
     try stack.checkSlice(of: entry)
     var masks = stack.masks ?? []
     var histogram = MaskHistogram()
@@ -48,13 +53,12 @@ extension DatasetSettings {
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
     let usesColors = !colors.isEmpty && maskValues.configuredValues.isEmpty && !stack.isVolume
-    return masks.enumerated().compactMap { slice, mask in
-      guard entry.slice == nil || entry.slice == slice else { return nil }
-      let values = mask.presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }
+    return stack.sliceIndices(of: entry).map { slice in
+      let values = masks[slice].presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }
       let names = usesColors ? colors : values.map(maskValues.nameOrNumber)
       var labeled = entry
       labeled.label = maskClass.className(values: names) ?? ""
-      if stack.isVolume { labeled.slice = slice }
+      if stack.isVolume { labeled.slice = stack.number(ofSlice: slice) }
       return labeled
     }
   }

@@ -4,10 +4,13 @@ import Images
 
 /// A fact about a file that users should know, since it can change what a model sees.
 package struct FileRemark: Sendable, Equatable {
-  package enum Topic {
+  package enum Topic: Hashable, Sendable {
     case header, maskHeader, slicing, orientation, plane, channels, color, transparency, spacing, size
     case intensities, window, singleImage, padding
-    case ignoredChannel, lostContrast, lostContent
+    case ignoredChannel, lostContrast, lostContent, volumes, frames
+
+    /// One of `DICOMHeader.unusedStatements`.
+    case statement(String)
   }
 
   let topic: Topic

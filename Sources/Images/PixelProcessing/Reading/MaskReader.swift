@@ -95,12 +95,13 @@ extension PixelStack {
     switch pixels {
     case .image(let url):
       let location = maskLocation(url)
-      let mask = try withErrorLocation(location) {
+      var mask = try withErrorLocation(location) {
         try ImageDecoder.readMask(url, minSize: (size.rows, size.columns))
       }
       if let segmentation = DICOMSegmentation(mask) { return try masks(of: segmentation, location) }
+      if let part, mask.frameCount == part.fileFrameCount { mask = mask.selecting(frames: part.frames) }
       if mask.dicom != nil, grid != nil, mask.channels == 1 {
-        let volume = try StackReader.stack([mask], location)
+        let volume = try StackReader.stack(mask, location)
         if volume.grid != nil { return try masks(of: volume, colors, location) }
       }
       let values = try colors.values(of: mask, location: location, remarks: &maskRemarks)

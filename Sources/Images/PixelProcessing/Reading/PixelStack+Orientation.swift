@@ -49,6 +49,14 @@ extension PixelStack {
     spacing = spacing.map { (rows: $0.columns, columns: $0.rows) }
   }
 
+  /// The indices of the slices in the order of their positions, in the direction from the first to the second.
+  var spatialOrder: [Int] {
+    let planes = dicomFrames.compactMap(\.plane)
+    guard planes.count > 1, planes.count == dicomFrames.count else { return Array(slices.indices) }
+    let heights = planes.map(planes[0].height)
+    return heights.indices.sorted { heights[1] < heights[0] ? heights[$0] > heights[$1] : heights[$0] < heights[$1] }
+  }
+
   /// The index of the middle slice. Of two, it is the same one in whichever order the slices are stored.
-  var middleSlice: Int { (reorientation.hasReversedSlices ? slices.count - 1 : slices.count) / 2 }
+  var middleSlice: Int { spatialOrder[(reorientation.hasReversedSlices ? slices.count - 1 : slices.count) / 2] }
 }

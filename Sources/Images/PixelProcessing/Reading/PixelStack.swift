@@ -49,6 +49,18 @@ package struct PixelStack {
   /// Whether these are the slices of a volume, even if there is only one.
   package var isVolume = false
 
+  /// Whether the slices are files that a dataset lists one by one; see `SlicePosition`.
+  package var hasEntryPerSlice = false
+
+  /// The frames that are the slices, and the number of all frames; `nil` unless the file has several volumes.
+  package var part: (frames: [Int], fileFrameCount: Int)?
+
+  /// A hash of the image or volume or, if `hasEntryPerSlice`, of each slice. They depend on no name and no setting.
+  package var hashes: [UInt64] = []
+
+  /// Writes other values on the voxels of a NIfTI file; `nil` for other files.
+  var writer: NIfTIWriter?
+
   /// Millimeters per pixel; `nil` unless a NIfTI or DICOM file states them.
   package var spacing: (rows: Double, columns: Double)?
 
@@ -108,19 +120,22 @@ package struct PixelStack {
 package enum StackReader {
   /// Reads an image, or all slices of a volume, with masks. To save time, photographs are decoded at a reduced size if
   /// it is larger than `target`.
+  /// - Returns: one stack or, for a DICOM file with several volumes, a stack per volume.
   /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
   package static func read(
     _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, settings: DatasetSettings? = nil
-  ) throws -> PixelStack {
-    var stack = try pixels(entry, reducingTo: target)
-    if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
-    try stack.readMask(of: entry, settings)
-    // Masks without a position have the voxel order of the file, and so they are read first.
-    stack.cutAlongSliceAxis()
-    return stack
+  ) throws -> [PixelStack] {
+    try pixels(entry, reducingTo: target).map { unmasked in
+      var stack = unmasked
+      if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
+      try stack.readMask(of: entry, settings)
+      // Masks without a position have the voxel order of the file, and so they are read first.
+      stack.cutAlongSliceAxis()
+      return stack
+    }
   }
 
-  private static func pixels(_ entry: ManifestEntry, reducingTo target: PixelSize?) throws -> PixelStack {
+  private static func pixels(_ entry: ManifestEntry, reducingTo target: PixelSize?) throws -> [PixelStack] {
     let location = entry.location
     switch entry.pixels {
     case .image(let url):
@@ -132,8 +147,8 @@ package enum StackReader {
           location, "the file is a DICOM segmentation, not an image. Name it as the mask of its series"
         ).caused(by: .unsupportedFile)
       }
-      return try stack([image], location)
-    case .series(let urls): return try series(urls, location)
+      return try volumes(in: image, location)
+    case .series(let urls): return [try series(urls, location)]
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       let shape = array.shape
@@ -146,25 +161,34 @@ package enum StackReader {
       }
       let values = try withErrorLocation(location) { try numbers(array) }
       let size = PixelSize(rows: shape[0], columns: shape[1])
-      return try stack(array.isUInt8 ? .uint8 : .unknown, size, shape.count == 3 ? shape[2] : 1, [values], location)
+      return [try stack(array.isUInt8 ? .uint8 : .unknown, size, shape.count == 3 ? shape[2] : 1, [values], location)]
     case .arrayEntry(let array, let index):
       let values = try array.values(at: index)
-      return try stack(array.array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)
-    case .volume(let url): return try volume(url, location)
+      return [try stack(array.array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)]
+    case .volume(let url): return [try volume(url, location)]
     }
   }
 
   package static func series(_ urls: [URL], _ location: String) throws -> PixelStack {
-    try stack(urls.map { url in try withErrorLocation(location) { try ImageDecoder.read(url) } }, location)
+    let slices = try urls.enumerated().map { index, url in
+      try stack(withErrorLocation(location) { try ImageDecoder.read(url) }, "\(location): slice \(index)")
+    }
+    return try PixelStack(joining: slices, location: location)
   }
 
-  /// - Parameter images: one, or the slices of a series.
-  package static func stack(_ images: [DecodedImage], _ location: String) throws -> PixelStack {
-    let image = images[0]
-    let formats = Set(images.map { [$0.height, $0.width, $0.channels, $0.whiteLevel] })
-    guard formats.count == 1 else {
-      throw DatasetError(location, "the slices of the series differ in size or color").caused(by: .unsupportedFile)
+  private static func volumes(in image: DecodedImage, _ location: String) throws -> [PixelStack] {
+    guard let volumes = image.dicom?.volumes, volumes.count > 1 else { return [try stack(image, location)] }
+    return try volumes.map { frames in
+      var stack = try stack(image.selecting(frames: frames), location)
+      stack.isVolume = true
+      stack.part = (frames, image.frameCount)
+      let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
+      stack.remarks.append(FileRemark(.volumes, text))
+      return stack
     }
+  }
+
+  package static func stack(_ image: DecodedImage, _ location: String) throws -> PixelStack {
     let bitDepth: PixelStack.BitDepth =
       switch image.whiteLevel {
       case 255: .uint8
@@ -172,7 +196,7 @@ package enum StackReader {
       default: .unknown
       }
     let size = PixelSize(rows: image.height, columns: image.width)
-    let slices = images.flatMap { $0.frames(of: $0.values) }
+    let slices = image.frames(of: image.values)
     var stack = try stack(bitDepth, size, image.channels, slices, location, isVolume: slices.count > 1)
     stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
     stack.origin = image.origin
@@ -181,15 +205,15 @@ package enum StackReader {
       let text = "only \(image.channels) of its \(image.channels + 1) channels can be used; the last one is left out"
       stack.remarks.append(FileRemark(.ignoredChannel, text))
     }
-    stack.dicomFrames = images.flatMap { $0.dicom?.frames ?? [] }
-    stack.isCT = image.dicom?.isCT == true
-    stack.hasByteValues = stack.dicomFrames.first?.hasByteValues == true
-    stack.orientation = SliceOrientation(stack.dicomFrames)
-    stack.contradictions = images.flatMap { $0.dicom?.contradictions ?? [] }.uniqued()
-    let planes = stack.dicomFrames.compactMap(\.plane)
-    guard planes.count == slices.count else { return stack }
-    stack.grid = VoxelGrid(planes: planes, rows: size.rows, columns: size.columns)
-    stack.spacing = planes[0].spacing
+    guard let header = image.dicom else { return stack }
+    stack.isCT = header.isCT
+    stack.contradictions = header.contradictions
+    stack.remarks += header.unusedStatements.map { FileRemark(.statement($0), $0) }
+    stack.setFrames(header.frames)
+    if stack.isVolume, stack.grid == nil {
+      let text = "its frames state no separate positions, as in a video, and are read as the slices of one volume"
+      stack.remarks.append(FileRemark(.frames, text))
+    }
     return stack
   }
 
@@ -226,6 +250,7 @@ package enum StackReader {
     distances.remove(at: volume.sliceAxis)
     stack.spacing = (distances[1], distances[0])
     stack.sliceAxis = volume.sliceAxis
+    stack.writer = volume.writer
     stack.orientation = volume.orientation
     stack.contradictions = volume.contradictions
     stack.hasByteValues = volume.hasByteValues
@@ -241,7 +266,7 @@ package enum StackReader {
   }
 
   /// Reads an entry of a dataset, at a reduced size if the settings allow it.
-  package static func read(_ entry: ManifestEntry, for settings: DatasetSettings) throws -> PixelStack {
+  package static func read(_ entry: ManifestEntry, for settings: DatasetSettings) throws -> [PixelStack] {
     // The size of a crop is in pixels of the file, and percentiles would differ in a smaller image.
     var target = settings.crop == nil ? settings.size : nil
     if case .percentiles? = settings.intensities { target = nil }
@@ -250,6 +275,47 @@ package enum StackReader {
 }
 
 extension PixelStack {
+  /// Creates the volume of some images, of which there is at least one. A slice without a mask gets an empty one,
+  /// unless none has a mask.
+  package init(joining images: [PixelStack], location: String) throws {
+    self = images[0]
+    let formats = images.map { "\($0.size) \($0.fullSize) \($0.channels) \($0.bitDepth) \($0.dicomFrames.count)" }
+    guard Set(formats).count == 1 else {
+      throw DatasetError(location, "the slices of the volume differ in size, color or type").caused(
+        by: .unsupportedFile)
+    }
+    isVolume = true
+    slices = images.flatMap(\.slices)
+    masks = images.contains { $0.masks != nil } ? images.flatMap { $0.masks ?? $0.emptyMasks } : nil
+    hashes = images.flatMap(\.hashes)
+    contradictions = images.flatMap(\.contradictions).uniqued()
+    remarks = images.flatMap(\.remarks).uniqued(by: \.text)
+    maskRemarks = Set(images.flatMap(\.maskRemarks))
+    hasConsistentMaskPosition = images.allSatisfy(\.hasConsistentMaskPosition)
+    lostMaskValues = []
+    if !dicomFrames.isEmpty { setFrames(images.flatMap(\.dicomFrames)) }
+  }
+
+  /// Takes the geometry and the range of values from the frame of each slice.
+  fileprivate mutating func setFrames(_ frames: [DICOMHeader.Frame]) {
+    dicomFrames = frames
+    hasByteValues = frames[0].hasByteValues
+    orientation = SliceOrientation(frames)
+    let planes = frames.allSatisfy { $0.plane != nil } ? frames.compactMap(\.plane) : []
+    grid = VoxelGrid(planes: planes, rows: size.rows, columns: size.columns)
+    spacing = planes.first?.spacing
+  }
+
+  /// Returns the number by which users refer to a slice: its index in the file.
+  package func number(ofSlice index: Int) -> Int {
+    part?.frames[index] ?? index
+  }
+
+  /// Returns the indices of the slices that an entry refers to: all, or the one that it names.
+  package func sliceIndices(of entry: ManifestEntry) -> [Int] {
+    slices.indices.filter { !isVolume || entry.slice == nil || entry.slice == number(ofSlice: $0) }
+  }
+
   /// Reads the mask of an entry, if it has one.
   package mutating func readMask(of entry: ManifestEntry, _ settings: DatasetSettings?) throws {
     do {
@@ -261,13 +327,14 @@ extension PixelStack {
 
   /// Rejects the number of a slice that the file does not have.
   package func checkSlice(of entry: ManifestEntry) throws {
-    guard let slice = entry.slice else { return }
+    guard let slice = entry.slice, !hasEntryPerSlice, isVolume || entry.position == nil else { return }
     guard isVolume else {
-      throw DatasetError(entry.location, "the image is not a volume: remove \(slice) from the column `slice`")
-        .caused(by: .missingSlice)
+      let advice = "remove \(slice) from the column `slice`, or state the patient whose volume has this slice"
+      throw DatasetError(entry.location, "the image is not a volume: \(advice)").caused(by: .missingSlice)
     }
-    guard slice < slices.count else {
-      throw DatasetError(entry.location, expected: "a slice from 0 to \(slices.count - 1)", found: "\(slice)")
+    let count = part?.fileFrameCount ?? slices.count
+    guard slice < count else {
+      throw DatasetError(entry.location, expected: "a slice from 0 to \(count - 1)", found: "\(slice)")
         .caused(by: .missingSlice)
     }
   }

@@ -26,10 +26,11 @@ package struct SlicePlanes: Codable, Sendable, Equatable {
     let files = sources.compactMap { source in
       source.isDICOM || source.isVolume ? source.files.first.map { (url: $0, isDICOM: source.isDICOM) } : nil
     }
-    let stated = concurrentMap(files.count, threads: AvailableCores.count) { index -> SliceOrientation? in
-      guard files[index].isDICOM else { return try? Volume.orientation(of: files[index].url) }
-      return DICOMHeader(contentsOf: files[index].url).flatMap { SliceOrientation($0.frames) }
-    }.compactMap(\.self)
+    let stated = concurrentMap(files.count, threads: AvailableCores.count) { index -> [SliceOrientation?] in
+      guard files[index].isDICOM else { return [try? Volume.orientation(of: files[index].url)] }
+      guard let header = DICOMHeader(contentsOf: files[index].url) else { return [] }
+      return header.volumes.map { SliceOrientation($0.map { header.frames[$0] }) }
+    }.joined().compactMap(\.self)
     let groups = Dictionary(grouping: stated, by: \.axisCodes).sorted {
       ($1.value.count, $0.key) < ($0.value.count, $1.key)
     }

@@ -32,12 +32,8 @@ package final class SourceFile: Sendable {
 
   let byteCount: Int
 
-  /// See `PixelStack.hash(of:)`.
-  package let hash: UInt64
-
   /// - Parameter keepsDetail: `false` if the images are reduced before they are enlarged.
-  package init(_ pixels: PixelSource, _ stack: PixelStack, hash: UInt64, keepsDetail: Bool) {
-    self.hash = hash
+  package init(_ pixels: PixelSource, _ stack: PixelStack, keepsDetail: Bool) {
     var emptyStack = stack
     emptyStack.slices = []
     emptyStack.masks = stack.masks.map { _ in [] }

@@ -1,11 +1,13 @@
 import Attribution
+import Datasets
 import Files
 import Foundation
 import Images
 import Models
 import Studies
 
-/// Computes the heatmaps of `heatsweep predict`, and writes each as a PNG overlay and as a NumPy array.
+/// Computes the heatmaps of `heatsweep predict`, and writes each as a PNG overlay and as a NumPy array. Those of a
+/// volume also become a NIfTI file.
 package struct HeatmapWriter {
   /// Overlays are enlarged by the largest integer factor that keeps their sides within these limits, in pixels.
   private static let maxOverlaySides = (shorter: 256, longer: 8192)
@@ -54,13 +56,23 @@ package struct HeatmapWriter {
     }
   }
 
+  func volumes(of new: NewImages, by pipeline: Pipeline) throws -> VolumeHeatmaps {
+    try VolumeHeatmaps(of: new, by: pipeline, explainedClass: explainedClass.flatMap(pipeline.classes.firstIndex))
+  }
+
   /// Returns the paths and metrics of the heatmaps, by image and method.
-  /// - Parameter willExplain: see `Pipeline.heatmaps`.
+  /// - Parameters:
+  ///   - range: the indices of the batch's images in `volumes`.
+  ///   - willExplain: see `Pipeline.heatmaps`.
   func writeHeatmaps(
-    of batch: ImageBatch, named names: [String], by pipeline: Pipeline, predicted: [Int], trueClasses: [Int]?,
-    willExplain: (Int) -> Void
+    of batch: ImageBatch, _ range: Range<Int>, named names: [String], volumes: VolumeHeatmaps?, by pipeline: Pipeline,
+    predicted: [Int], trueClasses: [Int]?, willExplain: (Int) -> Void
   ) throws -> [[PredictionTable.Heatmap]] {
     let explainedIndex = explainedClass.flatMap(pipeline.classes.firstIndex)
+    let slices = range.map { volumes?.slices[$0] }
+    // If each slice has a class of its own, its heatmap explains that one.
+    let classifiesPatients = pipeline.models[0].patientRule != nil
+    let predicted = zip(slices, predicted).map { classifiesPatients ? $0?.classIndex ?? $1 : $1 }
     let requests = methods(for: pipeline).map { method in
       let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
       return HeatmapRequest(method, classes: defaultClasses.map { defaultClass in explainedIndex ?? defaultClass })
@@ -70,6 +82,17 @@ package struct HeatmapWriter {
       try zip(requests, mapsByMethod).map { request, maps in
         let method = request.method.rawValue
         var entry = PredictionTable.Heatmap(method: method, explained: pipeline.classes[request.classes[index]])
+        if let volumes, let slice = slices[index] {
+          let name = Self.fileName("\(slice.volume.name)-\(pipeline.classes[slice.classIndex])")
+          let path = directory.appending(path: "\(name)-\(method).nii").relativePath
+          let image = range.lowerBound + index
+          if let file = volumes.add(maps[index]?.pixels, of: image, explaining: request.classes[index], method: method)
+          {
+            try directory.makeDirectory()
+            try DurableFile.write(file, to: path)
+          }
+          entry.volume = path
+        }
         guard let heatmap = maps[index] else { return entry }
         (entry.overlay, entry.map) = try write(heatmap.pixels, of: image, name: names[index], suffix: method)
         for (metric, value) in MaskedHeatmap(heatmap, ImageMasks(image, image: 0)).metrics() {

@@ -102,6 +102,9 @@ package struct PredictionTable {
     /// The path of the NumPy file; `nil` if the heatmap has no positive value.
     var map: String?
 
+    /// The path of the NIfTI file with the heatmaps of all slices; `nil` unless the image is a slice of a new volume.
+    var volume: String?
+
     /// The metrics of the heatmap, such as `inside` (its fraction within the mask), if the image has a mask.
     var metrics: [String: Double] = [:]
   }
@@ -188,8 +191,8 @@ package struct PredictionTable {
     columns += classes.map { name in Column("patient_probability_\(name)") { $0.patientProbabilities?[name] } }
     columns += [
       Column("patient_disagreement", \.patientDisagreement),
-      Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("region_area", \.regionArea),
-      Column("region", \.regionImage),
+      Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("heatmap_volume") { $0.heatmaps.first?.volume },
+      Column("region_area", \.regionArea), Column("region", \.regionImage),
     ]
     columns += furtherHeatmapColumns
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {

@@ -99,7 +99,8 @@ package struct Predictor {
     var shift = DistributionShift()
     try input.forEachChunk(of: list, for: pipeline) { new, progress in
       progress(0)
-      let (rows, oodLevels) = try classify(new.images, trueClasses: nil, progress: progress)
+      let volumes = try outputs.map { try $0.writer?.volumes(of: new, by: $0.pipeline) }
+      let (rows, oodLevels) = try classify(new.images, trueClasses: nil, volumes: volumes, progress: progress)
       table.append(rows, answering: new.inputRows)
       shift.add(oodLevels, patients: new.images.imagesByPatient)
     }
@@ -119,16 +120,18 @@ package struct Predictor {
 
   /// - Parameters:
   ///   - trueClasses: the class index of each image; `nil` if they are unknown.
+  ///   - volumes: one per output; `nil` if the images are not read from their files.
   ///   - progress: receives the fraction completed.
   private func classify(
-    _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void
+    _ images: ImageDataset, trueClasses: [Int]?, volumes: [VolumeHeatmaps?]? = nil, progress: (Double) -> Void
   ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
     var rows: [PredictionTable.Row] = []
     let all = try Pipeline.decisions(of: outputs.map(\.pipeline), for: images) { batch, range, decisions in
       let names = range.map { images.names.isEmpty ? "test-\($0)" : images.names[$0] }
       let byOutput = try outputs.enumerated().map { number, output in
         try Self.rows(
-          of: output.pipeline, output.writer, for: batch, named: names, decisions[number],
+          of: output.pipeline, output.writer, for: batch, range, named: names, volumes: volumes?[number],
+          decisions[number],
           trueClasses: trueClasses.map { Array($0[range]) }
         ) { index in
           let explainedCount = Double(number * range.count + index) / Double(outputs.count)
@@ -155,12 +158,14 @@ package struct Predictor {
   }
 
   private static func rows(
-    of pipeline: Pipeline, _ heatmapWriter: HeatmapWriter?, for batch: ImageBatch, named names: [String],
-    _ decisions: [Decision], trueClasses: [Int]?, willExplain: (Int) -> Void
+    of pipeline: Pipeline, _ heatmapWriter: HeatmapWriter?, for batch: ImageBatch, _ range: Range<Int>,
+    named names: [String], volumes: VolumeHeatmaps?, _ decisions: [Decision], trueClasses: [Int]?,
+    willExplain: (Int) -> Void
   ) throws -> [PredictionTable.Row] {
     let predictedMasks = try pipeline.regions(in: batch)
     let heatmaps = try heatmapWriter?.writeHeatmaps(
-      of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses,
+      of: batch, range, named: names, volumes: volumes, by: pipeline, predicted: decisions.map(\.classIndex),
+      trueClasses: trueClasses,
       willExplain: willExplain)
     return try names.enumerated().map { index, name in
       var row = PredictionTable.Row(file: name, decisions[index], classes: pipeline.classes)

@@ -15,6 +15,9 @@ package struct ModelExamples: Sendable {
   /// Example images from the background swap test, from one model per arm.
   package private(set) var swaps: [SavedExample] = []
 
+  /// The slices that count most for some patients, from one model per arm.
+  package private(set) var slices: [SavedExample] = []
+
   /// Warnings about files that couldn't be read, one line each; their images are missing.
   package private(set) var warnings: [String] = []
 
@@ -47,6 +50,7 @@ package struct ModelExamples: Sendable {
         let all = SavedExample.all(in: examples, of: record.trial)
         regions += all.filter { $0.example.role == .region }
         swaps += all.filter { $0.example.swap != nil }
+        slices += all.filter { $0.example.slice != nil }
       }
       if experiment.arms.count == 1 {
         maps += errors(of: arms[0].modelsByFold, in: models)
@@ -130,7 +134,7 @@ extension TrialExamples {
     className: (Int) -> String
   ) -> [ExampleMap] {
     let heatmaps = examples.filter {
-      ![.occlusion, .region, .swap].contains($0.role) && $0.image < result.trueClasses.count
+      ![.occlusion, .region, .swap, .slice].contains($0.role) && $0.image < result.trueClasses.count
     }
     return heatmaps.map { example in
       var map = ExampleMap(

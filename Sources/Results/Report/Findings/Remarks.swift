@@ -27,7 +27,7 @@ extension StudyReport {
     guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }
     return """
       Models are tested on all slices of each volume, as they would be for a new patient. Metrics per image therefore \
-      include slices without the relevant region: use the metrics per patient.
+      include slices that may show nothing of their class: use the metrics per patient.
       """
   }
 

@@ -1,3 +1,4 @@
+import Datasets
 import Files
 import Foundation
 import Images
@@ -32,6 +33,21 @@ package struct TrialExamples: Sendable, Equatable {
 
     /// An image of the swap test, which has neither mask nor heatmap.
     case swap
+
+    /// One of the slices that count most for the prediction for a patient, which its heatmap explains.
+    case slice
+  }
+
+  /// The meaning of a slice for the prediction for its patient.
+  package struct SliceLabel: Codable, Sendable, Equatable {
+    /// The index of the patient's first test image.
+    package let patient: Int
+
+    package let trueClass: Int
+    package let predictedClass: Int
+
+    /// The slice's fraction of the `SliceEvidence` for the predicted class.
+    package let evidence: Float
   }
 
   /// The class indices for one image of the swap test: the object's class, the background's class, and the predicted
@@ -62,6 +78,9 @@ package struct TrialExamples: Sendable, Equatable {
     /// The label; `nil` unless the role is `swap`.
     package var swap: SwapLabel?
 
+    /// The label; `nil` unless the role is `slice`.
+    package var slice: SliceLabel?
+
     /// The image in 8 bits, height x width x channels.
     package let pixels: [UInt8]
 
@@ -89,7 +108,11 @@ package struct TrialExamples: Sendable, Equatable {
   /// The number of objects of the swap test that are shown, each in three backgrounds.
   package static let swappedObjectCount = 2
 
-  private static let maxCount = maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * swappedObjectCount
+  /// The number of slices that are shown for each of `minCommonCount` patients.
+  package static let slicesPerPatient = 3
+
+  private static let maxCount =
+    maxCommonCount + 3 + 2 * maxErrorCount + (2 + slicesPerPatient) * minCommonCount + 3 * swappedObjectCount
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: takes indices of test images, and returns a heatmap for each index, or `nil` for a map
@@ -132,6 +155,33 @@ package struct TrialExamples: Sendable, Equatable {
     }
   }
 
+  /// Adds the slices that count most for the first patients of each class; nothing unless patients have volumes and a
+  /// class each.
+  package mutating func appendSlices(of input: BatchedImages, by model: TrainedModel) throws {
+    let images = input.images
+    guard images.format.hasVolumes, images.hasPatientClasses else { return }
+    let patients = images.imagesByPatient.sorted { $0[0] < $1[0] }
+    let byClass = images.format.classes.indices.map { label in
+      patients.indices.filter { images.classIndices[patients[$0][0]] == label }
+    }
+    for slices in ImageOrder.interleaved(byClass).prefix(Self.minCommonCount).map({ patients[$0] }) {
+      let evidence = try SliceEvidence(of: [model], in: input, slices: slices)
+      let ranked = zip(slices, evidence.fractions(for: evidence.predictedClass)).sorted { $0.1 > $1.1 }
+      for (image, fraction) in ranked.prefix(Self.slicesPerPatient) where fraction > 0 {
+        let request = HeatmapRequest(.hirescam, classes: [evidence.predictedClass])
+        let heatmap = try model.heatmaps([request], for: input.batch([image]))[0][0]?.pixels
+        let label = SliceLabel(
+          patient: slices[0], trueClass: images.classIndices[image], predictedClass: evidence.predictedClass,
+          evidence: fraction)
+        examples.append(
+          Example(
+            role: .slice, image: image, slice: label, pixels: images.bytes(of: image), mask: images.mask(of: image),
+            hasMask: images.hasMask[image], heatmap: heatmap ?? Array(repeating: 0, count: images.format.pixelsPerImage)
+          ))
+      }
+    }
+  }
+
   package mutating func append(_ other: TrialExamples) {
     examples += other.examples
   }
@@ -171,6 +221,7 @@ extension TrialExamples {
     let role: Role
     let image: Int
     let swap: SwapLabel?
+    let slice: SliceLabel?
     let pixels: CompressedBytes
     let mask: CompressedBytes
     let hasMask: Bool
@@ -205,12 +256,13 @@ extension TrialExamples {
     examples = try stored.map { example in
       guard (0..<imageCount).contains(example.image),
         example.swap?.classes.allSatisfy(format.classes.indices.contains) != false,
+        example.slice.map({ [$0.trueClass, $0.predictedClass] })?.allSatisfy(format.classes.indices.contains) != false,
         let pixels = example.pixels.bytes(count: format.valuesPerImage, channels: format.channels),
         let mask = example.mask.bytes(count: format.pixelsPerImage),
         let roots = example.heatmap.bytes(count: format.pixelsPerImage)
       else { throw damaged }
       return Example(
-        role: example.role, image: example.image, swap: example.swap, pixels: pixels, mask: mask,
+        role: example.role, image: example.image, swap: example.swap, slice: example.slice, pixels: pixels, mask: mask,
         hasMask: example.hasMask,
         heatmap: roots.squaredFractions)
     }
@@ -224,7 +276,7 @@ extension TrialExamples {
   package func encoded(format: ImageFormat) throws -> Data {
     let stored = examples.map { example in
       Stored(
-        role: example.role, image: example.image, swap: example.swap,
+        role: example.role, image: example.image, swap: example.swap, slice: example.slice,
         pixels: CompressedBytes(example.pixels, channels: format.channels),
         mask: CompressedBytes(example.mask), hasMask: example.hasMask,
         heatmap: CompressedBytes(example.heatmap.squareRootBytes))

@@ -112,6 +112,7 @@ package struct Tester {
       return try model.regions(in: batch) ?? localizer?.maps(in: batch)
     }
     examples.append(regions)
+    try examples.appendSlices(of: input, by: model)
     return examples
   }
 

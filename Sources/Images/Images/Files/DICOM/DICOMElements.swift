@@ -20,6 +20,11 @@ package struct DICOMElements: Decodable, Sendable {
     items[keyword]?.first
   }
 
+  /// Returns whether these elements, or any of their items, have a text with a keyword.
+  func contains(_ keyword: String) -> Bool {
+    texts[keyword] != nil || items.values.joined().contains { $0.contains(keyword) }
+  }
+
   /// Returns a functional group of a frame: its own, the shared one or, in files without such groups, these elements.
   func group(_ keyword: String, ofFrame frame: Int) -> DICOMElements {
     let own = items["PerFrameFunctionalGroupsSequence"]?.dropFirst(frame).first

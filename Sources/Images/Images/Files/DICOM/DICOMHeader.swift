@@ -50,7 +50,16 @@ package struct DICOMHeader: Sendable {
     /// The frame of the image on which this frame was drawn, if the file is a segmentation.
     package let source: FrameID?
 
+    /// The name of the stack of slices to which the frame belongs; `nil` if the file states none.
+    let stack: String?
+
+    /// The numbers that order the frames at one position, such as the time point and the echo.
+    let repetition: [Double]
+
     package var window: DisplayWindow? { transform.window }
+
+    /// See `GrayTransform.padding`.
+    package var padding: ClosedRange<Float>? { transform.padding }
 
     /// Whether the intensities are bytes from 0 to 255.
     package var hasByteValues: Bool { transform.hasByteValues }
@@ -58,6 +67,10 @@ package struct DICOMHeader: Sendable {
 
   /// The maximum number of frames, which is far more than any scanner writes.
   private static let maxFrames = 100_000
+
+  private static let repetitionKeywords = [
+    "TemporalPositionIndex", "DimensionIndexValues", "TemporalPositionIdentifier", "EchoNumbers", "InstanceNumber",
+  ]
 
   package let kind: Kind
   package let isCT: Bool
@@ -76,10 +89,13 @@ package struct DICOMHeader: Sendable {
   package let columns: Int
 
   /// The frames of the file, of which there is at least one.
-  package let frames: [Frame]
+  package internal(set) var frames: [Frame]
 
   /// A clause for each way in which the header contradicts itself.
   package let contradictions: [String]
+
+  /// A clause for each statement about the pixels that does not change how they are read.
+  package let unusedStatements: [String]
 
   /// The smallest value of a segmentation that is inside a segment; `nil` if the values are the numbers of segments.
   let minSegmentValue: Float?
@@ -112,16 +128,19 @@ package struct DICOMHeader: Sendable {
       default: 1
       }
     contradictions = Self.contradictions(elements)
+    unusedStatements = elements.unusedStatements
     // Without functional groups, the file states the position of the first frame only.
     let hasPlanes = frameCount == 1 || elements.items["PerFrameFunctionalGroupsSequence"] != nil
     frames = (0..<frameCount).compactMap { index in
       guard let transform = GrayTransform(elements, frame: index) else { return nil }
+      let content = elements.group("FrameContentSequence", ofFrame: index)
       return Frame(
         id: FrameID(instance: elements.texts["SOPInstanceUID"] ?? "", index: index),
         plane: hasPlanes ? Self.plane(elements, frame: index) : nil,
         directions: Self.directions(elements, frame: index), transform: transform,
         segment: elements.group("SegmentIdentificationSequence", ofFrame: index).integer("ReferencedSegmentNumber"),
-        source: Self.source(elements, frame: index))
+        source: Self.source(elements, frame: index), stack: content.texts["StackID"],
+        repetition: Self.repetitionKeywords.flatMap { content.numbers[$0] ?? elements.numbers[$0] ?? [] })
     }
     guard frames.count == frameCount else { return nil }
   }

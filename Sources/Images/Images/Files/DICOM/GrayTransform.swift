@@ -20,6 +20,9 @@ struct GrayTransform: Sendable {
   /// Whether the smallest possible intensity is 0, and the largest 255.
   let hasByteValues: Bool
 
+  /// The intensities of the pixels that only fill the image up to a rectangle; `nil` if the file states none.
+  private(set) var padding: ClosedRange<Float>?
+
   /// Fails if the table of the modality is invalid.
   init?(_ elements: DICOMElements, frame: Int) {
     let isSigned = elements.integer("PixelRepresentation") == 1
@@ -45,6 +48,16 @@ struct GrayTransform: Sendable {
     let stated = Self.window(
       elements.group("FrameVOILUTSequence", ofFrame: frame), isSigned: bounds.contains { $0 < 0 })
     window = isInverted ? stated?.mirrored(sum: sum) : stated
+    let limits = intensities(of: Self.paddingLimits(elements, isSigned: isSigned)).filter(\.isFinite).sorted()
+    if let lowest = limits.first, let highest = limits.last { padding = lowest...highest }
+  }
+
+  /// Returns the stored value of the padding, and the other end of its range if there is one (PS3.3, C.7.5.1.1.2).
+  private static func paddingLimits(_ elements: DICOMElements, isSigned: Bool) -> [Float] {
+    ["PixelPaddingValue", "PixelPaddingRangeLimit"].compactMap { keyword in
+      let word = elements.number(keyword).map { isSigned && $0 >= 32_768 ? $0 - 65_536 : $0 }
+      return (word ?? elements.number("Float" + keyword) ?? elements.number("DoubleFloat" + keyword)).map(Float.init)
+    }
   }
 
   /// A table has precedence over a window, as in pydicom.
