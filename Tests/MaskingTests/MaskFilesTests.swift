@@ -155,6 +155,18 @@ import Testing
     }
   }
 
+  @Test func `copies of cropped images keep their patients`() throws {
+    try Self.withFolder { folder in
+      try Self.writePhotos(in: folder)
+      let data = #"{folder: photos, patients: "{patient}.png", crop: {size: [32, 32], center: image}}"#
+      let sets = try ImageSets(ImageSets.Source(of: Self.study(data, in: folder).trials()[0]))
+      _ = try MaskFiles(of: .object, directory: folder.appending(path: "output"), sets: sets, files: nil)
+        .write(regions: { $0.map { _ in (0..<32 * 32).map { $0 < 500 } } })
+      let copies = try ImageSets(ImageSets.Source(of: Self.study("{table: output/images.csv}", in: folder).trials()[0]))
+      #expect(Set(copies.all.patientNames) == Set((0..<24).map(String.init)))
+    }
+  }
+
   @Test func `images without files are written with their masks`() throws {
     try Self.withFolder { folder in
       let planted = ImageSets(

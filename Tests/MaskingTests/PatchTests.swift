@@ -47,8 +47,6 @@ import Training
     // This test image gets no clicks.
     let object = ObjectScenes.object(of: 70)
     #expect(ObjectScenes.overlap(try masks.mask(at: 70), object) > 0.8)
-    let mistakes = (0..<2).map { Self.click($0, at: 0.35, isObject: false) }
-    #expect(ObjectScenes.overlap(try masks.corrected(by: mistakes).mask(at: 70), object) > 0.8)
     let clicks = (0..<10).flatMap { image in
       [(0.9, true), (0.35, false), (0.7, false)].map { Self.click(image, at: $0, isObject: $1) }
     }
@@ -57,13 +55,34 @@ import Training
     #expect(try taught.corrected(by: []).mask(at: 70) == masks.mask(at: 70))
   }
 
-  @Test func `masks of the dataset count instead of the attention`() throws {
-    let sets = ObjectScenes.sets()
+  /// Returns the masks of a dataset in which the corner is drawn in some images.
+  private static func masks(drawnIn images: Range<Int>) throws -> ObjectMasks {
     // Without its first pixel, the corner is no box.
-    let drawn = Self.corner.enumerated().map { $1 && $0 != ObjectScenes.cornerStart * 65 }
-    let all = sets.all.subset(Array(0..<96), marking: (0..<96).map { $0 < 10 ? drawn : nil })
-    let marked = ImageSets(training: all.subset(0..<48), validation: all.subset(48..<64), test: all.subset(64..<96))
-    #expect(ObjectScenes.overlap(try Self.masks(of: marked).mask(at: 70), Self.corner) > 0.7)
+    let drawn = corner.enumerated().map { $1 && $0 != ObjectScenes.cornerStart * 65 }
+    let all = ObjectScenes.sets().all.subset(Array(0..<96), marking: (0..<96).map { images.contains($0) ? drawn : nil })
+    return try masks(
+      of: ImageSets(training: all.subset(0..<48), validation: all.subset(48..<64), test: all.subset(64..<96)))
+  }
+
+  @Test(arguments: [0..<10, 80..<90]) func `masks in any split count instead of the attention`(images: Range<Int>)
+    throws
+  {
+    #expect(ObjectScenes.overlap(try Self.masks(drawnIn: images).mask(at: 70), Self.corner) > 0.7)
+  }
+
+  @Test func `clicks do not outweigh drawn masks`() throws {
+    let mistakes = (10..<20).map { Self.click($0, at: 0.9, isObject: false) }
+    let masks = try Self.masks(drawnIn: 0..<10).corrected(by: mistakes)
+    #expect(ObjectScenes.overlap(try masks.mask(at: 70), Self.corner) > 0.5)
+  }
+
+  /// In scans, the attention is on something other than the organ, such as the spine.
+  @Test func `three clicks overrule the attention`() throws {
+    let masks = try Self.masks()
+    let pixel = 22 * 64 + 22
+    try #require(masks.mask(at: 0)[pixel])
+    let clicks = (0..<3).map { Self.click($0, at: 0.35, isObject: false) }
+    #expect(try !masks.corrected(by: clicks).mask(at: 0)[pixel])
   }
 
   @Test func `nothing is irrelevant without clicks`() throws {

@@ -56,8 +56,8 @@ extension EndToEndTests {
       try writePhotos(count: 36)
       let run = try sandbox.start(["masks", "photos.yaml", "--size", "112", "--web", "0", "--skip-damaged"])
       let page = try open(run, "correct the masks: ")
-      try page.waitUntil("document.querySelectorAll('main path').length === 24")
-      let outline = "document.querySelector('main path').getAttribute('d')"
+      try page.waitUntil("document.querySelectorAll('main .outline').length === 24")
+      let outline = "document.querySelector('main .outline').getAttribute('d')"
       let before = try page.evaluate(outline, as: String.self)
       let click = """
         (() => {
@@ -67,12 +67,17 @@ extension EndToEndTests {
           return true;
         })()
         """
-      // The first click has so little weight that rounding decides whether it moves a pixel of so small a mask.
+      // The patches of noise are so alike that one click need not move a pixel.
       for count in ["1 click.", "2 clicks.", "3 clicks.", "4 clicks.", "5 clicks."] {
         #expect(try page.evaluate(click))
         try page.waitUntil("document.getElementById('next').textContent === '\(count)'")
       }
       #expect(try page.evaluate(outline, as: String.self) != before)
+      let tintedColumns = """
+        (draw(masks[0], "M2 3h4M2 8h4M2 3v5M6 3v5"),
+        [1, 3, 5, 7].filter((column) => masks[0].inside.isPointInFill(new DOMPoint(column, 5))).join())
+        """
+      #expect(try page.evaluate(tintedColumns, as: String.self) == "3,5")
       #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(
@@ -80,6 +85,15 @@ extension EndToEndTests {
       #expect(run.output.contains("heatsweep masks photos.yaml --skip-damaged --size 112 --web 8080"))
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
       #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 18)
+    }
+
+    @Test func `guessed masks are called so, and an edited study of a folder is told to use them`() throws {
+      try writePhotos(count: 36)
+      let hints = try sandbox.succeed("masks", "my photos", "--size", "112").output
+      #expect(hints.contains("rarely the organ") && hints.contains("To train with them, run:"), "\(hints)")
+      try sandbox.write("question: Why?\n" + sandbox.text("my-photos.yaml"), to: "my-photos.yaml")
+      let edited = try sandbox.succeed("masks", "my photos", "--size", "112").output
+      #expect(edited.contains("To train with them, set `masks: "), "\(edited)")
     }
 
     /// Opens the page that a command serves.

@@ -10,17 +10,17 @@ struct MasksCommand: ParsableCommand {
   private static let defaultSize = 224
 
   static let configuration = CommandConfiguration(
-    commandName: "masks", abstract: "Make and correct masks of the objects in photographs.",
+    commandName: "masks", abstract: "Make and correct masks of organs, lesions or other objects.",
     discussion: """
       Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
 
-      Masks are derived from the dataset's masks or bounding boxes. If it has none, the salient objects are segmented. \
-      To mark other objects, or if masks are wrong, correct some of them in the web editor (--web). Each click updates \
-      the model that separates the object from its background, and so the masks of all images.
+      Masks are learned from the dataset's masks or bounding boxes, of which a few can suffice. If it has none, they \
+      start as the most salient object, which suits photographs, but rarely scans. Then click on the organ, and on \
+      what does not belong to it, in the web editor (--web). Each click improves the masks of all images.
 
-      Examples: heatsweep masks photos
-                heatsweep masks photos --web 8080
+      Examples: heatsweep masks scans --web 8080                 # click on the organ
                 heatsweep masks scans --web 8080 --irrelevant    # click on what models must ignore, such as a ruler
+                heatsweep masks photos
       """)
 
   @OptionGroup var study: StudyArgument

@@ -28,22 +28,32 @@ function showCount() {
   next.textContent = clickCount === 1 ? "1 click." : `${clickCount} clicks.`;
 }
 
+/** Draws the outline of a mask, and tints its inside, without which a mask looks like its opposite. */
+function draw(mask, outline) {
+  mask.outline.setAttribute("d", outline);
+  // A pixel is inside if an odd number of vertical edges is to its left.
+  const edges = outline.match(/M\d+ \d+v\d+/g) ?? [];
+  mask.inside.setAttribute("d", edges.map((edge) => `${edge}H${data.width}v-${edge.split("v")[1]}z`).join(""));
+}
+
 async function correct(change, difference) {
   document.body.setAttribute("aria-busy", "true");
   const response = await send(change);
   document.body.removeAttribute("aria-busy");
   if (response === null) return;
-  JSON.parse(response).forEach((outline, index) => outlines[index].setAttribute("d", outline));
+  JSON.parse(response).forEach((outline, index) => draw(masks[index], outline));
   clickCount = Math.max(0, clickCount + difference);
   showCount();
 }
 
-const outlines = data.samples.map((sample, index) => {
+const masks = data.samples.map((sample, index) => {
   const shape = makeShape("svg", { viewBox: `0 0 ${data.width} ${data.height}`, role: "img" });
   const title = makeShape("title", {});
   title.textContent = sample.label;
-  const outline = makeShape("path", { d: sample.outline });
-  shape.append(title, makeShape("image", { href: sample.imageDataURI, width: data.width, height: data.height }), outline);
+  const mask = { inside: makeShape("path", { class: "inside" }), outline: makeShape("path", { class: "outline" }) };
+  draw(mask, sample.outline);
+  const image = makeShape("image", { href: sample.imageDataURI, width: data.width, height: data.height });
+  shape.append(title, image, mask.inside, mask.outline);
   if (data.isServed) {
     shape.addEventListener("click", (event) => {
       const area = shape.getBoundingClientRect();
@@ -60,15 +70,16 @@ const outlines = data.samples.map((sample, index) => {
   caption.append(label);
   figure.append(shape, caption);
   document.querySelector("main").append(figure);
-  return outline;
+  return mask;
 });
 
 document.getElementById("study").textContent = data.study ?? "";
 document.getElementById("purpose").textContent = (data.marksObjects
-  ? "The outlines should surround what the classes are about. "
-  : "The outlines should surround what models must ignore, such as a ruler. ")
+  ? "The pink masks should cover what the classes are about, such as an organ, a lesion or an animal. "
+  : "The pink masks should cover what models must ignore, such as a ruler. ")
   + (data.isServed
-    ? "Click wherever a mask is wrong: on a part that is missing, or on a part that does not belong to it. Each click improves the masks of all images."
+    ? "Click wherever a mask is wrong: outside it to add a part, and inside it to remove one. All masks learn from each click. "
+      + "In scans, they often start in the wrong place: about 30 clicks of both kinds, in different images, find an organ."
     : "To correct them with a few clicks, run:");
 document.getElementById("command").hidden = data.isServed;
 document.querySelector("#command code").textContent = `${data.command} --web 8080`;

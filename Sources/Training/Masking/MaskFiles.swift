@@ -138,12 +138,16 @@ package struct MaskFiles {
   /// Writes the table of the copies of the images, and returns its file.
   private func writeTable(of entries: [Entry]) throws -> URL {
     let groups = sets.training.format.groups
-    let header = ["image", "mask", "label", "split"] + (groups == nil ? [] : ["group"])
+    // Without its patient, each slice of a volume would count as an independent case.
+    let hasPatients = !sets.training.patientNames.isEmpty
+    let header =
+      ["image", "mask", "label", "split"] + (groups == nil ? [] : ["group"]) + (hasPatients ? ["patient"] : [])
     let rows = entries.map { entry in
       let images = sets[entry.split]
       let paths = ["images/\(entry.fileName)", "\(subject.folderName)/\(entry.fileName)"]
       let group = groups.map { names in [images.group(of: entry.index).map { names[$0] } ?? ""] } ?? []
-      return paths + [images.className(of: entry.index), entry.split.rawValue] + group
+      let patient = hasPatients ? [images.patientNames[entry.index]] : []
+      return paths + [images.className(of: entry.index), entry.split.rawValue] + group + patient
     }
     let file = directory.appending(path: "images.csv").standardizedFileURL
     try DurableFile.write(Data(([header] + rows).map(CSVWriter.line).joined().utf8), to: file.path)

@@ -32,8 +32,28 @@ package struct ObjectMasks: Sendable {
     }
   }
 
-  /// The radius of the windows in which edges are found, in patches.
-  private static let edgeRadius = 1.4
+  /// What the localizer learns from besides the clicks.
+  private enum Start {
+    case drawnMasks, attention
+
+    /// Nothing is marked, since a patch is rarely what models must ignore.
+    case background
+
+    /// Returns the weight of all its examples together, beside some clicks of the weight 1.
+    func weight(besideClicks count: Int) -> Float {
+      switch self {
+      // Clicks are on the hardest patches. If they outweigh drawn masks, they make the masks worse.
+      case .drawnMasks: 300
+      // Attention is a guess, which in scans is mostly wrong. With 300, most first clicks had no effect.
+      case .attention: max(30 / Float(count), 10)
+      case .background: 2
+      }
+    }
+  }
+
+  /// The radius of the windows in which edges are found, in patches. With 1.4, masks leak into whatever has the same
+  /// brightness: their IoU was about 0.1 lower for lungs and breast lesions, though 0.03 higher for horses.
+  private static let edgeRadius = 0.6
 
   /// The size below which regions are removed, in patches.
   private static let minArea = 0.75
@@ -43,7 +63,7 @@ package struct ObjectMasks: Sendable {
   private static let clickPenalty: Float = 0.08
 
   private let features: PatchFeatures
-  private let marksObjects: Bool
+  private let start: Start
 
   /// The localizer's training examples besides the clicks.
   private let examples: CellExamples
@@ -55,15 +75,19 @@ package struct ObjectMasks: Sendable {
   /// - Throws: `FileError` if the features cannot be read.
   package init(_ features: PatchFeatures, marksObjects: Bool = true) throws {
     let fit = LocalizerFit(features.network, sets: features.sets, maskFraction: 1, seed: 0, batch: features.batch)
-    let training = features.sets.training
-    let hasObjectMasks = !training.format.masksMarkIrrelevantRegion && training.hasMask.contains(true)
-    let found = try hasObjectMasks ? fit.maskExamples() : fit.attentionExamples()
+    let sets = features.sets
+    let hasMasks = DatasetSplit.allCases.contains { sets[$0].hasMask.contains(true) }
+    let hasObjectMasks = hasMasks && !sets.training.format.masksMarkIrrelevantRegion
+    // A user who has drawn five masks cannot know which of them are in the training split.
+    let found = try hasObjectMasks ? fit.maskExamples(at: Array(0..<sets.imageCount)) : fit.attentionExamples()
     self.features = features
-    self.marksObjects = marksObjects
-    // A patch is rarely what models must ignore.
+    start = !marksObjects ? .background : hasObjectMasks ? .drawnMasks : .attention
     examples = marksObjects ? found : found.asBackground
     localizer = RegionLocalizer(features.network, learning: examples)
   }
+
+  /// Whether the masks without clicks are a guess from the transformer's attention.
+  package var startsFromAttention: Bool { start == .attention }
 
   /// Returns the masks after some clicks, which replace all earlier ones.
   /// - Throws: `FileError` if the features cannot be read.
@@ -74,8 +98,7 @@ package struct ObjectMasks: Sendable {
       masks.localizer = RegionLocalizer(network, learning: examples)
       return masks
     }
-    // The first clicks change good masks little, and thirty suffice to teach something else.
-    let otherWeight: Float = marksObjects ? max(300 / Float(clicks.count), 10) : 2
+    let otherWeight = start.weight(besideClicks: clicks.count)
     let totalWeight = otherWeight + Float(clicks.count)
     // The weights are scaled to a mean of 1, since the loss is a mean over the cells.
     let clickWeight = Float(examples.count + clicks.count) / totalWeight

@@ -65,7 +65,8 @@ package struct MaskSession {
     let (manifest, nonEmptyCount) = try write(editor.masks, of: job)
     try editor.writePage()
     try manifest.write(to: job.directory)
-    return try summary(of: job, manifest: manifest, nonEmptyCount: nonEmptyCount)
+    let isGuess = editor.masks.startsFromAttention && !editor.hasClicks
+    return try summary(of: job, manifest: manifest, nonEmptyCount: nonEmptyCount, isGuess: isGuess)
   }
 
   /// Reads the study file and its images, and downloads the weights of the network that finds the masks.
@@ -131,18 +132,22 @@ package struct MaskSession {
     return (manifest, nonEmptyCount)
   }
 
-  private func summary(of job: Job, manifest: PseudoMaskManifest, nonEmptyCount: Int) throws -> String {
+  private func summary(of job: Job, manifest: PseudoMaskManifest, nonEmptyCount: Int, isGuess: Bool) throws -> String {
     // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
     let latest = try PseudoMaskManifest.latest(for: URL(filePath: source.path), in: .currentDirectory())
-    let needsEdit = !source.isFolderOfImages || latest != manifest
-    let edit = "set \(manifest.yamlFields(from: job.studyFile.directory)) in `data` of \(job.studyFile.name), and "
+    let needsEdit = !source.hasGeneratedFile || latest != manifest
+    let replaced =
+      if case .table = manifest.files { " in place of the fields that find, crop and split the images" } else { "" }
+    let fields = manifest.yamlFields(from: job.studyFile.directory)
+    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), and "
     // The results without these masks stay in their directory.
     let output = StudyDirectory.defaultName(study: "\(job.studyFile.unresolved.name)-masks")
+    let doubt = isGuess ? "They show the most salient object, which in scans is rarely the organ. " : ""
     return """
       masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \
       \(job.directory.appending(path: subject.folderName).relativePath)
       Look at some of them: \(job.directory.appending(path: "masks.html").path)
-      If they are wrong, correct them with a few clicks: \(commandWithEditor)
+      \(doubt)If they are wrong, correct them with a few clicks: \(commandWithEditor)
       To train with them, \(needsEdit ? edit : "")run: heatsweep run \(source.path.shellWord) --output \(output)
       """
   }

@@ -28,6 +28,8 @@ struct FolderStudy {
   /// The path of the study file, which may not exist yet.
   var filePath: String { "\(findFile().name).yaml" }
 
+  var isEdited: Bool { findFile().checksum?.isEdited == true }
+
   /// Returns the file of an earlier command if the user has edited it. Otherwise, writes it.
   /// - Throws: `DatasetError` with an overview of the folder if the user has to describe it in the file.
   func loadOrCreateFile(datasets: DatasetStore) throws -> StudyFile {

@@ -29,6 +29,12 @@ package struct StudySource {
   /// Whether the path is any other directory, in which images are then looked for.
   package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }
 
+  /// Whether the study file is written anew each time, since it is that of a folder, and the user has not edited it.
+  var hasGeneratedFile: Bool {
+    let folder = FolderStudy(folder: url, options: .init(), pseudoMasks: nil, skipsDamagedFiles: skipsDamagedFiles)
+    return isFolderOfImages && !folder.isEdited
+  }
+
   /// Returns the output directory of an earlier run, without reading any images; `nil` if there is none.
   /// - Parameter output: the output directory; `nil` for the default one.
   package func previousOutput(_ output: String?, draft options: StudyDraft.Options) -> URL? {
