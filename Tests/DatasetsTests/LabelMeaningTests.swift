@@ -284,11 +284,10 @@ import Testing
   }
 
   @Test func `class that has lost all its images is a warning`() throws {
-    try withTable("label") {
-      $0 == 0 ? "rare" : "\($0 % 2)"
-    } check: { folder in
-      try FileManager.default.removeItem(at: folder.url.appending(path: Self.paths[0]))
-      #expect(try folder.prepare("table: t.csv").seriousWarnings.hasPrefix("100 % of the images of `rare`"))
+    let paths = Self.numbers.map { ($0 == 0 ? "rare" : "\($0 < 90 ? "train" : "test")/\($0 % 2)") + "/\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      let warnings = try folder.prepare("folder: .").seriousWarnings
+      #expect(warnings.contains("100 % of the images of `rare`"), "\(warnings)")
     }
   }
 
@@ -333,14 +332,55 @@ import Testing
 
   /// One image is under 2 % of all, and of the common class.
   @Test(arguments: [(0, true), (119, false)])
-  func `loss of more than 2 % of a class is a warning, and any loss is counted`(absent: Int, isWarning: Bool) throws {
+  func `loss of more than 2 % of a class is a warning, and any loss is counted`(lost: Int, isWarning: Bool) throws {
     try withTable("label") {
       $0 < 20 ? "rare" : "common"
     } check: { folder in
-      try FileManager.default.removeItem(at: folder.url.appending(path: Self.paths[absent]))
-      let dataset = try folder.prepare("table: t.csv")
+      try folder.write("damaged", to: Self.paths[lost])
+      let dataset = try prepareSkippingDamaged(folder)
       #expect(dataset.seriousWarnings.hasPrefix("5 % of the images of `rare` are left out") == isWarning)
-      #expect(dataset.account.omissions.map { $0.hasPrefix("Left out 1 of 120 rows") } == [true])
+      #expect(dataset.summary.unusableFiles.summary != nil)
+    }
+  }
+
+  private func prepareSkippingDamaged(_ folder: ImageFolder) throws -> PreparedDataset {
+    var settings = try settings("table: t.csv", in: folder.url)
+    settings.skipsDamagedFiles = true
+    return try settings.prepare(seed: 1)
+  }
+
+  @Test func `rows without an image are only counted, however many they are`() throws {
+    try withTable("label") {
+      "\($0 % 2)"
+    } check: { folder in
+      for path in Self.paths.prefix(90) {
+        try FileManager.default.removeItem(at: folder.url.appending(path: path))
+      }
+      let dataset = try folder.prepare("table: t.csv")
+      #expect(!dataset.seriousWarnings.lowercased().contains("left out"))
+      #expect(dataset.account.omissions.map { $0.hasPrefix("Left out 90 of 120 rows") } == [true])
+    }
+  }
+
+  /// Ages, counts with rare values, the numbers of 12 classes, and grades.
+  @Test(arguments: [(40, 12, true), (0, 50, true), (0, 12, false), (6, 5, false)])
+  func `integers are classes unless they are measurements`(lowest: Int, count: Int, areMeasured: Bool) throws {
+    try withTable("label") {
+      "\(lowest + $0 % count)"
+    } check: { folder in
+      #expect(folder.message("table: t.csv")?.contains("`label_threshold`") == (areMeasured ? true : nil))
+    }
+  }
+
+  @Test func `classes are ordered only as the user lists them`() throws {
+    try withTable("label") {
+      ["mild", "none", "severe"][$0 % 3]
+    } check: { folder in
+      let listed = "table: t.csv\nclasses: [none, mild, severe]\n"
+      let format = try folder.prepare(listed + "ordered: true").training.format
+      #expect(format.areClassesOrdered == true && format.classes == ["none", "mild", "severe"])
+      #expect(try folder.prepare(listed + "ordered: false").training.format.areClassesOrdered == nil)
+      #expect(folder.message("table: t.csv\nordered: true")?.contains("needs `classes`") == true)
     }
   }
 }

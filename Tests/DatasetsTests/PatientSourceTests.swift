@@ -67,7 +67,7 @@ import Testing
   @Test func `warning for unstated patients is serious, and names the option to add`() throws {
     let warning = try JSONDecoder().decode(
       DatasetWarning.self, from: JSONEncoder().encode(DatasetWarning.unstatedPatients))
-    #expect(warning.canOverturnConclusion && warning.concernsUnstatedPatients == true)
+    #expect(warning.canOverturnConclusion && warning.topic == .unstatedPatients)
     #expect(warning.problem.contains("`--patients PATTERN`") && warning.problem.contains("`--patients none`"))
   }
 
@@ -150,7 +150,7 @@ import Testing
     try withHeaders(in: parent) {
       "id\($0 / 2)"
     } check: { folder in
-      let warnings = try folder.prepareByConvention().seriousWarnings
+      let warnings = try folder.prepareByConvention().summary.warnings.filter { $0.topic == .leak }.map(\.text).joined()
       #expect(warnings.contains("1 of 12 patients in the DICOM headers are in several splits."), "\(warnings)")
     }
   }

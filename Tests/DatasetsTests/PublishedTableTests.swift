@@ -188,8 +188,8 @@ import Testing
       #expect(
         folder.message(yaml)
           == """
-          labels.csv: the labels are 4 different numbers, such as `0.3333333333333333`. Set `label_threshold` to \
-          divide them into two classes, or list the classes in `classes`
+          labels.csv: the labels are 4 different numbers, such as `0.3333333333333333`, and heatsweep has no \
+          regression. Set `label_threshold` to divide them into two classes, or list the classes in `classes`
           """)
       let prepared = try folder.prepare(yaml + "\nlabel_threshold: 0.5")
       #expect(prepared.training.format.classes == ["below 0.5", "from 0.5"])

@@ -285,15 +285,15 @@ import Testing
     }
   }
 
-  @Test func `small test set of copies causes a serious warning`() throws {
+  @Test func `single duplicate in two splits is evidence of a leak`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
-      for number in 0..<202 {
-        let path = "\(number < 200 ? "train" : "test")/\(["a", "b"][number % 2])/\(number).png"
+      for number in 0..<201 {
+        let path = "\(number < 150 ? "train" : "test")/\(["a", "b"][number % 2])/\(number).png"
         try writeNoise(number % 200, to: path, in: folder)
       }
-      let serious = try folder.prepare("folder: .").summary.warnings.filter(\.canOverturnConclusion).map(\.text)
-      #expect(serious.contains { $0.hasPrefix("2 images have a duplicate in another split") }, "\(serious)")
+      let leak = try #require(try folder.prepare("folder: .").summary.warnings.first { $0.topic == .leak })
+      #expect(leak.canOverturnConclusion && leak.text.hasPrefix("1 image has a duplicate in another split"))
     }
   }
 }

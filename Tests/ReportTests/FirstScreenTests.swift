@@ -61,6 +61,23 @@ import TrialResults
     }
   }
 
+  @Test func `evidence of a leak comes before all other warnings`() throws {
+    var study = try study(.init(skills: [2], foldCount: 5))
+    let leak = DatasetWarning("1 image has a duplicate in another split.", canOverturnConclusion: true, topic: .leak)
+    study.datasets[0].setupWarnings = [DatasetWarning("The method has no effect.", canOverturnConclusion: true)]
+    study.datasets[0].warnings = [.unstatedPatients, leak]
+    #expect(study.report().firstScreen.warnings.first == leak.text)
+    #expect(study.datasets.warnings.first?.warning == leak)
+  }
+
+  @Test func `rows of an external table without an image are a note`() throws {
+    var study = try study(.init(skills: [2], externalSkills: [[2]]))
+    study.external[0].warnings = [DatasetWarning("Left out 90 of 120 rows.", topic: .absentImages)]
+    let report = study.report()
+    #expect(!report.warnings.contains { $0.text.contains("90 of 120") })
+    #expect(try report.html().contains("90 of 120"))
+  }
+
   @Test func `only the models of an arm at chance are marked for predict`() throws {
     let mixed = try study(.init(skills: [0, 4], seed: 3))
     #expect(mixed.report().trialsAtChance == mixed.records.filter { $0.trial.arm.name == "baseline" }.map(\.trial.id))

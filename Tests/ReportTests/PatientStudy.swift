@@ -25,6 +25,7 @@ struct PatientStudy {
     var patientCount = 300
     var slicesPerPatient = 1
     var hasMasks = true
+    var areClassesOrdered: Bool?
 
     /// Whether the folds are sites instead of random parts.
     var foldsAreSites = false
@@ -66,12 +67,14 @@ struct PatientStudy {
       Self.images(of: (0..<shape.patientCount).filter { $0 / 2 % foldCount == fold }, shape)
     }
     let counts = folds.map { ImageCounts(training: 100, validation: 20, test: $0.files.count) }
-    let format = ImageFormat(
+    var format = ImageFormat(
       height: Self.side, width: Self.side, classes: Self.classes,
       segments: shape.hasMasks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
+    format.areClassesOrdered = shape.areClassesOrdered
     var dataset = CustomDataset(
       settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1, format: format, counts: counts[0],
       digest: "")
+    dataset.settings.areClassesOrdered = shape.areClassesOrdered
     dataset.foldCounts = shape.foldCount == nil ? nil : counts
     dataset.settings.folds = shape.foldCount.map { shape.foldsAreSites ? .sites : .random($0) }
     let arms = shape.skills.indices.map { number in
@@ -189,7 +192,7 @@ struct PatientStudy {
       result.patientDecisions = Self.patientDecisions(values, of: images)
       result.predictionMetrics = ClassifierPredictions(
         classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
-      ).map { PredictionMetrics($0, format: ImageFormat(height: 1, width: 1, classes: Self.classes, segments: [])) }
+      ).map { PredictionMetrics($0, format: trial.experiment.source.format) }
       if !shape.swaps.isEmpty {
         let count = 80 / (shape.foldCount ?? 1)
         let outcomes = shape.swaps[arm].map { accuracy in

@@ -60,6 +60,35 @@ import TrialResults
     #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36)
   }
 
+  @Test(arguments: [2, 3]) func `confusion matrix of more than two classes needs no click`(classes: Int) throws {
+    let html = try study(classes: classes).report().html()
+    let before = html[..<(try #require(html.firstRange(of: "Confusion matrix of the chosen arm"))).lowerBound]
+    #expect((before.ranges(of: "<details").count == before.ranges(of: "</details>").count) == (classes > 2))
+    #expect(html.ranges(of: "Confusion matrix of the chosen arm").count == 1)
+  }
+
+  /// With two classes of equal size, the error is `1 - accuracy`, and kappa is `2 * accuracy - 1`.
+  @Test(arguments: [true, nil]) func `ordered classes add two metrics in every scope`(areOrdered: Bool?) throws {
+    let report = PatientStudy(
+      .init(skills: [1.5], externalSkills: [[1]], foldCount: 5, slicesPerPatient: 2, areClassesOrdered: areOrdered)
+    ).report()
+    for scope: Metric.Scope in [[], .patients, .external, [.external, .patients]] {
+      let arm = report.task.experiments[0].testSets[scope.contains(.external) ? 1 : 0].arms[0]
+      let accuracy = try #require(arm.mean(of: Metric(.testAccuracy, scope: scope)))
+      for (quantity, expected) in [
+        (Metric.Quantity.quadraticKappa, 2 * accuracy - 1), (.meanAbsoluteError, 1 - accuracy),
+      ] {
+        let estimate = arm.estimate(of: Metric(quantity, scope: scope))
+        #expect((estimate != nil) == (areOrdered == true))
+        guard let estimate else { continue }
+        let interval = try #require(estimate.interval)
+        #expect(abs(estimate.value - expected) < 1e-9 && interval.lower < expected && expected < interval.upper)
+      }
+    }
+    #expect(report.firstScreen.table.rows[0].contains("quadratic weighted kappa per patient") == (areOrdered == true))
+    #expect(ResultsTable(report.completedRecords).header.contains { $0.contains("kappa") } == (areOrdered == true))
+  }
+
   @Test func `most confident errors of all folds are listed in order`() throws {
     let study = PatientStudy(.init(skills: [1.5], foldCount: 3, trials: 3, patientCount: 150))
     let logOdds = try study.records.flatMap { try #require($0.result).mostConfidentErrors.map { Double($0.logOdds) } }

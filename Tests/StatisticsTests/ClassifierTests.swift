@@ -19,6 +19,8 @@ import Testing
     var averagePrecision: [Double?]?
     var ece: [Double?]?
     var brierScore: [Double?]?
+    var quadraticKappa: [Double?]?
+    var meanAbsoluteError: [Double?]?
 
     func predictions() throws -> ClassifierPredictions {
       try #require(
@@ -57,7 +59,28 @@ import Testing
       expect(predictions.averagePrecision.overall, equals: golden.averagePrecision, "precision, \(golden.name)")
       expect(predictions.calibrationError, equals: golden.ece, "calibration error, \(golden.name)")
       expect(predictions.brierScore, equals: golden.brierScore, "Brier score, \(golden.name)")
+      expect(predictions.quadraticKappa, equals: golden.quadraticKappa, "kappa, \(golden.name)")
+      expect(predictions.meanAbsoluteError, equals: golden.meanAbsoluteError, "absolute error, \(golden.name)")
     }
+  }
+
+  /// The golden intervals would not change if all influences of a class were shifted, but those of reports would.
+  @Test func `influence on kappa is the effect of repeating an observation`() throws {
+    let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first { $0.name == "five classes" })
+    let predictions = try golden.predictions()
+    let kappa = try #require(predictions.linearizedQuadraticKappa)
+    let copies = Array(repeatElement(golden.classes.indices, count: 200).joined())
+    for index in 0..<5 {
+      let changed = try #require(predictions.subset(copies + [index])?.linearizedQuadraticKappa)
+      #expect(isClose(200 * (changed.value - kappa.value), kappa.influences[index], absolute: 2e-5))
+    }
+  }
+
+  @Test func `kappa without errors has no interval`() throws {
+    let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first { $0.name == "perfect scores" })
+    var scores = ModelScores(try golden.predictions().linearizedQuadraticKappa)
+    scores.range = -1...1
+    #expect(scores.mean() == Estimate(value: 1))
   }
 
   @Test func `mean over classes omits absent classes`() throws {

@@ -23,6 +23,12 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
     ),
     (
+      "epochs: 2", "comparisons: [{reference: a, arms: [b], metrics: [quadratic_kappa]}]\nepochs: 2",
+      """
+      4: comparisons[0].metrics[0]: `quadratic_kappa` needs ordered classes; set `classes` and `ordered: true` in `data`
+      """
+    ),
+    (
       "scenario: size", "scenario: size\n    learning_rates: 3",
       "11: experiments[0].learning_rates: unknown field; did you mean `learning_rate`?"
     ),

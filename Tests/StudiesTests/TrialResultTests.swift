@@ -156,8 +156,9 @@ struct TrialResultTests {
     #expect(!Metric.hirescamOnMarker.isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     #expect(!Metric.gradcamOnMarker.isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     #expect(!Metric(.accuracyMarkerSwapped).isDefined(for: .synthetic(.size, shortcutStrength: nil)))
-    for metric in Metric.all
-    where ![.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy].contains(metric.quantity) {
+    let ofOtherImages =
+      Metric.Quantity.ordinalQuantities + [.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy]
+    for metric in Metric.all where !ofOtherImages.contains(metric.quantity) {
       #expect(metric.isDefined(for: .synthetic(.tag, shortcutStrength: nil)))
     }
     #expect(Metric.gradcamInside.isDefined(for: .synthetic(.size, shortcutStrength: nil)))

@@ -35,7 +35,8 @@ struct ResultLimitTests {
         Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities.map { ($0, Array(repeating: 1, count: 8)) }))
     ]
     let estimates: PredictionMetrics.Estimates = [
-      .brierScore: Estimate(value: 0.5, interval: ConfidenceInterval(lower: 0.4, upper: 0.6, confidence: 0.95))
+      .brierScore: Estimate(value: 0.5, interval: ConfidenceInterval(lower: 0.4, upper: 0.6, confidence: 0.95)),
+      .quadraticKappa: Estimate(value: -0.5), .meanAbsoluteError: Estimate(value: 2.5),
     ]
     result.predictionMetrics = PredictionMetrics(
       overall: estimates, byClass: ["NOR": estimates], byGroup: ["with marker": estimates])

@@ -63,13 +63,13 @@ extension EndToEndTests {
           patient_input  logits
 
         """
-      let loss = "\nwarning: 5 % of the images of `normal` are left out or have contradictory labels. Left out 2 of 82"
+      let note = "\n  Left out 2 of 82 rows of the table"
       let run = try sandbox.start(["run", "s.yaml", "--workers", "1", "--output", "output"])
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       for text in [run.errors, try sandbox.succeed("check", "s.yaml").output] {
-        #expect(text.contains(expected) && text.contains(loss), "\(text)")
+        #expect(text.contains(expected) && text.contains(note), "\(text)")
       }
-      #expect(try sandbox.summary().warnings(.dataset).contains { $0.hasPrefix("5 % of the images") })
+      #expect(try !sandbox.summary().warnings(.dataset).contains { $0.contains("2 of 82") })
     }
 
     @Test func `added images can leave the earlier ones in their splits`() throws {

@@ -14,21 +14,23 @@ import statsmodels
 from group_statistics import write
 from scipy.special import logsumexp, softmax
 from sklearn.calibration import calibration_curve
-from sklearn.metrics import average_precision_score, balanced_accuracy_score, brier_score_loss, confusion_matrix, roc_auc_score
+from sklearn.metrics import (
+    average_precision_score, balanced_accuracy_score, brier_score_loss, cohen_kappa_score, confusion_matrix,
+    mean_absolute_error, roc_auc_score)
 from statsmodels.stats.proportion import proportion_confint
 
 BINS = 15
 Z = scipy.stats.norm.ppf(0.975)
 
 
-def interval(value, variance, limit=1):
+def interval(value, variance, limit=1, lowest=0):
     if not variance > 1e-18:  # Also NaN, for a single observation.
         return [value, None, None]
     half = Z * variance**0.5
-    return [value, max(value - half, 0), min(value + half, limit)]
+    return [value, max(value - half, lowest), min(value + half, limit)]
 
 
-def linearized(metric, labels, limit=1):
+def linearized(metric, labels, limit=1, lowest=0):
     """Returns the value and its interval, from the variance of the derivatives within each class."""
     count, step = len(labels), 1e-4
 
@@ -41,7 +43,7 @@ def linearized(metric, labels, limit=1):
     groups = [derivatives[labels == label] for label in np.unique(labels)]
     if min(map(len, groups)) < 2:
         return [metric(np.ones(count)), None, None]
-    return interval(metric(np.ones(count)), sum(len(g) * g.var(ddof=1) for g in groups), limit)
+    return interval(metric(np.ones(count)), sum(len(g) * g.var(ddof=1) for g in groups), limit, lowest)
 
 
 def delong(scores, positive):
@@ -86,7 +88,7 @@ def case(name, labels, logits):
     matrix = confusion_matrix(labels, predicted, labels=range(classes))
     present = np.unique(labels)
     rates = [rate(int(matrix[c, c]), int(matrix[c].sum())) for c in range(classes)]
-    found = dict(auroc=None, average_precision=None, balanced_accuracy=None)
+    found = dict(auroc=None, average_precision=None, balanced_accuracy=None, quadratic_kappa=None)
     if len(present) > 1:
         if classes == 2:
             found["auroc"] = delong(odds[:, 1], labels == 1)
@@ -99,6 +101,11 @@ def case(name, labels, logits):
         known = np.array([r for r in rates if r])
         lower, upper = np.sqrt(((known[:, 1:] - known[:, :1]) ** 2).sum(0)) / len(known)
         found["balanced_accuracy"] = [value, max(value - lower, 0), min(value + upper, 1)]
+        # Without `labels`, the neighbors of an absent class would have the distance 1.
+        found["quadratic_kappa"] = linearized(lambda w: cohen_kappa_score(
+            labels, predicted, labels=range(classes), weights="quadratic", sample_weight=w), labels, lowest=-1)
+    found["mean_absolute_error"] = linearized(
+        lambda w: mean_absolute_error(labels, predicted, sample_weight=w), labels, classes - 1)
     outcomes = np.eye(classes)[labels]
     squares = ((exact - outcomes) ** 2)[:, 1] if classes == 2 else ((exact - outcomes) ** 2).sum(1)
     brier = linearized(lambda w: squares @ w / w.sum(), labels, 1 if classes == 2 else 2)

@@ -1,9 +1,13 @@
 import Documents
+import Images
 
 /// Finds the classes among the labels of a dataset, and rejects labels that cannot be classes.
 extension DatasetSettings {
   /// The minimum number of distinct numeric labels that are treated as a continuous quantity.
   private static let minContinuousValues = 4
+
+  /// The maximum number of distinct integers that are classes in any case, as the steps of a scale from 0 to 10 are.
+  private static let maxGradeCount = 11
 
   /// Returns the class names. Each class has at least one image.
   package func classNames(in manifest: DatasetManifest) throws -> [String] {
@@ -14,7 +18,7 @@ extension DatasetSettings {
       }
       try rejectMultiLabels(labels, manifest)
       try rejectNearDuplicates(labels)
-      if manifest.hasLabelColumn { try rejectContinuous(labels) }
+      if manifest.hasLabelColumn { try rejectContinuous(labels, manifest) }
     }
     let available = manifest.classOrder.map { $0.filter(labels.contains) } ?? ClassName.sorted(labels)
     let classes = classes ?? available
@@ -32,16 +36,22 @@ extension DatasetSettings {
     return classes
   }
 
-  /// Rejects labels that seem to be a continuous quantity: many different numbers, not all of which are integers.
-  private func rejectContinuous(_ labels: Set<String>) throws {
+  /// Rejects labels that seem to be a continuous quantity: numbers with fractions, or many integers, such as ages.
+  /// Integers that number classes differ from these: they start at 0 or 1, and each has an image for every split.
+  private func rejectContinuous(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
     let numbers = labels.compactMap { label in decimalNumber(label).map { (label: label, value: $0) } }
-    guard numbers.count == labels.count, numbers.count >= Self.minContinuousValues,
-      let nonInteger = numbers.filter({ $0.value != $0.value.rounded() }).map(\.label).min()
-    else { return }
+    guard numbers.count == labels.count, numbers.count >= Self.minContinuousValues else { return }
+    let counts = Dictionary(manifest.entries.map { ($0.label, 1) }, uniquingKeysWith: +)
+    let areClassNumbers =
+      numbers.contains { $0.value <= 1 } && counts.values.allSatisfy { $0 >= DatasetSplit.allCases.count }
+    let areMeasured = numbers.count > Self.maxGradeCount && !areClassNumbers
+    guard let example = numbers.filter({ areMeasured || $0.value != $0.value.rounded() }).map(\.label).min() else {
+      return
+    }
     throw classError(
       """
-      the labels are \(labels.count) different numbers, such as \(quoted(nonInteger)). Set `label_threshold` to \
-      divide them into two classes, or list the classes in `classes`
+      the labels are \(labels.count) different numbers, such as \(quoted(example)), and heatsweep has no regression. \
+      Set `label_threshold` to divide them into two classes, or list the classes in `classes`
       """)
   }
 

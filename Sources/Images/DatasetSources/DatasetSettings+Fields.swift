@@ -14,6 +14,12 @@ extension DatasetSettings {
     FieldDefinition("frames", "For `acdc`, the cardiac phases: end-diastole `ED`, end-systole `ES`; both by default."),
     FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),
     FieldDefinition(
+      "ordered",
+      """
+      `true` if `classes` lists [grades](datasets.md#grades-and-measurements) from the lowest to the highest. This \
+      adds the metrics `quadratic_kappa` and `mean_absolute_error`, and does not change the training.
+      """),
+    FieldDefinition(
       "positive",
       """
       The positive class of a binary task, for sensitivity and the decision threshold. By default the one beside a \

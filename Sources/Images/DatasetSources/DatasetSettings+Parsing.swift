@@ -25,6 +25,10 @@ extension DatasetSettings {
       guard Set(phases).count == phases.count else { throw field.error("duplicate frame") }
     }
     classes = try fields["classes"].map(Self.classes)
+    if let field = fields["ordered"], try field.bool() {
+      guard classes != nil else { throw field.error("needs `classes`; list them from the lowest to the highest") }
+      areClassesOrdered = true
+    }
     positive = try fields["positive"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
   }

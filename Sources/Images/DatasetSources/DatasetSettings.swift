@@ -17,6 +17,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The classes to use, in this order; `nil` for all, in the order of `ACDC.diagnoses` or sorted.
   package var classes: [String]?
 
+  /// The field `ordered`; see `ImageFormat.areClassesOrdered`.
+  package var areClassesOrdered: Bool?
+
   /// The label of the experiment, if the dataset has `LabelRule.several`; `nil` for the dataset as a whole.
   package var label: String?
 

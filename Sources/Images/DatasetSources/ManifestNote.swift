@@ -8,7 +8,8 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// Images are left out. `test` and `predict` show such notes with their results.
     case omission
 
-    /// Rows of a table are left out because their images do not exist.
+    /// Rows of a table are left out because their images do not exist. They are no loss, however many they are,
+    /// since people use samples of datasets on purpose.
     case missingImages
 
     /// Different spellings of a patient ID are merged into one patient.

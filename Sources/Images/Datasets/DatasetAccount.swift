@@ -103,7 +103,8 @@ extension DatasetBuilder {
     guard let policy = settings.labelPolicy else {
       let counts = Dictionary(images.samples.map { ($0.classIndex, 1) }, uniquingKeysWith: +)
       let names = classes.enumerated().map { "\($1) (\(counts[$0, default: 0]))" }
-      return [Row("classes", "\(names.shortList(maxCount: 6)), from \(source)")]
+      let order = settings.areClassesOrdered == true ? ", in ascending order" : ""
+      return [Row("classes", "\(names.shortList(maxCount: 6))\(order), from \(source)")]
     }
     let names = labels.filter { $0.isFinding && $0.omission == nil }.map { label in
       "\(label.name) (\(images.samples.count { $0.labels[label.name] == .positive }))"

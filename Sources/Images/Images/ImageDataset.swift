@@ -16,6 +16,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// The names of the classes, in the order of a network's outputs.
   package var classes: [String]
 
+  /// `true` if the user has stated that `classes` ascend, as grades do. Otherwise `nil`, as in the files of 3.0.
+  package var areClassesOrdered: Bool?
+
   /// The index of the class that sensitivity and thresholds refer to if there are two classes.
   package var positiveClass = defaultPositiveClass
 

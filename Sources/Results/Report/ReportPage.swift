@@ -46,7 +46,12 @@ extension StudyReport {
     // The report of a running study shows no hypothesis tests, since stopping at the first significant result would
     // inflate the false positive rate.
     let evidence: [Section?] =
-      isInterim ? [] : [shortcutSection, otherExperimentsSection, replicationSection, comparisonSection, metricSection]
+      isInterim
+      ? []
+      : [
+        shortcutSection, confusionSection, otherExperimentsSection, replicationSection, comparisonSection,
+        metricSection,
+      ]
     let notes: [Section?] = [
       list("all-warnings", "All warnings", allWarnings),
       list("notes", "Notes", remarks + datasetNotes + omissionNotes(selection)),

@@ -26,7 +26,7 @@ package struct ClassifierPredictions: Sendable {
   /// The class that average precision and the ROC curve refer to if there are two classes.
   package private(set) var positiveClass = 1
 
-  private let indicesByClass: [[Int]]
+  let indicesByClass: [[Int]]
 
   /// Returns `nil` if there are no observations, or if a logit is NaN or infinite. Classes are numbered from 0.
   package init?(classCount: Int, trueClasses: [Int], predictedClasses: [Int], logits: [Float]) {

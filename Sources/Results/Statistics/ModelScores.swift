@@ -114,8 +114,9 @@ package struct ModelScores: Sendable {
     let variance = mean.variance / max(1 - weight, .ulpOfOne)
     guard range == 0...1 else {
       let halfWidth = t * (varianceFactor * variance).squareRoot()
-      return Estimate(
-        value: mean.value, interval: degreesOfFreedom > 0 ? interval(mean.value, halfWidth, confidence) : nil)
+      // A test set without errors has no variance, but does not prove that the models make none.
+      let isKnown = degreesOfFreedom > 0 && variance > 0
+      return Estimate(value: mean.value, interval: isKnown ? interval(mean.value, halfWidth, confidence) : nil)
     }
     // `ratio` is the observed variance divided by the binomial variance. The binomial variance is the maximum, which is
     // reached if each patient's images are either all right or all wrong. With hardly any errors, the ratio cannot be

@@ -195,6 +195,7 @@ struct RandomDataset {
   private mutating func drawClasses(_ draw: inout Draw) {
     guard hasFiles, labels == .names, masks != .presence, classCount < 5 else { return }
     draw.some(of: ["classes": [yamlList(classes.reversed())]], 0.15, into: &data)
+    if data["classes"] != nil { data["ordered"] = "true" }
     draw.some(of: ["stamp": [classes[0]]], 0.06, into: &data)
     if classCount == 2 { draw.some(of: ["positive": classes], 0.2, into: &data) }
   }

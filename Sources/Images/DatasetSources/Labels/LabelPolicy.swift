@@ -57,7 +57,7 @@ package struct LabelPolicy: Codable, Sendable, Equatable {
       return nil
     }
     try fields.reject(
-      ["label_threshold", "label_from_mask", "classes", "positive", "stamp", "counterexamples"],
+      ["label_threshold", "label_from_mask", "classes", "ordered", "positive", "stamp", "counterexamples"],
       "`labels` gives each label two classes of its own")
     if labels.node.text != "all" {
       names = try labels.itemOrItems(expected: "`all` or names of labels").map(Self.name)

@@ -169,15 +169,7 @@ extension ImageListing {
     let message = DatasetMessage(
       "Left out \(count) of the table, whose images are absent",
       suchAs: "\(quoted(table.name(of: first))) in line \(first.line)")
-    var note = ManifestNote(message, kind: .missingImages)
-    note.affectedImages = rows.map { row in
-      let cells = labelCells(of: [row], or: [])
-      guard layout.labelRule.readsLists else {
-        return cells.compactMap { try? layout.labelRule.className(of: $0, location: "") }
-      }
-      return (labelColumns?.labels(in: [row]) ?? labelList.labels(in: cells)).present
-    }
-    return notes + [note]
+    return notes + [ManifestNote(message, kind: .missingImages)]
   }
 
   /// Returns a note for each further column in which the rows of one image differ. Rows that differ in a field, such as

@@ -3,6 +3,17 @@ import PixelProcessing
 
 /// A problem with a dataset that does not prevent training.
 package struct DatasetWarning: Codable, Sendable, Hashable {
+  /// A subject that decides where a warning is shown.
+  package enum Topic: String, Codable, Sendable {
+    /// Evidence that held-out images are not new to the models. It comes before all other warnings.
+    case leak
+
+    case unstatedPatients
+
+    /// Rows of a table have no image. That is only a note, since people use samples of datasets on purpose.
+    case absentImages
+  }
+
   /// The description of the problem. For warnings that can overturn a conclusion, the terminal shows this text without
   /// `details`. It may name files and patients.
   package private(set) var problem: String
@@ -38,30 +49,30 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// column in `not_shortcuts`.
   package var column: String?
 
-  /// `true` for `unstatedPatients`, which the first screen always has room for. It is missing in the files of 3.0.
-  package private(set) var concernsUnstatedPatients: Bool?
+  /// The subject; `nil` for any other, and in the files of 3.0.
+  package let topic: Topic?
 
   /// The warning for a dataset whose patients have no source.
   package static var unstatedPatients: DatasetWarning {
-    var warning = DatasetWarning(
+    DatasetWarning(
       """
       The patients are not stated, so results are too good if a patient has several files. Add `--patients PATTERN` or \
       `--patients none` for a folder, or set `patients` in `data`.
       """,
       details: "A pattern such as `{patient}_*` finds the patient at the end of each path.",
-      canOverturnConclusion: true)
-    warning.concernsUnstatedPatients = true
-    return warning
+      canOverturnConclusion: true, topic: .unstatedPatients)
   }
 
   package init(
-    _ problem: DatasetMessage, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
+    _ problem: DatasetMessage, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil,
+    topic: Topic? = nil
   ) {
     self.problem = problem.text
     problemWithoutNames = problem.withoutNames == problem.text ? nil : problem.withoutNames
     self.details = details
     self.canOverturnConclusion = canOverturnConclusion
     self.testSetBias = testSetBias
+    self.topic = topic
   }
 
   init(note: ManifestNote) {

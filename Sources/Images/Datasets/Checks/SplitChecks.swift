@@ -55,14 +55,10 @@ extension DatasetChecks {
     let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split in
       summary.foldCount == nil ? "\(name) (\(split.rawValue))" : name
     }
-    // Most datasets have a few duplicates, which hardly change a result unless the test set is small.
-    let divided = Set(related.dividedPairs(among: samples).flatMap { [$0.original, $0.copy] })
-    let tested = samples.indices.filter { samples[$0].fold != nil || samples[$0].split == .test }
-    let affectsTest = 20 * divided.intersection(tested).count > tested.count
-    warn(
-      isSerious: affectsTest || 100 * summary.duplicateCount > samples.count, summary.duplicateCount, "image has",
-      "images have",
-      DatasetMessage("a duplicate in another split", suchAs: examples.list("and"), ": the splits are not independent."))
+    let subject = summary.duplicateCount == 1 ? "1 image has" : "\(summary.duplicateCount) images have"
+    let message = DatasetMessage(
+      "\(subject) a duplicate in another split", suchAs: examples.list("and"), ": the splits are not independent.")
+    warn(DatasetWarning(message, canOverturnConclusion: true, topic: .leak))
   }
 
   func checkPatients() {

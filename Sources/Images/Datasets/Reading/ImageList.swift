@@ -10,6 +10,9 @@ package struct ImageList {
   /// Messages that say how many images were left out and why, and which different names were treated as one patient.
   package private(set) var omissions: [DatasetMessage] = []
 
+  /// The `omissions` that count the rows of a table whose images do not exist.
+  package private(set) var absentImages: [DatasetMessage] = []
+
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
   package private(set) var unusableFiles: [UnusableFile] = []
 
@@ -179,7 +182,9 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     unusableFiles += manifest.unusableFiles
     switch purpose {
-    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning)
+    case .test:
+      omissions += manifest.notes(ofKinds: .omission, .missingImages, .unused, .warning)
+      absentImages += manifest.notes(ofKinds: .missingImages)
     case .prediction:
       omissions += manifest.notes(ofKinds: .omission, .warning)
       unusableFiles += manifest.missingFiles

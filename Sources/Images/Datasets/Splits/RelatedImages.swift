@@ -146,7 +146,8 @@ struct RelatedImages {
       warnings.append(
         DatasetWarning(
           "\(dividedCount) of \(byID.count) patients in the DICOM headers are in several splits.", details: fix,
-          canOverturnConclusion: true, testSetBias: "test images show patients that models were trained on"))
+          canOverturnConclusion: true, testSetBias: "test images show patients that models were trained on",
+          topic: .leak))
     }
     let unknownCount = headerPatients.count - known.count
     if usesHeaders, unknownCount > 0 {

@@ -67,6 +67,7 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
+    format.areClassesOrdered = settings.areClassesOrdered
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.backgroundClass = backgroundClass

@@ -11,11 +11,19 @@ extension StudyReport {
     let errors = stacked { experiment in
       experiment.chosenResults.map { experiment.confidentErrors(of: $0) }
     }
-    let classes =
-      stacked { $0.testSets.map($0.classTable) } + stacked { $0.chosenResults.compactMap($0.confusionTable) }
+    let classes = stacked { $0.testSets.map($0.classTable) } + confusionTables { $0 == 2 }
     return Section(
       id: "metrics", title: "All metrics", style: .expandedInPrint,
       blocks: stacked { $0.testSets.map($0.metricTable) } + errors + [.details(summary: "Results by class", classes)])
+  }
+
+  /// The confusion matrices of more than two classes. For two, sensitivity and specificity say the same.
+  var confusionSection: Section {
+    Section(id: "confusion", title: "Confusion matrix", blocks: confusionTables { $0 > 2 })
+  }
+
+  private func confusionTables(whereClassCount isShown: (Int) -> Bool) -> [Block] {
+    stacked { isShown($0.source.format.classes.count) ? $0.chosenResults.compactMap($0.confusionTable) : [] }
   }
 }
 

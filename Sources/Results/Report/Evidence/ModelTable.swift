@@ -21,7 +21,8 @@ struct ModelTable: Encodable {
     private enum CodingKeys: CodingKey { case name, metrics }
   }
 
-  private static let quantities: [Quantity] = [.auroc, .balancedAccuracy, .sensitivity, .specificity]
+  private static let quantities: [Quantity] =
+    [.auroc, .balancedAccuracy, .sensitivity, .specificity] + Quantity.ordinalQuantities
 
   let experiment: String
   let arm: String
@@ -44,7 +45,8 @@ struct ModelTable: Encodable {
     threshold =
       points.isEmpty ? nil : OperatingPoint(meanOf: points).threshold(ofClass: experiment.source.format.positiveClass)
     testSets = experiment.testSets.map { set in
-      let estimates = Self.quantities.map { quantity -> (String, Estimate?) in
+      let estimates = Self.quantities.filter { experiment.settings.evaluates(Metric($0)) }.map {
+        quantity -> (String, Estimate?) in
         let metric = Metric(quantity, scope: set.accuracy.scope)
         return (
           quantity.rawValue,
@@ -79,7 +81,7 @@ struct ModelTable: Encodable {
           RichText(row.name),
         ]
           + shown.map {
-            .estimate(row.titles[$0.quantity] == $0.title ? row.metrics[$0.quantity.rawValue] : nil, .fraction)
+            .estimate(row.titles[$0.quantity] == $0.title ? row.metrics[$0.quantity.rawValue] : nil, $0.quantity.unit)
           }
       })
   }

@@ -21,7 +21,12 @@ extension StudyReport {
   }
 
   /// The notes about the datasets that are not serious enough to be a `Warning`.
-  var datasetNotes: [String] { dataWarnings.filter { !$0.warning.canOverturnConclusion }.map(study.text) }
+  var datasetNotes: [String] {
+    let external = testSets.external.flatMap { test in
+      test.warnings.filter { $0.topic == .absentImages }.map { "Test set \(test.name.inQuotes): \($0.text)" }
+    }
+    return dataWarnings.filter { !$0.warning.canOverturnConclusion }.map(study.text) + external
+  }
 
   private var sliceNote: String? {
     guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }

@@ -21,7 +21,7 @@ package struct DataWarning: Sendable, Equatable {
 }
 
 extension [DatasetRecord] {
-  /// The warnings about the images, without duplicates.
+  /// The warnings about the images, without duplicates. Evidence of a leak comes first.
   package var warnings: [DataWarning] {
     var all: [DataWarning] = []
     for dataset in self {
@@ -37,7 +37,7 @@ extension [DatasetRecord] {
         }
       }
     }
-    return all
+    return all.filter { $0.warning.topic == .leak } + all.filter { $0.warning.topic != .leak }
   }
 }
 

@@ -36,7 +36,7 @@ extension ExperimentAnalysis {
         \(NumberText.percent(dice)). If the regions are small, raise `size` in `data`.
         """)
     }
-    return (dataset?.setupWarnings ?? []).map { Warning(.setup, $0.problem, details: $0.details) }
+    return (dataset?.setupWarnings ?? []).map { Warning($0.kind ?? .setup, $0.problem, details: $0.details) }
       + texts.map { Warning(.setup, $0) }
   }
 
@@ -46,16 +46,16 @@ extension ExperimentAnalysis {
     let found = shortcuts.compactMap(\.column) + confoundedProperties
     let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
     let external = mainReference.testSets.external.flatMap { test in
-      test.warnings.map { Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details) }
+      test.warnings.filter { $0.topic != .absentImages }.map {
+        Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details)
+      }
     }
     return external
       + own.map { warning in
-        guard let bias = warning.testSetBias else {
-          let kind: Warning.Kind = warning.concernsUnstatedPatients == true ? .patients : .dataset
-          return Warning(kind, warning.problem, details: warning.details)
-        }
+        let kind = warning.kind ?? .dataset
+        guard let bias = warning.testSetBias else { return Warning(kind, warning.problem, details: warning.details) }
         let text = "Accuracy on other images may be far lower than on the study's own test images: \(bias)."
-        return Warning(.dataset, text, details: warning.text)
+        return Warning(kind, text, details: warning.text)
       }
   }
 
@@ -228,6 +228,17 @@ extension ExperimentAnalysis {
         : Warning(
           .mixed, text,
           details: "To rule that out, run the study again under equal conditions, with another `--output`.")
+    }
+  }
+}
+
+extension DatasetWarning {
+  /// The kind that the topic demands, if any.
+  fileprivate var kind: Warning.Kind? {
+    switch topic {
+    case .leak: .leak
+    case .unstatedPatients: .patients
+    case .absentImages, nil: nil
     }
   }
 }

@@ -59,8 +59,8 @@ extension TaskAnalysis {
       + experiments[0].arms.map { [marked($0.name), "\($0.counts.finished) of \($0.counts.planned)"] }
   }
 
-  /// Returns the metrics that the table shows besides the verdict's metric: the metric that the finding is about, and
-  /// the metrics on which the choice of the model is based.
+  /// Returns the metrics that the table shows besides the verdict's metric: the metric that the finding is about,
+  /// the metrics of ordered classes, and the metrics on which the choice of the model is based.
   private func otherMetrics(for finding: Finding) -> [Metric] {
     var metrics: [Metric] = []
     if case .chance = finding { metrics.append(testSet.overall) }
@@ -70,6 +70,7 @@ extension TaskAnalysis {
     } else {
       metrics.append(testSet.accuracy)
     }
+    metrics += Quantity.ordinalQuantities.map { Metric($0, scope: testSet.accuracy.scope) }
     if testSet.name == nil {
       metrics += verdicts.isEmpty ? experiments[0].worstCaseMetrics : [experiments[0].selectionMetric]
     }

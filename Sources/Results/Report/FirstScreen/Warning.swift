@@ -6,6 +6,9 @@ import Studies
 package struct Warning: Encodable, Sendable, Hashable {
   /// The kind of a warning. The cases are ordered by decreasing importance.
   package enum Kind: String, Encodable, Sendable, CaseIterable {
+    /// Held-out images are not new to the models, for example because they have duplicates among the training images.
+    case leak
+
     /// A file with results cannot be read.
     case unreadable
 

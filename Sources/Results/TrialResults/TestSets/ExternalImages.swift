@@ -66,7 +66,7 @@ package struct ExternalImages {
     // The report must mention files that were tested although they do not match the model's preprocessing.
     let mismatches = new.remarks.filter(\.isMismatch).messages.map { "Tested despite a mismatch: " + $0 + "." }
     omissions = (list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches).map {
-      DatasetWarning($0)
+      DatasetWarning($0, topic: list.absentImages.contains($0) ? .absentImages : nil)
     }
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
     var seen: Set<UInt64> = [0]

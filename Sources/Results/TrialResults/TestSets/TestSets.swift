@@ -201,13 +201,14 @@ package struct TestSets: Sendable {
 
     var metrics: [Metric: Double] = [:]
     let tests = externalTests(of: record.trial.experiment.name)
-    for quantity in Metric.Quantity.predictionQuantities where !tests.isEmpty {
+    let quantities = Metric.Quantity.predictionQuantities.filter { record.trial.experiment.evaluates(Metric($0)) }
+    for quantity in quantities where !tests.isEmpty {
       metrics[Metric(quantity, scope: .external)] = mean(
         tests.map { $0.metrics[record.trial.id]?.overall[quantity]?.value })
     }
     for scope: Metric.Scope in [.patients, [.external, .patients]] {
       let sets = tested(record, scope: scope)
-      for quantity in Metric.Quantity.predictionQuantities where !sets.isEmpty {
+      for quantity in quantities where !sets.isEmpty {
         metrics[Metric(quantity, scope: scope)] = mean(sets.map { $0.linearized(quantity)?.value })
       }
     }
@@ -266,7 +267,10 @@ extension TestSets {
   /// patient.
   /// - Parameter records: at least one trial.
   package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
-    ModelScores(Self.mean(over: tested(meanOf: records, scope: metric.scope)) { $0.linearized(metric.quantity) })
+    let sets = tested(meanOf: records, scope: metric.scope)
+    var scores = ModelScores(Self.mean(over: sets) { $0.linearized(metric.quantity) })
+    scores.range = metric.quantity.range
+    return scores
   }
 
   /// Returns the scores that `linearize` computes for each model, leaving out the models for which it returns `nil`.

@@ -31,7 +31,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
     let confusion = all.confusion
     let auroc = all.auroc
     let averagePrecision = all.averagePrecision
-    self.init(overall: all.estimates(auroc: auroc.overall, averagePrecision: averagePrecision.overall))
+    self.init(overall: all.estimates(in: format, auroc: auroc.overall, averagePrecision: averagePrecision.overall))
     for (index, name) in format.classes.enumerated() {
       let estimates: [Metric.Quantity: Estimate?] = [
         .auroc: auroc.byClass[index], .averagePrecision: averagePrecision.byClass[index],
@@ -41,7 +41,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
     }
     for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) where !group.isEmpty {
       byGroup[group] = all.subset(indices).map {
-        $0.estimates(auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
+        $0.estimates(in: format, auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
       }
     }
   }
@@ -61,20 +61,26 @@ extension ClassifierPredictions {
     case .averagePrecision: linearizedAveragePrecision
     case .calibrationError: linearizedCalibrationError
     case .brierScore: linearizedBrierScore
+    case .quadraticKappa: linearizedQuadraticKappa
+    case .meanAbsoluteError: linearizedMeanAbsoluteError
     default: nil
     }
   }
 
   /// AUROC and average precision are arguments, since they take long to compute, and the caller needs them too.
-  fileprivate func estimates(auroc: Estimate?, averagePrecision: Estimate?) -> PredictionMetrics.Estimates {
+  fileprivate func estimates(in format: ImageFormat, auroc: Estimate?, averagePrecision: Estimate?)
+    -> PredictionMetrics.Estimates
+  {
     let confusion = self.confusion
     let isBinary = confusion.counts.count == 2
+    let isOrdered = format.areClassesOrdered == true
     let estimates: [Metric.Quantity: Estimate?] = [
       .testAccuracy: confusion.accuracy, .auroc: auroc, .averagePrecision: averagePrecision,
       .balancedAccuracy: confusion.balancedAccuracy,
       .sensitivity: isBinary ? confusion.sensitivity(of: positiveClass) : nil,
       .specificity: isBinary ? confusion.specificity(of: positiveClass) : nil, .calibrationError: calibrationError,
-      .brierScore: brierScore,
+      .brierScore: brierScore, .quadraticKappa: isOrdered ? quadraticKappa : nil,
+      .meanAbsoluteError: isOrdered ? meanAbsoluteError : nil,
     ]
     return estimates.compactMapValues(\.self)
   }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Images
 import Statistics
 import Studies
@@ -171,14 +172,15 @@ extension ImageMetrics {
 }
 
 extension PredictionMetrics {
-  /// All values and the ends of their intervals, scaled to 0...1 for validation. Each is divided by its metric's
-  /// largest possible value, which is 2 for the Brier score.
+  /// All values and the ends of their intervals, scaled to 0...1 for validation by the range of their metric. No mean
+  /// absolute error exceeds the number of classes.
   var fractions: [Double] {
     ([overall] + byClass.values + byGroup.values).flatMap { estimates in
       estimates.flatMap { quantity, estimate -> [Double] in
         let numbers = [estimate.value, estimate.interval?.lower, estimate.interval?.upper].compactMap(\.self)
         let confidence = [estimate.interval?.confidence].compactMap(\.self)
-        return numbers.map { $0 / min(quantity.range.upperBound, 2) } + confidence
+        let range = quantity.range.clamped(to: -1...Double(ClassName.allowedCount.upperBound))
+        return numbers.map { ($0 - range.lowerBound) / (range.upperBound - range.lowerBound) } + confidence
       }
     }
   }

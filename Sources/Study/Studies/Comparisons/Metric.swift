@@ -100,6 +100,7 @@ package struct Metric: Sendable, Hashable {
     return switch quantity {
     // Before the images are read, `classes` is empty, so sensitivity and specificity count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
+    case _ where Quantity.ordinalQuantities.contains(quantity): source.customDataset?.settings.areClassesOrdered == true
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
     case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
     default: !quantity.needsMask || source.mayHaveMasks

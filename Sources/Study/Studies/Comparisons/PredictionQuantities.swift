@@ -41,6 +41,19 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
+  package static let quadraticKappa = Quantity(
+    "quadratic_kappa", title: "Quadratic weighted kappa", axisTitle: "kappa",
+    definition: "the quadratic weighted kappa of `ordered` classes: 1 without errors, and 0 for guessing",
+    reference: """
+      Cohen, J. (1968). Weighted kappa: Nominal scale agreement with provision for scaled disagreement or partial \
+      credit. Psychological Bulletin 70, 213–220.
+      """, range: -1...1, isPercentage: false)
+
+  package static let meanAbsoluteError = Quantity(
+    "mean_absolute_error", title: "Mean absolute error", axisTitle: "classes",
+    definition: "the mean absolute error of `ordered` classes, of which neighbors have the distance 1",
+    range: 0...Double.infinity, isPercentage: false, higherIsBetter: false)
+
   /// The score by which models are selected; see `SelectionMetric`.
   package static let score = Quantity(
     "score", title: "Score", definition: "(2 × balanced accuracy + worst-case accuracy) / 3")

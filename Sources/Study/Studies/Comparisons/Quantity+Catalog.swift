@@ -20,8 +20,11 @@ extension Quantity {
   /// The standard metrics of a classifier, which `PredictionMetrics` holds.
   package static let predictionQuantities: [Quantity] = [
     .testAccuracy, .auroc, .averagePrecision, .balancedAccuracy, .sensitivity, .specificity, .calibrationError,
-    .brierScore,
+    .brierScore, .quadraticKappa, .meanAbsoluteError,
   ]
+
+  /// The quantities that are defined only if the classes are ordered.
+  package static let ordinalQuantities: [Quantity] = [.quadraticKappa, .meanAbsoluteError]
 
   /// All quantities except the heatmap quantities, each with its test, in the order of their columns in tables.
   private static let catalog: [(quantity: Quantity, test: Test)] = {

@@ -24,13 +24,13 @@ extension Experiment {
       if let images = overlap(with: test, noun: "test image") {
         return DatasetWarning(
           "The results may be far too good: \(weights) were trained on \(images).",
-          details: "Models may have memorized these images. Test \(remedy)", canOverturnConclusion: true)
+          details: "Models may have memorized these images. Test \(remedy)", canOverturnConclusion: true, topic: .leak)
       }
       guard let images = overlap(with: validation, noun: "validation image") else { return nil }
       return DatasetWarning(
         "Probabilities may be too confident: \(weights) were trained on \(images).",
         details: "These images are also used to choose thresholds, epochs and settings. Validate \(remedy)",
-        canOverturnConclusion: true)
+        canOverturnConclusion: true, topic: .leak)
     }
   }
 }

@@ -1,8 +1,10 @@
 import DatasetSources
 import Datasets
 import Files
+import Logging
 import Models
 import Studies
+import Terminal
 import TrialResults
 
 extension StudyDirectory {
@@ -34,7 +36,8 @@ extension StudyDirectory {
       try test.add(chunks, of: job)
     }
     for warning in test.warnings {
-      warn("\(dataset.path): \(warning.text)")
+      let line = "\(dataset.path): \(warning.text)"
+      if warning.topic == .absentImages { Logger.console.notice("\(line)") } else { warn(line) }
     }
     for line in test.unusableFiles {
       warn("left out \(line)")

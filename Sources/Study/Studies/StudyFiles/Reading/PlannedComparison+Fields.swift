@@ -44,6 +44,11 @@ extension PlannedComparison {
       let metric = try Metric(field)
       let lacksMasks = metric.quantity.needsMask && !compared.contains(where: \.source.mayHaveMasks)
       if lacksMasks, let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
+      if Metric.Quantity.ordinalQuantities.contains(metric.quantity),
+        !compared.contains(where: { metric.isDefined(for: $0.source) })
+      {
+        throw field.error("`\(metric.name)` needs ordered classes; set `classes` and `ordered: true` in `data`")
+      }
       return metric
     }
     return arms.flatMap { arm in
