@@ -34,7 +34,7 @@ import Testing
   }
 
   private func study(_ draft: StudyDraft, _ directory: URL, group: ScreenedColumn? = nil) throws -> Study {
-    let text = draft.fileText(after: .done(backgroundPredictsClass: false, group: group))
+    let text = draft.fileText(after: .done(group: group))
     let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
     var settings = draft.dataset
     settings.group = group?.name
@@ -43,50 +43,30 @@ import Testing
     return study
   }
 
-  @Test func `without masks, only a baseline is trained`() throws {
+  @Test func `without masks, a second arm sees only the center`() throws {
     try withPhotos { directory in
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos --model compact` for 12 images of 2 classes."))
       #expect(draft.text.contains("\n      folder: photos\n      positive: dog "), "\(draft.text)")
-      #expect(draft.text.contains("size: [96, 128] ") && draft.text.contains("swap_test: never "))
-      #expect(draft.text.contains("only a baseline is trained: there are no masks, and compact has no"))
+      #expect(draft.text.contains("size: [96, 128] "))
       #expect(draft.notes.isEmpty)
       let study = try study(draft, directory)
       #expect(study.name == "photos" && study.experiments[0].source.format.classes == ["cat", "dog"])
-      #expect(study.experiments[0].arms.map(\.name) == ["baseline"])
+      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "center"])
+      #expect(study.experiments[0].arms[1].isAlwaysRecommended && study.experiments[0].runsSwapTest)
       #expect(study.experiments[0].trialsPerArm == 3)
-
-      // As the comments say, a box is enough to exchange backgrounds in the other arm.
-      let uncommented = draft.text.replacing("# - {name: background_exchange", with: "- {name: background_exchange")
-      let withBox = uncommented.replacing("# irrelevant_boxes: [", with: "irrelevant_boxes: [")
-      let mitigated = try StudyFile.parse(text: withBox, name: "photos.yaml", directory: directory).experiments[0]
-      #expect(mitigated.arms.map { $0.mitigation != nil } == [false, true])
-      #expect(mitigated.source.mayHaveIrrelevantRegions)
     }
   }
 
-  @Test(
-    arguments: [
-      ("best", [40, 160, 60], true), ("best", [90, 90, 91], false), ("best", [200, 150, 140], false),
-      ("small", [40, 160, 60], false),
-    ] as [(String, [UInt8], Bool)])
-  func `photographs get the heatmap loss without masks, if the network has attention`(
-    model: String, color: [UInt8], hasLoss: Bool
-  ) throws {
+  @Test func `comments lead from the center to attention`() throws {
     try withPhotos { directory in
-      let folder = directory.appending(path: "photos")
-      let png = try PNGWriter.encode((0..<32 * 32).flatMap { _ in color }, width: 32, height: 32, as: .rgb)
-      for number in 0..<12 {
-        try png.write(to: folder.appending(path: "\(number % 2 == 0 ? "cat" : "dog")/\(number).png"))
-      }
-      let text = try StudyDraft(folder: folder, directory: directory, options: StudyDraft.Options(model: model)).text
-      let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
-      #expect(arms.map(\.name) == (hasLoss ? ["baseline", "cam_variance"] : ["baseline"]))
-      #expect(text.contains("# - {name: cam_variance") == (model == "best" && !hasLoss))
-      #expect(text.contains("# - {name: region_ensemble") && text.contains("# - {name: background_exchange"))
-      #expect(text.contains("only a baseline") == !hasLoss)
-      #expect(text.contains("swap_test: always ") == (color == [40, 160, 60]))
+      let text = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory).text
+      let edited = text.replacing("# region: attention", with: "region: attention")
+        .replacing("# - {name: cam_variance", with: "- {name: cam_variance").replacing(/- \{name: center.*/, with: "")
+      let experiment = try StudyFile.parse(text: edited, name: "photos.yaml").experiments[0]
+      #expect(
+        experiment.arms.map(\.name) == ["baseline", "cam_variance"] && edited.contains("\n      region: attention"))
     }
   }
 
@@ -272,15 +252,10 @@ import Testing
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange"])
       #expect(study.experiments[0].arms[1].isAlwaysRecommended)
       let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      let harmless = StudyDraft.ConfounderCheckResult.nothingFound
-      for check in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
-        let text = frozen.fileText(after: check)
-        let isRevealed = check != harmless
-        let experiment = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
-        #expect(experiment.arms.map(\.name) == ["baseline", "region_ensemble", "cam_variance"])
-        #expect(experiment.arms.map(\.isAlwaysRecommended) == [false, true, false] && !text.contains("exchange"))
-        #expect((!experiment.evaluation.skipsRobustness) == isRevealed)
-      }
+      let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
+      #expect(experiment.arms.map(\.name) == ["baseline", "region_ensemble", "cam_variance"])
+      #expect(experiment.arms.map(\.isAlwaysRecommended) == [false, true, false])
+      #expect(experiment.evaluation.skipsRobustness && experiment.evaluation.swapTest == .always)
     }
   }
 

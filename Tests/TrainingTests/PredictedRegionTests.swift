@@ -195,8 +195,9 @@ import TrialTestKit
     let format = ImageFormat(height: 112, width: 112, classes: ["a", "b"], segments: [])
     let network = try ModelKind.named(model).network(for: format)
     var arm = TrainingSamples.arm()
-    #expect(!arm.canPredictRegions(with: network, in: format))
+    #expect(!arm.canPredictRegions(with: network, from: .attention))
     arm.weights = WeightsFile(path: "shared", digest: "")
-    #expect(arm.canPredictRegions(with: network, in: format) == hasAttention)
+    #expect(arm.canPredictRegions(with: network, from: .attention) == hasAttention)
+    #expect(!arm.canPredictRegions(with: network, from: .center(.standard)))
   }
 }

@@ -14,9 +14,8 @@ import TrialResults
 /// The sample of the swap test, and the images on which it says nothing.
 @Suite struct SwapTestTests {
   /// Returns images of 16 x 16 pixels in one color, whose first pixels are the object.
-  private static func images(
-    classCount: Int = 2, perClass: Int = 20, objectSize: Int = 64, color: [UInt8] = [40, 160, 60]
-  ) -> ImageDataset {
+  private static func images(classCount: Int = 2, perClass: Int = 20, objectSize: Int = 64) -> ImageDataset {
+    let color: [UInt8] = [40, 160, 60]
     let count = classCount * perClass
     let format = ImageFormat(
       height: 16, width: 16, channels: 3, classes: (0..<classCount).map { "\($0)" },
@@ -83,13 +82,27 @@ import TrialResults
     #expect(try result(on: Self.images(perClass: 1)) == .skipped(because: .fewImages))
   }
 
-  @Test(
-    arguments: [
-      ([90, 90, 92], .scans), ([200, 150, 140], .tissue), ([40, 160, 60], .photographs),
-      ([90, 140, 220], .photographs), ([170, 140, 100], .photographs),
-    ] as [([UInt8], ImageSubject)])
-  func `gray and skin are a body, and grass, sky and sand are not`(color: [UInt8], subject: ImageSubject) {
-    #expect(ImageSubject(of: Self.images(color: color)) == subject)
+  /// The outcomes of a model that crops to the center are copied. With another box, they are computed.
+  @Test func `copied outcomes of a model that sees only the center are the computed ones`() throws {
+    var random = RandomGenerator(seed: 1)
+    let format = ImageFormat(height: 16, width: 16, classes: ["a", "b"], segments: [])
+    let images = ImageDataset(
+      format: format, intensities: .uint8((0..<40 * 256).map { _ in UInt8(random.uniform(below: 256)) }),
+      masks: [UInt8](repeating: 0, count: 40 * 256), classIndices: (0..<40).map { $0 / 20 })
+    let network = try Network.sequential("tiny", inputShape: [16, 16, 1], layers: ["flatten", "dense 2"])
+    let fitted = FittedNetwork(network, network.initialParameters(seed: 1))
+    let samePixels = CenterBox(left: 0.12, top: 0.12, right: 0.88, bottom: 0.88)
+    let results = try [[CenterStep(.standard)], [CenterStep(samePixels)], []].map { steps in
+      let model = TrainedModel(branches: [Branch(steps: steps, network: fitted)])
+      var result = TrialResult(test: nil, testByClass: [:])
+      result.predictions = try model.decisions(for: ImageBatch(images, 0..<40)).map(\.classIndex)
+      var examples = TrialExamples(regionsIn: images) { _ in nil }
+      try SwapTest(on: (images, nil), training: nil, centerBox: .standard, objectCount: 40, seed: 1)
+        .run(Pipeline(preprocessing: Preprocessing(nil, format: format), models: [model]), into: &result, &examples)
+      return try #require(result.swap)
+    }
+    #expect(results[0] == results[1] && results[0][.swapAccuracy] == results[0][.swapControlAccuracy])
+    #expect(results[2][.swapAccuracy] != results[2][.swapControlAccuracy])
   }
 
   @Test func `disc is an object, and scattered cells or a frame are none`() {

@@ -59,7 +59,7 @@ extension EndToEndTests {
           screened       Age
           not used       columns: camera
           positive       glaucoma
-          swap_test      never, since the images look like scans
+          region         masks; the default is `masks` if there are any, and otherwise `center`
           patient_input  logits
 
         """

@@ -83,7 +83,7 @@ extension EndToEndTests {
       #expect(file.metadata["global_pool"] == "token")
       try GeneratedScans().write(40..<48, to: sandbox.root.appending(path: "new"))
       try sandbox.succeed("export", "output", "--arm", "probe", "--output", "probe.onnx")
-      try sandbox.succeed("test", "probe.onnx", "new/images.csv", "--swap-test", "never")
+      try sandbox.succeed("test", "probe.onnx", "new/images.csv", "--region", "none")
       let audit = sandbox.text("heatsweep-audit-probe-images/report.html")
       #expect(audit.components(separatedBy: ">occlusion<").count - 1 >= 4)
       try writeStudy(model: "./missing")

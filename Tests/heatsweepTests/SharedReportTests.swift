@@ -48,7 +48,7 @@ extension EndToEndTests {
 
       try sandbox.succeed("export", "output", "--output", "model.heatsweep")
       let test = try sandbox.succeed(
-        "test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--swap-test", "never")
+        "test", "model.heatsweep", "new/images.csv", "--skip-damaged", "--region", "none")
       try expectNoNames(in: "heatsweep-audit-model-images", of: sandbox)
       #expect(test.errors.contains("patient38.png"), "\(test.errors)")
       #expect(sandbox.text("heatsweep-audit-model-images/report.html").contains(count))

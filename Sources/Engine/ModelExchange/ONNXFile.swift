@@ -81,6 +81,11 @@ struct ONNXFile {
     attributionLayers = model.metadataProps.dictionary["attribution_layer"]?.components(separatedBy: ", ") ?? []
     let graph = model.graph
     operators = try graph.node.map(Self.decodeOperator)
+    if model.metadataProps.dictionary[ONNXModel.cropKey] != nil,
+      let index = operators.firstIndex(where: { $0.outputs == [ONNXModel.cropOutput] })
+    {
+      operators[index] = Operator(name: "crop", opType: "Identity", inputs: ["images"], outputs: [ONNXModel.cropOutput])
+    }
     for tensor in graph.initializer {
       constants[tensor.name] = try Self.decodeTensor(tensor)
     }

@@ -10,15 +10,21 @@ import SwiftProtobuf
 /// and `activations` of the first attribution layer (N x channels x rows x columns); with a localizer also `region_map`
 /// (N x (1 + regions) x rows x columns); last, `predicted` (N, Int64), the index of the class that is decided on.
 package struct ONNXModel {
+  /// The metadata key of a file whose graph begins with a crop. The import of such a file leaves out the operator
+  /// `cropOutput`, and its caller crops the images instead, since heatmaps must be placed in the uncropped image.
+  package static let cropKey = "heatsweep_crop"
+  static let cropOutput = "images/cropped"
+
   private let message: Onnx_ModelProto
 
   /// - Parameters:
   ///   - preprocessing: a NumPy expression of an image's pixels.
+  ///   - crop: the pixels that are enlarged to the size of the image; `nil` for all.
   ///   - cutoffs: a positive number per class, or one for all. The class whose probability exceeds its cutoff by the
   ///     largest factor is predicted.
   package init(
     _ network: Network, _ parameters: Parameters, classNames: [String], preprocessing: String,
-    cutoffs: [Double] = [1], metadata: [String: String] = [:]
+    crop: (rows: Range<Int>, columns: Range<Int>)? = nil, cutoffs: [Double] = [1], metadata: [String: String] = [:]
   ) {
     precondition(classNames.count == network.classCount, "\(classNames.count) names of \(network.classCount) classes")
     let explanation = """
@@ -34,7 +40,7 @@ package struct ONNXModel {
     model.producerName = "heatsweep"
     model.docString = explanation
     model.opsetImport = [.with { $0.version = Int64(version) }]
-    var graph = ONNXGraph(network, parameters, preprocessing: preprocessing)
+    var graph = ONNXGraph(network, parameters, preprocessing: preprocessing, crop: crop)
     graph.addDecision(cutoffs: cutoffs)
     model.graph = graph.message
     let names = (try? JSONEncoder().encode(classNames)) ?? Data()
@@ -73,7 +79,9 @@ private struct ONNXGraph {
 
   private var hasBatchSize = false
 
-  init(_ network: Network, _ parameters: Parameters, preprocessing: String) {
+  init(
+    _ network: Network, _ parameters: Parameters, preprocessing: String, crop: (rows: Range<Int>, columns: Range<Int>)?
+  ) {
     message.name = network.name
     let attributionIndex = network.attributionLayerIndex
     let explanation = "\(preprocessing), N x channels x height x width"
@@ -90,7 +98,8 @@ private struct ONNXGraph {
     let isImage = attributionIndex.map { index in
       network.layers[index].shape.rank == 3 && Self.layout(of: index, network) == .channelsFirst
     }
-    let input = addNormalization(network)
+    let images = crop.map { addCrop(rows: $0.rows, columns: $0.columns) } ?? "images"
+    let input = addNormalization(of: images, for: network)
 
     func outputName(_ index: Int) -> String {
       if index < 0 { return input }
@@ -248,16 +257,26 @@ private struct ONNXGraph {
     addOperator("Transpose", ["activations/channels_last"], to: "activations", ["perm": .integers([0, 3, 1, 2])])
   }
 
+  /// Adds the operators that enlarge a box to the size of the images, and returns their output.
+  private mutating func addCrop(rows: Range<Int>, columns: Range<Int>) -> String {
+    addIntegers("crop/starts", [rows.lowerBound, columns.lowerBound])
+    addIntegers("crop/ends", [rows.upperBound, columns.upperBound])
+    addIntegers("crop/axes", [2, 3])
+    let box = addOperator("Slice", ["images", "crop/starts", "crop/ends", "crop/axes"], to: "crop/box")
+    let shape = addOperator("Shape", ["images"], to: "crop/shape")
+    return addOperator("Resize", [box, "", "", shape], to: ONNXModel.cropOutput, ["mode": .text("linear")])
+  }
+
   /// Adds the normalization of the images, which are from -1 to 1, and returns the input of the first layer.
-  private mutating func addNormalization(_ network: Network) -> String {
+  private mutating func addNormalization(of input: String, for network: Network) -> String {
     let channels = network.imageChannels
     guard let normalization = network.inputNormalization, !normalization.isIdentity(channels: channels) else {
-      return "images"
+      return input
     }
     let (scales, offsets) = normalization.coefficients(channels: channels)
     addNumbers("normalization/scales", [channels, 1, 1], scales)
     addNumbers("normalization/offsets", [channels, 1, 1], offsets)
-    var images = "images"
+    var images = input
     if normalization.channelOrder == .bgr {
       addIntegers("normalization/channels", [2, 1, 0])
       images = addOperator("Gather", [images, "normalization/channels"], to: "images/bgr", ["axis": .integer(1)])

@@ -27,6 +27,13 @@ extension DatasetSettings {
       changes neither the order of the classes nor the training.
       """),
     FieldDefinition(
+      "region",
+      """
+      [The part of each image](regions.md) that should decide its class: `masks`, `attention`, `center` or `none`. The \
+      default is `masks` if there are any, and otherwise `center`. `{center: [left, top, right, bottom]}` moves the \
+      box, in fractions of the image.
+      """),
+    FieldDefinition(
       "masks",
       """
       A [folder](masks.md#where-masks-are) with a mask per image, or, with `images`, a [pattern](datasets.md#patterns) \

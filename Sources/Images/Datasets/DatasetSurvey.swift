@@ -20,7 +20,6 @@ package struct DatasetSurvey: Sendable {
   /// The smallest and the largest of the per-class medians of the images' longer side, in pixels.
   package let sides: (smallest: Int, largest: Int)
 
-  package let subject: ImageSubject
   package let hasMasks: Bool
   package let hasSites: Bool
   package let hasViews: Bool
@@ -53,9 +52,9 @@ package struct DatasetSurvey: Sendable {
       entry.mask = nil
       if case .series(let files) = entry.pixels { entry.pixels = .image(files[0]) }
       return Result {
-        // Photographs are decoded as small as possible, since only their size and their colors matter.
+        // Photographs are decoded as small as possible, since only their size matters.
         let stack = try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))[0]
-        return (entry.label, stack.fullSize, stack.colors, stack.isVolume)
+        return (entry.label, stack.fullSize)
       }
     }
     // All damaged files are reported together when the study reads the images.
@@ -70,7 +69,6 @@ package struct DatasetSurvey: Sendable {
     let medians = Dictionary(grouping: sizes, by: \.0).values.filter { $0.count >= Self.minClassSample }
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }
     sides = (medians.min() ?? 0, medians.max() ?? 0)
-    subject = ImageSubject(sample: sizes.map(\.2), hasVolumes: sizes.contains(where: \.3))
     hasMasks = entries.hasMasks
     hasSites = entries.contains { $0.site != nil }
     hasViews = !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty

@@ -1,6 +1,7 @@
 import Application
 import ArgumentParser
 import Datasets
+import Documents
 import Files
 import Foundation
 import Kernels
@@ -19,8 +20,8 @@ struct TestCommand: ParsableCommand {
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how well models generalize. The images need the same classes, as folders or in a table.
       The report's conclusion is then based on these images, excluding duplicates of training images. A model file, \
-      such as a third-party ONNX network, gets a report in heatsweep-audit-<model>-<folder>. For photographs, it \
-      says whether the model relies on the background of the objects. This test uses segmentation masks, if available.
+      such as a third-party ONNX network, gets a report in heatsweep-audit-<model>-<folder>. It says whether \
+      the model relies on the background of the masks or, if there are none, on the border of the images.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
       Examples: heatsweep test photos new-photos
@@ -34,8 +35,9 @@ struct TestCommand: ParsableCommand {
 
   @Option(
     help: .value(
-      "when", "Background swap test of a model file; auto runs it for photographs, but not for medical images."))
-  var swapTest = EvaluationPlan.SwapPolicy.auto
+      "region", "For a model file, what the swap test keeps: masks, attention, center or none, as in a study file."),
+    transform: { try RegionSource(DocumentField(document: $0, file: "--region", expected: "a region")) })
+  var region: RegionSource?
 
   @OptionGroup var mismatch: MismatchOption
   @OptionGroup var skip: SkipDamagedOption
@@ -71,14 +73,14 @@ struct TestCommand: ParsableCommand {
     }
     let audit = try ModelAudit(pipeline, thirdParty: thirdParty, path: model.path, on: dataset)
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
-    let (report, summary) = try device.request.infer { try audit.run(swapPolicy: swapTest, command: command) }
+    let (report, summary) = try device.request.infer { try audit.run(region: region, command: command) }
     writeOutput(summary.joined(separator: "\n"))
     writeOutput("\nreport: \(try report.write(to: audit.directory).relativePath)")
   }
 
   private func testStudy(_ results: StudyDirectory) throws {
-    guard swapTest == .auto else {
-      throw HeatsweepError("\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
+    guard region == nil else {
+      throw HeatsweepError("\(model.path): --region is for a model file; a study has `region` in `data`")
     }
     results.logSelection(of: "all models that it compares")
     let cache = try CacheSettings.lastUsed(in: results.url)
@@ -102,5 +104,3 @@ struct TestCommand: ParsableCommand {
     }
   }
 }
-
-extension EvaluationPlan.SwapPolicy: ExpressibleByArgument {}

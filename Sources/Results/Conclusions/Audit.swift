@@ -1,6 +1,7 @@
 import Images
 import Models
 import Statistics
+import Studies
 import TrialResults
 
 /// The results of testing a single model file on a test set, and the findings that follow from those results.
@@ -24,6 +25,7 @@ package struct Audit: Sendable {
   }
 
   package let format: ImageFormat
+  package let region: RegionSource
 
   /// The predictions for the images, and the swap test if it was tried.
   package let result: TrialResult
@@ -37,10 +39,12 @@ package struct Audit: Sendable {
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
-    format: ImageFormat, result: TrialResult, byImage: ClassifierPredictions, byPatient: ClassifierPredictions?,
+    format: ImageFormat, region: RegionSource, result: TrialResult, byImage: ClassifierPredictions,
+    byPatient: ClassifierPredictions?,
     examples: TrialExamples, inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
+    self.region = region
     self.result = result
     self.byImage = byImage
     self.byPatient = byPatient

@@ -18,6 +18,9 @@ package enum NextStep: Encodable, Sendable, Equatable {
   /// Train an arm with a mitigation that keeps the model from relying on an image region.
   case addMitigation
 
+  /// Mark what the classes are about, since the center may contain shortcuts as well.
+  case makeMasks
+
   /// Add training images in which the shortcut indicates a wrong class, or images from the source on which the model
   /// fails.
   case addCounterexamples
@@ -38,6 +41,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
     case .noModels, .chance:
       let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))
       self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)
+    case .shortcut(let shortcut) where shortcut.isBorder(in: task.experiments[0].source): self = .makeMasks
     case .shortcut(let shortcut):
       let isChosenAffected = task.experiments.contains {
         $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)

@@ -44,6 +44,9 @@ package struct Shortcut: Encodable, Sendable, Equatable {
     return ofColumns.filter { $0.metric != nil } + ofRegion + ofColumns.filter { $0.metric == nil }
   }
 
+  /// Returns whether the shortcut is the border around the center of the images.
+  package func isBorder(in source: ImageSource) -> Bool { metric == .swapAccuracy && source.region.centerBox != nil }
+
   /// The name of the column; `nil` for a region.
   package var column: String? { if case .column(let name, _, _) = evidence { name } else { nil } }
 }

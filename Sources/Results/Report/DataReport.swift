@@ -91,11 +91,15 @@ extension DataReport.Item {
   /// The maximum number of images per split. With a thousand classes, the page would take minutes to write.
   private static let maxImageCount = 120
 
+  /// The number of images whose mean shows where the objects are.
+  private static let maxAveragedCount = 200
+
   /// The maximum number of pairs of duplicates that are shown, which take up to 100 MB.
   private static let maxDuplicateCount = 500
 
   fileprivate func sections(id: String) throws -> [Section] {
     var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
+    if let figure = try centerFigure(id: id) { blocks.append(.figure(figure)) }
     blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
     if let figure = try duplicateFigure(id: id) { blocks.append(.figure(figure)) }
     if let summary {
@@ -124,6 +128,40 @@ extension DataReport.Item {
     return Table(
       caption: "Number of images by split and class, and median fraction of the area inside the mask.",
       columns: [.text("split")] + numberTitles.map { .number($0) }, rows: rows)
+  }
+
+  /// Returns the box of the center on the mean training image and on some examples; `nil` for other regions.
+  private func centerFigure(id: String) throws -> Figure? {
+    guard let box = source.region.centerBox, source.label == source.labelSet?.labels.first else { return nil }
+    let images = sets.training
+    let format = images.format
+
+    func spread(_ count: Int) -> [Int] { (0..<count).map { $0 * images.count / count }.uniqued() }
+
+    let averaged = spread(Self.maxAveragedCount)
+    var sums = images.bytes(of: 0).map { _ in 0 }
+    for image in averaged {
+      for (index, value) in images.bytes(of: image).enumerated() { sums[index] += Int(value) }
+    }
+    let examples = spread(5)
+    let shown =
+      [("mean image", sums.map { UInt8($0 / averaged.count) })]
+      + examples.map { (images.className(of: $0), images.bytes(of: $0)) }
+    let (rows, columns) = box.pixels(height: format.height, width: format.width)
+    let items = try shown.map { label, pixels in
+      var item = try ImageGrid.Item(pixels, format, label: label, description: label)
+      item.outline = "M\(columns.lowerBound) \(rows.lowerBound)h\(columns.count)v\(rows.count)h-\(columns.count)z"
+      return item
+    }
+    return Figure(
+      name: "\(id)-center", title: "The center",
+      caption: """
+        The center on the mean of \(averaged.count) training images, and on some of them. It should contain what is \
+        being classified. To move it, set region: {center: \(box.edges)} in data to other fractions of the image, for \
+        the left, top, right and bottom edge.
+        """,
+      panels: [ImageGrid(title: "center and border", format: format, items: items, columns: 6, imageWidth: 168).panel],
+      data: DataTable(columns: ["image", "class", "file"], rows: examples.map(images.labels(of:))))
   }
 
   /// Returns the pairs of duplicates side by side; `nil` if there are none.

@@ -1,4 +1,5 @@
 import Attribution
+import Images
 
 /// The settings of a mitigation: an item of the field `mitigation` in a study file.
 package struct MitigationSettings: Codable, Sendable, Equatable {
@@ -24,6 +25,9 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
 
   /// The fraction of the masks that are used, 0...1.
   package var maskFraction = 1.0
+
+  /// The box that takes the place of a predicted crop; `nil` unless that is the region of the dataset.
+  package var centerBox: CenterBox?
 
   /// The number of epochs without the mitigation at first, in which a model can learn the shortcut.
   package var delayEpochs = 0
@@ -58,7 +62,9 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   package var implementation: any Mitigation { type.make(self) }
 
   /// The annotation that the dataset must have; `nil` for none. Noise can only replace a region that is known.
-  package var requirement: MitigationRequirement? { fill == .noise ? .masks : type.requirement }
+  package var requirement: MitigationRequirement? {
+    fill == .noise ? .masks : centerBox == nil ? type.requirement : nil
+  }
 
   /// The input that the hooks need in a training step. Only the activations of the arm's own target layers are stored.
   package var input: MitigationInput { type.input == .targetLayers && !targetLayers.isEmpty ? .allLayers : type.input }

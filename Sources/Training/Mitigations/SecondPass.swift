@@ -2,21 +2,24 @@ import Models
 import Networks
 
 /// Classifies the region of the masks alone, enlarged. A linear layer on the pretrained network, the localizer, learns
-/// to find it in a first pass. New images need no mask.
+/// to find it in a first pass. New images need no mask. If the region is the center, it is known without a localizer.
 struct SecondPass: Mitigation {
   let settings: MitigationSettings
 
   func conflict(with arm: ArmContext) -> String? {
-    guard arm.isPretrained else { return "`second_pass` finds the region with a pretrained network; set `weights`" }
+    guard arm.isPretrained || settings.centerBox != nil else {
+      return "`second_pass` finds the region with a pretrained network; set `weights`"
+    }
     guard arm.mitigations.first(where: \.type.predictsRegions) != settings else { return nil }
     return "`second_pass` changes the images that the other mitigations learn from; list it first"
   }
 
   func unsupportedLayer(of network: Network) -> String? {
-    (try? network.locating(regionCount: 1)) == nil ? network.layers.last?.name : nil
+    settings.centerBox == nil && (try? network.locating(regionCount: 1)) == nil ? network.layers.last?.name : nil
   }
 
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
+    if let box = settings.centerBox { return try model.add(CenterStep(box)) }
     try model.add(CropStep(try model.localizer(maskFraction: settings.maskFraction)))
   }
 }
@@ -26,7 +29,8 @@ extension MitigationKind {
     name: "second_pass", title: "second pass",
     definition: """
       no extra loss term: a linear layer on the last feature map of the pretrained network learns from the masks \
-      where the region is, and the classifier sees only the predicted region, enlarged
+      where the region is, and the classifier sees only the predicted region, enlarged; with `region: center`, it \
+      sees the center
       """,
     origin: "It is heatsweep’s own form of cropping to a region of interest.",
     fields: [.maskFraction], requirement: .masks, effects: [.cropsToRegion]

@@ -16,7 +16,7 @@ package protocol ImageStep: Codable, Sendable {
 }
 
 /// All types of steps.
-let imageSteps: [any ImageStep.Type] = [CropStep.self]
+let imageSteps: [any ImageStep.Type] = [CropStep.self, CenterStep.self]
 
 /// The result of applying a step to one image.
 package struct ChangedImage {

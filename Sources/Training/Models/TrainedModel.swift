@@ -74,11 +74,17 @@ package struct TrainedModel: Codable, Sendable {
 
   /// Returns how far each image is out-of-distribution; empty if the model cannot tell.
   package func oodLevels(in batch: ImageBatch) throws -> [OODLevel] {
-    try oodDetector?.oodLevels(in: batch, by: firstNetwork) ?? []
+    try oodDetector?.oodLevels(in: firstInput(batch), by: firstNetwork) ?? []
   }
 
-  /// The network that sees each image first, and so sees all of it.
+  /// The network that sees each image first, and so sees all that the model sees of it.
   package var firstNetwork: FittedNetwork { branches[0].networks[0] }
+
+  /// Returns the images that `firstNetwork` gets.
+  /// - Precondition: the batch outlives the result.
+  package func firstInput(_ batch: ImageBatch) -> ImageBatch {
+    branches[0].steps.prefix { $0.base.networks.isEmpty }.reduce(batch) { $0.applying($1.base) }
+  }
 
   /// Returns the decision on a patient, by all of their images.
   ///

@@ -36,7 +36,7 @@ struct ModelPreparation {
   /// Returns the regions of the images without a mask; `nil` if there are none, or if no localizer can find them.
   private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
     let sets = trialImages.sets
-    guard trial.arm.canPredictRegions(with: trial.baseNetwork, in: sets.training.format) else { return nil }
+    guard trial.arm.canPredictRegions(with: trial.baseNetwork, from: trial.experiment.source.region) else { return nil }
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)

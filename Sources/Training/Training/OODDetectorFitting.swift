@@ -45,7 +45,10 @@ struct OODDetectorFitting {
           throw CancellationError()
         }
         let batch = input.batch(chosen[range].map(\.image))
-        samples += zip(try OODDetector.Observation.all(in: batch, of: source, by: network), chosen[range]).map {
+        let observations = try withExtendedLifetime(batch) {
+          try OODDetector.Observation.all(in: model.firstInput(batch), of: source, by: network)
+        }
+        samples += zip(observations, chosen[range]).map {
           OODDetector.Sample(
             $0, patient: firstPatient + $1.patient, classIndex: sets[split].classIndices[$1.image],
             standsForNewImage: standsForNewImages)

@@ -145,7 +145,7 @@ package struct TrialTrainer {
     }
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
-      tester.willEvaluate("test images with swapped backgrounds")
+      tester.willEvaluate("test images with swapped \(trial.experiment.source.region.surroundings)s")
       try swapTest(on: test, donors: validator.donors.training, preparation)
         .run(tester.classifier, into: &result, &examples)
     }
@@ -160,7 +160,8 @@ package struct TrialTrainer {
   {
     let format = test.images.format
     let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
-    let canLocate = hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, in: format)
+    let region = trial.experiment.source.region
+    let canLocate = hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, from: region)
 
     func source(_ input: BatchedImages) -> SwapTest.Source {
       let locate: SwapTest.Localizer = { indices in
@@ -173,7 +174,7 @@ package struct TrialTrainer {
     }
 
     return try SwapTest(
-      on: source(test), training: source(donors), objectCount: trial.swappedObjectCount,
+      on: source(test), training: source(donors), centerBox: region.centerBox, objectCount: trial.swappedObjectCount,
       seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"))
   }
 }

@@ -48,6 +48,9 @@ extension EndToEndTests {
           data: {folder: color, size: [32, 40]}
         - {name: grayed, data: {folder: color, size: [32, 40], color: gray, classes: [a, b]}}
         - {name: percentiles, data: {folder: gray, size: [32, 40], intensities: {percentiles: [1, 99]}}}
+        - name: center
+          mitigation: recommended
+          data: {folder: color, size: [32, 40], classes: [a, b], region: {center: [0.1, 0.2, 0.7, 1]}}
         - {name: deep, data: {folder: deep, size: [32, 40]}}
         - {name: repeated, model: mobilenet_v2, epochs: 1, data: {folder: gray, size: [71, 93]}}
 
@@ -55,7 +58,7 @@ extension EndToEndTests {
 
     private static let newImages = [
       "gray": "new-gray", "color": "new-color", "grayed": "new-color", "percentiles": "new-gray", "deep": "new-deep",
-      "repeated": "new-gray",
+      "repeated": "new-gray", "center": "new-color",
     ]
 
     private struct Classification: Decodable {

@@ -83,7 +83,7 @@ extension EndToEndTests {
 
     /// Tests the network without the swap test, and returns the lines with their continuations.
     private func test(_ options: String...) throws -> (output: String, errors: String) {
-      let run = try sandbox.start(["test", "mine.onnx", "photos", "--swap-test", "never"] + options)
+      let run = try sandbox.start(["test", "mine.onnx", "photos", "--region", "none"] + options)
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       return (run.output.replacing("\n  ", with: " "), run.errors)
     }
@@ -119,7 +119,7 @@ extension EndToEndTests {
       try writeDarkAndBright(["wolf", "husky"])
       let output = try test().output
       #expect(output.hasPrefix("The model probably needs --classes wolf,husky: it then gets 100 %"), "\(output)")
-      #expect(output.contains(/test_accuracy +0\.000/) && output.contains("--swap-test never --classes wolf,husky"))
+      #expect(output.contains(/test_accuracy +0\.000/) && output.contains("--region none --classes wolf,husky"))
       #expect(try test("--classes", "husky,wolf").output.hasPrefix("The model is worse than guessing"))
     }
 
@@ -191,7 +191,7 @@ extension EndToEndTests {
       try writeNetwork(kernel: kernel([1]), threshold: 0.2)
       try FileManager.default.moveItem(
         at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "photos.v1"))
-      let run = try sandbox.succeed("test", "mine.onnx", "photos.v1", "--swap-test", "never")
+      let run = try sandbox.succeed("test", "mine.onnx", "photos.v1", "--region", "none")
       #expect(run.output.contains("heatsweep-audit-mine-photos.v1/"), "\(run.output)")
     }
 
@@ -203,7 +203,7 @@ extension EndToEndTests {
       try writeNetwork(kernel: kernel(readsBackground ? [0, 1] : [1]), threshold: readsBackground ? 0.7 : 0.2)
       let run = try sandbox.succeed(
         "test", "mine.onnx", ".", "--images", "photos/{label}/{name}.png", "--masks", "masks/{label}/{name}.png",
-        "--swap-test", "always")
+        "--region", "attention")
       let path = try #require(run.output.firstMatch(of: /report: (.*)/)).1
       let page = try String(contentsOf: sandbox.root.appending(path: String(path)), encoding: .utf8)
       let title = try #require(page.firstMatch(of: /<h1>(.*?)<\/h1>/)).1

@@ -178,6 +178,7 @@ struct RandomDataset {
     case .none, .partial, .boxes, .presence: break
     }
     if masks != .soft { draw.some(of: ["irrelevant_boxes": ["[0, 0, 6, 6]"]], 0.12, into: &data) }
+    if !hasMasks { draw.some(of: ["region": ["none", "center", "{center: [0, 0.2, 0.7, 0.9]}"]], 0.5, into: &data) }
   }
 
   private mutating func drawPreparation(_ draw: inout Draw) {

@@ -102,7 +102,7 @@ import TrialResults
       let (transformer, parameters) = try ObjectScenes.transformer()
       try writeONNX(transformer, parameters)
       network = "model: {onnx: start.onnx}"
-      data = data.setting("size", to: "[64, 64]").setting("color", to: "rgb")
+      data = data.setting("size", to: "[64, 64]").setting("color", to: "rgb").setting("region", to: "attention")
     }
     let text = """
       name: folds

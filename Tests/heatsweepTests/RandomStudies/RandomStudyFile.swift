@@ -189,6 +189,8 @@ struct RandomStudyFile {
         return !needsOtherData && (!isProbe || !kind.addsLossTerm || kind.effects.contains(.penalizesVariance))
       }
       kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
+    } else if dataset?.data["region"] != "none", draw.chance(0.5) {
+      kinds = [.secondPass]
     }
     var chosen = kinds.map { drawMitigation($0, isProbe: isProbe) }
     if dataset?.data["group"] != nil, draw.chance(0.7) {

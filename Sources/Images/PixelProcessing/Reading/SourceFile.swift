@@ -117,11 +117,4 @@ extension PixelStack {
     }
     return Double(count) / Double(slices.count * size.rows * size.columns)
   }
-
-  /// The colors of the first slice.
-  package var colors: ImageColors {
-    let values = channels == 3 ? slices.first ?? [] : []
-    let white = bitDepth == .uint8 ? 255 : max(values.max() ?? 0, .leastNormalMagnitude)
-    return ImageColors(values.map { UInt8((255 * min(max($0 / white, 0), 1)).rounded()) }, channels: channels)
-  }
 }

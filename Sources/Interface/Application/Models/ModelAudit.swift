@@ -63,16 +63,21 @@ package struct ModelAudit {
   }
 
   /// Classifies the images, runs the background swap test, and returns the report and its summary for a terminal.
-  /// - Parameter command: the command line that repeats the tests, for the report.
-  package func run(
-    swapPolicy: EvaluationPlan.SwapPolicy, command: String
-  ) throws -> (report: AuditReport, summary: [String]) {
-    let subject = ImageSubject(of: images)
+  /// - Parameters:
+  ///   - stated: `nil` for the masks if there are any, and otherwise the center.
+  ///   - command: the command line that repeats the tests, for the report.
+  package func run(region stated: RegionSource?, command: String) throws -> (report: AuditReport, summary: [String]) {
+    let hasMasks = images.hasMask.contains(true)
+    let region = stated ?? (hasMasks ? .masks : .center(pipeline.models[0].centerBox ?? .standard))
+    guard hasMasks || region != .masks else {
+      throw HeatsweepError(
+        "--region masks: no image of \(dataset.path) has a mask; add --masks, or choose another region")
+    }
     var choices = choices
-    choices.add(swapPolicy, for: subject)
+    choices.add(region)
     let reading = choices.text(about: dataset.path)
     Logger.console.info("\(reading)")
-    let (audit, oodLevels) = try measure(swapObstacle: swapObstacle(swapPolicy, for: subject))
+    let (audit, oodLevels) = try measure(region: region)
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
     var notes = [reading] + warnings + details
@@ -86,7 +91,7 @@ package struct ModelAudit {
     return (report, report.summary(details: details))
   }
 
-  private func measure(swapObstacle: SwapResult.Obstacle?) throws -> (audit: Audit, oodLevels: [OODLevel]) {
+  private func measure(region: RegionSource) throws -> (audit: Audit, oodLevels: [OODLevel]) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let decisions = try pipeline.decisions(for: images) { _, range, _ in
@@ -105,13 +110,13 @@ package struct ModelAudit {
     var examples = try self.examples(of: result)
     progress.update("Checking the input size and normalization")
     let inferenceFinding = try checkInferenceSettings()
-    if let swapObstacle {
-      result.swap = .skipped(because: swapObstacle)
+    if region == .nowhere || (region == .masks && images.format.masksMarkIrrelevantRegion) {
+      result.swap = .skipped(because: .notRun)
     } else {
-      try testBackground(result: &result, examples: &examples, progress: progress)
+      try testBackground(of: region, result: &result, examples: &examples, progress: progress)
     }
     let audit = Audit(
-      format: images.format, result: result, byImage: byImage, byPatient: byPatient, examples: examples,
+      format: images.format, region: region, result: result, byImage: byImage, byPatient: byPatient, examples: examples,
       inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
@@ -165,20 +170,17 @@ package struct ModelAudit {
     }
   }
 
-  /// Returns the reason why no backgrounds are swapped; `nil` if they are.
-  private func swapObstacle(_ policy: EvaluationPlan.SwapPolicy, for subject: ImageSubject) -> SwapResult.Obstacle? {
-    guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return .notRun }
-    return policy.resolved(for: subject) == .never ? .body : nil
-  }
-
   /// Measures the accuracy with swapped backgrounds.
-  private func testBackground(result: inout TrialResult, examples: inout TrialExamples, progress: ProgressLine) throws {
+  private func testBackground(
+    of region: RegionSource, result: inout TrialResult, examples: inout TrialExamples, progress: ProgressLine
+  ) throws {
     let locate: SwapTest.Localizer = { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
-    let test = try SwapTest(on: (images, locate), training: nil, objectCount: SwapTest.maxObjectCount, seed: 1)
-    progress.update("Swapping the backgrounds")
+    let test = try SwapTest(
+      on: (images, locate), training: nil, centerBox: region.centerBox, objectCount: SwapTest.maxObjectCount, seed: 1)
+    progress.update("Swapping the \(region.surroundings)s")
     try test.run(pipeline, into: &result, &examples)
   }
 }

@@ -26,10 +26,12 @@ package struct ModelExport {
     pipeline = try results.deployedPipelines(of: [members])[0]
   }
 
-  /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.
-  package var defaultFormat: Format { singleStageNetwork != nil && !classifiesPatients ? .onnx : .heatsweep }
+  /// ONNX, unless the model predicts a crop or aggregates a patient's images, which ONNX files do not represent.
+  package var defaultFormat: Format {
+    (singleStageNetwork != nil || pipeline.models[0].centerBox != nil) && !classifiesPatients ? .onnx : .heatsweep
+  }
 
-  /// The first model's network; `nil` for models with a second pass, which find a region and then classify it.
+  /// The first model's network; `nil` for models with a second pass.
   private var singleStageNetwork: FittedNetwork? {
     pipeline.models.allSatisfy { $0.singleStageNetwork != nil } ? pipeline.models.first?.singleStageNetwork : nil
   }

@@ -132,6 +132,5 @@ struct FolderStudy {
     try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
-    if let note = draft.baselineNote(after: check) { Logger.console.notice("\(note)") }
   }
 }

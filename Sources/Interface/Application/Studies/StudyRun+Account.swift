@@ -79,11 +79,7 @@ extension Experiment {
     let format = source.format
     let texts: KeyValuePairs<String, String?> = [
       "positive": source.label == nil && format.classes.count == 2 ? format.classes[format.positiveClass] : nil,
-      "swap_test": source.subject.map { subject in
-        let policy = evaluation.swapTest.resolved(for: subject)
-        return policy.rawValue
-          + (policy == EvaluationPlan.SwapPolicy.auto.resolved(for: subject) ? ", since \(subject.text)" : "")
-      },
+      "region": source.region.text + (source.customDataset?.statedRegion == nil ? "; \(RegionSource.defaultRule)" : ""),
       "patient_input": format.patients.isRequired
         ? alternatives.map(\.patientInput.rawValue).uniqued().list("or") : nil,
       "recommended": alternatives.recommendations.list("or"),

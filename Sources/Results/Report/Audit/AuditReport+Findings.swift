@@ -39,6 +39,7 @@ extension AuditReport {
   }
 
   private func sentences(about finding: Audit.Finding) -> [String] {
+    let surroundings = audit.region.surroundings
     switch finding {
     case .inference(let finding):
       let (assumed, better) = MetricUnit.fraction.texts(finding.assumedAccuracy, finding.accuracy)
@@ -58,19 +59,18 @@ extension AuditReport {
     case .background(let gap):
       let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"
       return [
-        "The model \(claim) on the background.",
+        "The model \(claim) on the \(surroundings).",
         """
-        It gets \(NumberText.percent(gap.before)) right if the background agrees with the class, and \
+        It gets \(NumberText.percent(gap.before)) right if the \(surroundings) agrees with the class, and \
         \(NumberText.percent(gap.after)) if it points to another class (swap accuracy).
         """,
-      ]
+      ] + (audit.region.centerBox == nil ? [] : (gap.isLarge ? [BorderText.meaning] : []) + [BorderText.limit])
     case .accuracy(let estimate, let obstacle):
       let metric = audit.testedClassCount > 1 ? "balanced accuracy" : "which has a single class, accuracy"
       let interval = MetricUnit.fraction.text(estimate.interval).map { " (95\u{A0}% CI \($0))" } ?? ""
       let result = "On \(testSet.inQuotes), \(metric) is \(MetricUnit.fraction.text(estimate.value))\(interval)"
       guard let obstacle else { return ["\(result)."] }
-      let remedy = obstacle == .body ? " To swap it anyway, add --swap-test always." : ""
-      return ["\(result), but the background was not tested.", "\(obstacle.text.capitalizedStart).\(remedy)"]
+      return ["\(result), but no test for shortcuts could run.", "\(obstacle.text.capitalizedStart)."]
     }
   }
 

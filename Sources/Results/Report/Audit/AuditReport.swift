@@ -65,7 +65,7 @@ package struct AuditReport {
       Section(id: "confusion", title: "Confusion matrix", blocks: [.table(confusion), .table(metricTable)]),
       Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.error != nil })),
       Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { $0.error == nil })),
-      Section(id: "swap", title: "Background swap test", blocks: try swapBlocks()),
+      Section(id: "swap", title: "Swap test", blocks: try swapBlocks()),
       Section(id: "notes", title: "Notes", blocks: [.list(notes)]),
       Section(
         id: "next", title: "Next step", blocks: [.paragraph(RichText("\(purpose.capitalizedStart): ") + .code(command))]
@@ -140,13 +140,14 @@ package struct AuditReport {
   private func swapBlocks() throws -> [Block] {
     guard let gap = audit.backgroundGap,
       let figure = try Figure(
-        swaps: audit.examples.examples, format: audit.format, model: "the model", className: className(at:))
+        swaps: audit.examples.examples, format: audit.format, region: audit.region, model: "the model",
+        className: className(at:))
     else { return [] }
     let accuracies = [audit.accuracy.value, gap.before, gap.after]
     let table = Table(
       caption: """
-        Accuracy on \(testSet.inQuotes), and on objects of it that are pasted into \
-        the backgrounds of other images. On real images from other sources, it may be far lower or higher.
+        Accuracy on \(testSet.inQuotes), and on some of its images with the \(audit.region.surroundings) of \
+        another image. On real images from other sources, it may be far lower or higher.
         """,
       columns: [.text("model")]
         + ["original images", "swap control accuracy", "swap accuracy", "drop (95\u{A0}% CI)"].map { .number($0) },

@@ -16,10 +16,12 @@ extension StudyReport {
     let disclaimer = example.map { Block.paragraph(RichText(markingCodeIn: ColumnScreening.disclaimer(example: $0))) }
     let groups = Block.details(
       summary: "Results by group and site", stacked { [$0.groupTable] } + stacked { [$0.siteTable] })
+    let coverage = analysis.tasks.compactMap(\.coverageNote).uniqued()
     let tables = stacked { [$0.relianceTable] } + stacked { [$0.columnTable] }
     return Section(
       id: "shortcuts", title: "Tests for shortcuts",
-      blocks: explanations.map(Block.note) + tables + [disclaimer, groups].compactMap(\.self))
+      blocks: explanations.map(Block.note) + coverage.map { .paragraph(RichText(markingCodeIn: $0)) } + tables
+        + [disclaimer, groups].compactMap(\.self))
   }
 }
 

@@ -15,7 +15,7 @@ extension StudyReport {
   var remarks: [String] {
     let lists: [[String?]] = [
       [subsetNote, pendingNote, sliceNote], study.foldNotes, missingTrials,
-      addedTrials, [swapObstacle, missingMasks], limitations,
+      addedTrials, limitations,
     ]
     return lists.joined().compactMap(\.self)
   }
@@ -102,31 +102,6 @@ extension StudyReport {
   }
 
   // MARK: Limits of the design
-
-  /// The note that the swap test was skipped because the main experiment's images look like scans, skin or tissue, or
-  /// `nil` if it was not skipped for that reason.
-  private var swapObstacle: String? {
-    guard main.swapObstacle == .body else { return nil }
-    return
-      """
-      Backgrounds were not swapped, which is the default if \(SwapResult.Obstacle.body.text). To swap them, set \
-      `swap_test: always` in `evaluation`, and run the study with another `--output`.
-      """
-  }
-
-  /// The note that reliance on shortcuts cannot be measured because the images have no masks. It is not a warning,
-  /// since it also applies to datasets without any shortcut.
-  private var missingMasks: String? {
-    guard !main.source.hasMasks, analysis.counts.included > 0, !main.hasValues(.swapAccuracy) else {
-      return nil
-    }
-    let source = main.source
-    let shortcut = main.columns.isEmpty ? "a shortcut" : "a shortcut that no column names"
-    let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
-    guard case .custom = source else { return text }
-    return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
-      + "`irrelevant_boxes: [left, top, right, bottom]` in `data`, and run the study with another `--output`."
-  }
 
   /// The limitations of all experiments' designs. A text that applies to several experiments appears once, with their
   /// names.

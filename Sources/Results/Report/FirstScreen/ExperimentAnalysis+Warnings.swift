@@ -181,20 +181,7 @@ extension ExperimentAnalysis {
         """
       )
     }
-    if reliance == nil, let obstacle = swapObstacle, obstacle != .body {
-      texts.append("The background was not tested: \(obstacle.text).")
-    }
     return texts.map { Warning(.untested, $0) }
-  }
-
-  /// The reason why the reference arm has no swap test, or `nil` if it has a swap test or none is expected for this
-  /// kind of images.
-  var swapObstacle: SwapResult.Obstacle? {
-    guard !mainReference.included.isEmpty, mainReference.mean(of: .swapAccuracy) == nil else { return nil }
-    // Reddish photographs can be mistaken for tissue, so the report must say that this guess turned the test off.
-    if source.subject == .tissue, settings.resolvedEvaluation.swapTest == .never { return .body }
-    let isExpected = source.subject == .photographs && settings.resolvedEvaluation.swapTest != .never
-    return mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first ?? (isExpected ? .notRun : nil)
   }
 
   private var heatmapWarnings: [Warning] {

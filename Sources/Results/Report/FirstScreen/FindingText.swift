@@ -99,7 +99,7 @@ extension TaskAnalysis {
       return [
         claim("\(start) \(reliance.region(in: source)).", about: shortcut.experiment),
         reliance.evidence(about: model, in: source),
-      ]
+      ] + (shortcut.isBorder(in: source) ? [BorderText.meaning] : [])
     case .column(let name, let high, let low):
       let isProperty = experiments.flatMap(\.columns).contains { $0.column.name == name && $0.column.kind == .property }
       let object = isProperty ? "the \(name) of the images" : "the column \(name.inQuotes)"
@@ -135,7 +135,9 @@ extension TaskAnalysis {
 }
 
 extension Reliance {
-  func region(in source: ImageSource) -> String { metric == .swapAccuracy ? "the background" : source.shortcut }
+  func region(in source: ImageSource) -> String {
+    metric == .swapAccuracy ? "the \(source.region.surroundings)" : source.shortcut
+  }
 
   /// Returns a sentence with the accuracies when the region agrees with the class and when it points to another class.
   /// - Parameter model: the subject of the sentence, such as "it".
@@ -156,9 +158,8 @@ extension SwapResult.Obstacle {
   /// The reason as a clause.
   var text: String {
     switch self {
-    case .body: "the images look like scans, skin or tissue"
     case .noObjects: "most images have no object that stands out"
-    case .notRun: "the swap test is off, or needs masks or a transformer"
+    case .notRun: "there is no region to swap"
     case .fewImages: "the swap test needs two classes with two test objects and two training objects each"
     }
   }

@@ -21,6 +21,8 @@ extension NextStep {
         isGroup ? run : runAgain
       )
     case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
+    case .makeMasks:
+      return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
     case .addCounterexamples:
       // `--counterexamples` takes a folder per class, which cannot represent several labels. Multi-label datasets get
       // their counterexamples added to the dataset itself.

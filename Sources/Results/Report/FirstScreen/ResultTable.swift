@@ -27,7 +27,8 @@ package struct ResultTable: Codable, Sendable, Equatable {
       ? task.labelRows(isFinished: isFinished) : isFinished ? task.armRows(for: finding) : task.progressRows
     let experiment = study.experimentsByBaseName.count > 1 ? "Experiment \(task.name)." : nil
     let notes =
-      [task.choiceNote(isFinished: isFinished), experiment] + (isFinished ? [task.sampleNote] + task.verdictNotes : [])
+      [task.choiceNote(isFinished: isFinished), experiment]
+      + (isFinished ? [task.sampleNote] + task.verdictNotes + [task.coverageNote] : [])
     caption = notes.compactMap(\.self).joined(separator: " ")
     if isFinished { verdicts = task.verdictCells(rowCount: rows.count) }
   }

@@ -5,8 +5,8 @@ struct ImageGrid {
   struct Item {
     let source: String
 
-    /// SVG path of the mask's outline, in pixels; empty for none.
-    let outline: String
+    /// SVG path of the region's outline, in pixels; empty for none.
+    var outline: String
 
     let label: String
     var description: String

@@ -5,9 +5,6 @@ import Studies
 package enum SwapResult: Codable, Sendable, Equatable {
   /// The reason why the swap test cannot give a meaningful result.
   package enum Obstacle: String, Codable, Sendable {
-    /// The background is the patient's body.
-    case body
-
     /// Most of the regions that should mark objects are nearly empty, cover nearly the whole image, or are scattered
     /// across the image.
     case noObjects

@@ -8,7 +8,7 @@ extension Arm {
   }
 
   /// The mitigations that predict the relevant region of an image, to pool over it or to crop to it.
-  var regionPredictors: [MitigationSettings] { mitigations.filter(\.type.predictsRegions) }
+  var regionPredictors: [MitigationSettings] { mitigations.filter { $0.type.predictsRegions && $0.centerBox == nil } }
 
   /// Whether the arm's models pool over a predicted region or crop images to it. Their heatmaps then stay inside that
   /// region even without a heatmap loss.

@@ -97,7 +97,11 @@ extension Arm {
     switch mitigation.requirement {
     case .masks:
       if experiment.learnsRegionsFromAttention(self) { return nil }
-      return source.missingMasksError(for: ArmSetting.mitigationName)
+      let alternative =
+        source.region == .attention
+        ? "`region: attention` needs a pretrained transformer"
+        : "Without masks, use `second_pass` on `region: center`, or a pretrained transformer with `region: attention`"
+      return source.missingMasksError(for: name).map { "\($0). \(alternative)" }
     case .counterexamples:
       if source.customDataset?.settings.counterexampleFolder != nil { return nil }
       if source.format.hasGroupColumn || !source.format.isResolved { return nil }

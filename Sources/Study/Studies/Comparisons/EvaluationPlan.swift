@@ -1,6 +1,5 @@
 import Attribution
 import Documents
-import Images
 import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
@@ -8,16 +7,10 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// The rule that decides whether the background swap test runs. That test pastes objects into the backgrounds of
   /// other images.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
-    /// Runs the test only if the dataset's `ImageSubject` is `photographs`.
+    /// Runs the test if the region is the center, or comes from attention.
     case auto
 
     case always, never
-
-    /// Resolves `auto` to `always` for photographs and to `never` for other images. Other policies are unchanged.
-    package func resolved(for subject: ImageSubject) -> SwapPolicy {
-      guard self == .auto else { return self }
-      return subject == .photographs ? .always : .never
-    }
   }
 
   package var methods: [AttributionMethodKind]
@@ -82,12 +75,10 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 }
 
 extension Experiment {
-  /// The evaluation plan with `swap_test: auto` resolved to `always` or `never` from `ImageSource.subject`. The policy
-  /// stays `auto` if the subject of the images is unknown.
-  package var resolvedEvaluation: EvaluationPlan {
-    var plan = evaluation
-    if let subject = source.subject { plan.swapTest = plan.swapTest.resolved(for: subject) }
-    return plan
+  /// Whether the trials run the swap test, as far as their networks can find the regions.
+  package var runsSwapTest: Bool {
+    guard let dataset = source.customDataset, dataset.region != .nowhere else { return false }
+    return evaluation.swapTest == .auto ? dataset.needsSwapTest : evaluation.swapTest == .always
   }
 
   /// Returns whether the trials of the experiment may compute a metric.
@@ -100,6 +91,6 @@ extension Experiment {
     }
     if quantity.variant != nil { return !evaluation.skipsVariants }
     if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
-    return !quantity.isSwapTestMetric || resolvedEvaluation.swapTest != .never
+    return !quantity.isSwapTestMetric || runsSwapTest
   }
 }

@@ -38,8 +38,7 @@ extension StudyDraft {
   /// The number of folds; `nil` for a holdout split. Linear probes are fast enough for a cross-validation.
   package var foldCount: Int? {
     guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
-    // With masks or attention-based pseudo-masks, each fold takes longer.
-    return hasMasks || usesAttentionMasks ? 5 : 10
+    return 5
   }
 
   /// The size to which images are resized. A pretrained network gets about the area of 224 x 224 pixels. Other networks

@@ -22,7 +22,7 @@ extension StudyDraft {
       .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
     ]
     entries +=
-      options.modelEntries(of: architecture) + trainingEntries + patientEntries + [evaluationEntry(after: check)]
+      options.modelEntries(of: architecture) + trainingEntries + patientEntries + evaluationEntries
     entries.append(
       .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
@@ -61,9 +61,9 @@ extension StudyDraft {
     if scan.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
-    if case .done(_, let group?) = check {
+    if case .done(let group?) = check {
       fields.append(.field("group", .text(group.name), comment: "associated with the class"))
-    } else if check == .failed, needsColumnCheck {
+    } else if check == .failed, needsConfounderCheck {
       fields.append(.comment("The images could not be read, so that no column was chosen as the `group`."))
     }
     return fields + (hasMasks ? maskHints : maskExamples)
@@ -81,16 +81,14 @@ extension StudyDraft {
     return [.field("refit", .boolean(false), comment: "a refit would undo `last_layer_retraining`")]
   }
 
-  private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
+  private var evaluationEntries: [YAMLEntry] {
     var fields: [YAMLEntry] = isPretrained ? [.field("methods", ["hirescam"])] : []
-    let policy = EvaluationPlan.SwapPolicy.auto.resolved(for: scan.subject)
-    fields.append(.field("swap_test", .text(policy.rawValue), comment: "`always` or `never`; \(scan.subject.text)"))
-    // The robustness tests swap backgrounds, which is slow. They are skipped if the background does not predict the
-    // class.
-    if regionSource == .objectMasks, case .done(backgroundPredictsClass: false, _) = check {
+    // The robust accuracy asks the same as the swap test, but takes all test images.
+    if locatesObjects {
+      fields.append(.field("swap_test", "always", comment: "tests whether models rely on what is outside the masks"))
       fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }
-    return .field("evaluation", .block(fields))
+    return fields.isEmpty ? [] : [.field("evaluation", .block(fields))]
   }
 
   func path(_ path: String) -> YAMLValue {
@@ -108,15 +106,15 @@ extension StudyDraft {
 
   private var maskExamples: [YAMLEntry] {
     let examples: [YAMLEntry] = [
+      .field("region", "attention", comment: "for photographs: the objects that a pretrained transformer finds"),
       .field("irrelevant_boxes", [0, 0, 60, 20], comment: "irrelevant in every image: left, top, right and bottom"),
       .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
-    let withAttention = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
-    let withoutAttention = """
-      To measure whether models rely on a region, and to train against it, remove the `#` before an arm below and
-      before one of these lines:
+    let hint = """
+      Without masks, models are tested for their reliance on the border. `heatsweep check` shows it, and how to move it.
+      For another region than the center, remove the `#` before one of these lines:
       """
-    return [.comment(usesAttentionMasks ? withAttention : withoutAttention)] + examples.map(YAMLEntry.disabled)
+    return [.comment(hint)] + examples.map(YAMLEntry.disabled)
   }
 }

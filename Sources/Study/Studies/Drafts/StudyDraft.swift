@@ -33,31 +33,17 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// The result of checking the images of `dataset` for confounders, on which the arms and tests depend.
+  /// The result of checking the images of `dataset` for confounders, on which the arms depend.
   package enum ConfounderCheckResult: Sendable, Equatable {
-    /// The check has finished. `backgroundPredictsClass` says whether the pixels outside the masks predict the class.
-    /// `group` is a metadata column that predicts the class, such as the scanner; `nil` if there is none.
-    case done(backgroundPredictsClass: Bool, group: ScreenedColumn?)
+    /// The check has finished. `group` is a metadata column that predicts the class, such as the scanner; `nil` if
+    /// there is none.
+    case done(group: ScreenedColumn?)
 
-    /// The images could not be read. The generated study then includes every test that might be needed.
+    /// The images could not be read.
     case failed
 
     /// The result to use if `needsConfounderCheck` is `false`.
-    package static let nothingFound = ConfounderCheckResult.done(backgroundPredictsClass: false, group: nil)
-  }
-
-  /// The source of the regions of interest, which determines the mitigations to propose.
-  enum RegionSource: Equatable {
-    /// Masks of the objects, for a pretrained network.
-    case objectMasks
-
-    /// Masks of artifacts, such as rulers, or any masks for a network that is trained from scratch.
-    case otherMasks
-
-    /// The attention map of a pretrained vision transformer, which is reliable only in photographs.
-    case attention
-
-    case unavailable
+    package static let nothingFound = ConfounderCheckResult.done(group: nil)
   }
 
   /// The architectures that the aliases `best` and `small` stand for. `best` is the most accurate model across
@@ -85,11 +71,6 @@ package struct StudyDraft: Sendable {
   /// none.
   let pseudoMasks: PseudoMaskManifest?
 
-  // `regionSource` and `hasLinearProbes` are stored, since computing them requires building a network.
-
-  /// The source of the regions of interest.
-  private(set) var regionSource = RegionSource.unavailable
-
   /// Whether the arms are linear probes, and not trained by gradient descent.
   private(set) var hasLinearProbes = false
 
@@ -111,11 +92,10 @@ package struct StudyDraft: Sendable {
     self.options = options
     self.architecture = architecture
     self.pseudoMasks = pseudoMasks
-    // The numbers of channels and classes are arbitrary, since they affect neither the attention nor the kind of head.
+    // The numbers of channels and classes are arbitrary, since they do not affect the kind of head.
     // An error is ignored here, and reported when the generated study file is parsed.
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
-    regionSource = findRegionSource(for: network)
     hasLinearProbes = isPretrained && options.epochs == nil && network?.hasLinearHead == true
   }
 
@@ -134,32 +114,16 @@ package struct StudyDraft: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
-
-  /// Whether to check if the background predicts the class, which decides whether the slow robustness tests are worth
-  /// running. Photographs need no such check, since the background swap test measures the effect of their backgrounds.
-  package var needsBackgroundCheck: Bool {
-    regionSource == .objectMasks && scan.subject != .photographs
-  }
-
   /// Whether to check the metadata columns for a confounder. The check is skipped with `--counterexamples`, since the
   /// counterexamples then define the groups.
-  package var needsColumnCheck: Bool { scan.hasColumns && options.counterexamples == nil }
+  package var needsConfounderCheck: Bool { scan.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
 
   var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
-  var usesAttentionMasks: Bool { regionSource == .attention && scan.subject == .photographs }
-
-  private func findRegionSource(for network: Network?) -> RegionSource {
-    if hasMasks {
-      let masksMarkArtifacts = pseudoMasks?.irrelevantValues.isEmpty == false
-      return isPretrained && !masksMarkArtifacts ? .objectMasks : .otherMasks
-    }
-    guard isPretrained else { return .unavailable }
-    return network?.hasAttentionOverFeatureMap == true ? .attention : .unavailable
-  }
+  /// Whether masks mark objects, which the pretrained network can learn to find, and not artifacts such as rulers.
+  var locatesObjects: Bool { hasMasks && isPretrained && pseudoMasks?.irrelevantValues.isEmpty != false }
 }
 
 extension StudyDraft.Options {

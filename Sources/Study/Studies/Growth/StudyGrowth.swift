@@ -80,6 +80,7 @@ package struct StudyGrowth {
   private mutating func compare(_ old: Experiment, _ new: Experiment) {
     if let before = old.source.customDataset, let after = new.source.customDataset {
       require("data", before.hasSameImages(as: after), else: .dataset(old: old, new: new))
+      require("data.region", before.region == after.region)
       require("data.not_shortcuts", before.settings.dismissedColumns == after.settings.dismissedColumns)
     } else {
       for field in Experiment.sourceFields.names { require(field, old.source == new.source) }
@@ -90,7 +91,7 @@ package struct StudyGrowth {
     require("final_trials", old.finalTrials ?? 0 <= new.finalTrials ?? 0)
     require("min_validation_accuracy", old.minValidationAccuracy == new.minValidationAccuracy)
     require("min_selection_accuracy", old.minSelectionAccuracy == new.minSelectionAccuracy)
-    require("evaluation", old.evaluation == new.evaluation)
+    require("evaluation", old.evaluation == new.evaluation && old.runsSwapTest == new.runsSwapTest)
     requireAll(old.arms.map(new.nameOfSuccessor), in: new.arms.map(\.name), of: "arms")
   }
 

@@ -20,7 +20,7 @@ extension CustomDataset {
 
   private var maskExplanation: String {
     let maskLabels = format.segments
-    if maskLabels.isEmpty { return "There are no masks." }
+    if maskLabels.isEmpty { return "There are no masks (region: \(region.text))." }
     if format.masksMarkIrrelevantRegion { return "Masks mark an irrelevant artifact." }
     if format.hasSoftMasks { return "Masks are soft: their values are weights." }
     let names = maskLabels.filter { $0.region == .inside }.map(\.name)

@@ -8,6 +8,8 @@ extension CustomDataset {
   /// - Parameter context: `nil` to only validate the field. The result then has valid `settings`, but no images.
   init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: context?.directory)
+    let regionField = try field.fields(known: DatasetSettings.fields.names)["region"]
+    let stated = try regionField.map(RegionSource.init)
     guard let context else {
       // The placeholder counts are the maximum, so that no batch size is rejected before the real counts are known.
       let counts = ImageCounts(
@@ -18,6 +20,12 @@ extension CustomDataset {
     if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
     let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
     self.init(settings: settings, seed: seed, images: images)
+    statedRegion = stated == .masks ? nil : stated
+    guard let regionField, stated != region else { return }
+    throw regionField.error(
+      stated == .masks
+        ? "no image has a mask; add `masks` or `annotations` to `data`, or choose another region"
+        : "the dataset has masks, which would not be used; remove `region`, or replace the masks by `masks: none`")
   }
 }
 

@@ -44,9 +44,11 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The column that the field `group` names; `nil` if the images have no groups.
   package var group: GroupColumn?
 
-  /// The kind of images that heatsweep has guessed, such as photographs or scans; `nil` if the images have not been
-  /// read.
-  package var subject: ImageSubject?
+  /// The field `region` of a dataset without masks; `nil` if it is not stated.
+  package var statedRegion: RegionSource?
+
+  /// What heatsweep 3.0 has guessed that the images show; `nil` in later studies.
+  private var subject: String?
 
   /// All labels of the multi-label experiment, including `settings.label`; `nil` unless the field `labels` is set.
   package var labelSet: LabelSet?
@@ -70,7 +72,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       let check = images.summary.screening.columns.first { $0.name == column.name }
       return GroupColumn(name: column.name, digest: column.digest, determinesClass: check?.determinesClass == true)
     }
-    subject = ImageSubject(of: firstFold.training)
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: firstFold.test.classIndices, by: \.self).values.map(\.count)
@@ -78,6 +79,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       hasRareClasses = largest > Self.maxBalancedRatio * smallest
     }
   }
+
+  /// The source of the regions. In a study of heatsweep 3.0, only attention could take the place of masks.
+  package var region: RegionSource {
+    format.segments.isEmpty ? statedRegion ?? (subject == nil ? .center(.standard) : .attention) : .masks
+  }
+
+  /// Whether `swap_test: auto` runs the test. Masks have the robust accuracy instead, and 3.0 followed its guess.
+  var needsSwapTest: Bool { subject.map { $0 == "photographs" } ?? (region != .masks) }
 
   /// The settings with the positive class made explicit, so that loading the dataset again does not guess it anew.
   package var resolvedSettings: DatasetSettings {

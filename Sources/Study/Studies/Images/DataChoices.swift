@@ -19,8 +19,8 @@ package struct DataChoices: Codable, Sendable, Equatable {
     }
   }
 
-  package mutating func add(_ policy: EvaluationPlan.SwapPolicy, for subject: ImageSubject) {
-    lines.append("swap_test: \(policy.resolved(for: subject).rawValue) (\(subject.text))")
+  package mutating func add(_ region: RegionSource) {
+    lines.append("region: \(region.text)")
   }
 
   /// Returns all choices as one line, in the form `NAME is read with CHOICE; CHOICE`.

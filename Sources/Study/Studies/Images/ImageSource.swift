@@ -37,11 +37,8 @@ package enum ImageSource: Codable, Sendable, Equatable {
     }
   }
 
-  /// The kind of images that heatsweep has guessed, such as photographs or scans; `nil` if it is unknown.
-  package var subject: ImageSubject? {
-    // The synthetic hearts store no subject. They are grayscale, and so count as scans.
-    customDataset?.subject ?? (format.isResolved && format.channels == 1 ? .scans : nil)
-  }
+  /// The source of the regions; `masks` for a demo, and if the images have not been read.
+  package var region: RegionSource { (format.isResolved ? customDataset?.region : nil) ?? .masks }
 
   /// The split sizes for each fold of a cross-validation; `nil` without folds.
   package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }

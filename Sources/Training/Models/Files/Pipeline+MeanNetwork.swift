@@ -4,12 +4,16 @@ import Statistics
 
 /// The models of a pipeline as a single network, for formats that hold nothing else.
 extension Pipeline {
-  /// Returns a network whose outputs are the mean of the calibrated logits; `nil` if a model has steps or several
-  /// branches. Layers that the models share occur once. If these are all but a linear head, the network has the same
-  /// layers as each model's.
+  /// Returns a network whose outputs are the mean of the calibrated logits; `nil` if a model has several branches, or
+  /// another step than the crop to a `centerBox`, which the network leaves to its caller. Layers that the models share
+  /// occur once. If these are all but a linear head, the network has the same layers as each model's.
   package func meanNetwork() throws -> (network: Network, parameters: Parameters)? {
-    let networks = models.compactMap(\.singleStageNetwork)
-    guard networks.count == models.count else { return nil }
+    let centerBox = models[0].centerBox
+    let stepCount = centerBox == nil ? 0 : 1
+    guard models.allSatisfy({ $0.centerBox == centerBox && $0.branches.map(\.steps.count) == [stepCount] }) else {
+      return nil
+    }
+    let networks = models.map(\.branches[0].network)
     let factor = 1 / Float(models.count)
     let members = try zip(networks, models).map { try $0.calibrated(by: $1.rule.calibration, times: factor) }
     let first = members[0]

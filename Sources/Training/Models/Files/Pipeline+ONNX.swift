@@ -22,7 +22,7 @@ extension Pipeline {
     .\(fileExtension) file classifies them as the study did
     """
 
-  /// Returns the ONNX model; `nil` if a model has steps or several branches, which ONNX cannot express.
+  /// Returns the ONNX model; `nil` unless the models have a `meanNetwork()`.
   package func onnxModel(metadata: [String: String]) throws -> ONNXModel? {
     guard let (network, parameters) = try meanNetwork() else { return nil }
 
@@ -40,8 +40,11 @@ extension Pipeline {
     metadata[Key.oodDetector] = try models[0].oodDetector.map(json)
     metadata[Key.warnings] = try json(
       warnings + (models.contains(where: \.hasPatientAggregation) ? [Self.patientWarning] : []))
+    let centerBox = models[0].centerBox
+    metadata[ONNXModel.cropKey] = try centerBox.map(json)
     return ONNXModel(
       network, parameters, classNames: classes, preprocessing: preprocessing.intensityExpression,
+      crop: centerBox?.pixels(height: network.imageHeight, width: network.imageWidth),
       cutoffs: operatingPoint.cutoffs, metadata: metadata)
   }
 
@@ -76,8 +79,11 @@ extension Pipeline {
     if !imported.declaredAttributionLayers.isEmpty { network.attributionLayers = imported.declaredAttributionLayers }
     if let reason = network.rejectionReason { throw NetworkError("\(name): \(reason)") }
     // A normalization layer of the file may have no shift, which is then zero.
-    var model = TrainedModel(
-      network, network.initialParameters(seed: 0, pretrained: PretrainedWeights(imported.weights)))
+    let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(imported.weights))
+    let centerBox: CenterBox? = try decoded(ONNXModel.cropKey)
+    guard centerBox?.isValid != false else { throw NetworkError("\(name): invalid `\(ONNXModel.cropKey)`") }
+    let steps = centerBox.map { [CenterStep($0)] } ?? []
+    var model = TrainedModel(branches: [Branch(steps: steps, network: FittedNetwork(network, parameters))])
     model.rule = DecisionRule(
       Calibration(classCount: classCount), try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classCount))
     model.oodDetector = try decoded(Key.oodDetector)

@@ -47,6 +47,16 @@ package struct RegionCrop: Sendable {
     columns = Self.extent(of: columnMaxima)
   }
 
+  /// Creates the crop that keeps all pixels of a box.
+  package init(_ box: CenterBox, in format: ImageFormat) {
+    width = format.width
+    height = format.height
+    let pixels = box.pixels(height: height, width: width)
+    opacities = [Float](repeating: 1, count: format.pixelsPerImage)
+    rows = Float(pixels.rows.lowerBound)..<Float(pixels.rows.upperBound)
+    columns = Float(pixels.columns.lowerBound)..<Float(pixels.columns.upperBound)
+  }
+
   /// Returns how much each pixel belongs to one of the large parts of the region, from 0 to 1.
   private static func region(_ probabilities: [Float], width: Int) -> [Float] {
     guard let highest = probabilities.max(), highest > 0 else { return probabilities.map { _ in 1 } }

@@ -88,7 +88,7 @@ package struct TrialWork {
     let total = counts.training + counts.validation + counts.test
     // All labels share the features of the unchanged images.
     stored[[trial.experiment.baseName] + key.dropFirst()] = total
-    if trial.hasStep { stored[key + ["step", trial.halfOfFolds]] = total }
+    if trial.hasStep { stored[key + ["step", trial.arm.usesPredictedRegion ? trial.halfOfFolds : ""]] = total }
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
     let regions = trial.experiment.learnsRegionsFromAttention(trial.arm) ? trial.halfOfFolds : ""
@@ -107,7 +107,8 @@ package struct TrialWork {
     let validation = exchangesRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
-    let swaps = 2 * min(trial.swappedObjectCount, counts.test)
+    let seesOnlyCenter = trial.arm.mitigations.contains { $0.centerBox != nil }
+    let swaps = seesOnlyCenter ? 0 : 2 * min(trial.swappedObjectCount, counts.test)
     let controls = source.customDataset == nil ? 0 : test
     let others =
       variants + swaps + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)

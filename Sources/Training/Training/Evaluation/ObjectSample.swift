@@ -32,7 +32,10 @@ struct ObjectSample {
 
   /// The classes take turns, as long as they have objects left.
   /// - Parameter classes: the classes to sample; `nil` for all.
-  init(of source: SwapTest.Source, classes: [Int]?, objectCount: Int, seed: UInt64, _ random: inout RandomGenerator)
+  init(
+    of source: SwapTest.Source, centerBox: CenterBox?, classes: [Int]?, objectCount: Int, seed: UInt64,
+    _ random: inout RandomGenerator
+  )
     throws
   {
     let images = source.images
@@ -43,7 +46,7 @@ struct ObjectSample {
     let locate = maskDonors.isEmpty ? source.locate : nil
     // A patient can have several classes, and images are listed by class.
     let independent = images.imagesByPatient.compactMap { all -> Int? in
-      let usable = all.filter { locate != nil || images.hasMask[maskDonors[$0] ?? $0] }
+      let usable = all.filter { centerBox != nil || locate != nil || images.hasMask[maskDonors[$0] ?? $0] }
       return usable.count > 1 ? usable[random.uniform(below: usable.count)] : usable.first
     }
     let shuffled = random.permutation(of: independent.count).map { independent[$0] }
@@ -60,7 +63,12 @@ struct ObjectSample {
       maskDonors.isEmpty ? objectCount : min(objectCount, 2 * (byClass(shuffled).map(\.count).min() ?? 0))
     self.objectCount = objectCount
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
-    let parts = try findObjects(in: candidates, locate)
+    var parts: Set<Int> = []
+    if let center = centerBox?.mask(in: images.format) {
+      objects = Dictionary(uniqueKeysWithValues: candidates.map { ($0, center) })
+    } else {
+      parts = try findObjects(in: candidates, locate)
+    }
     imagesByClass = byClass(candidates.filter { objects[$0] != nil && !parts.contains($0) })
     if 2 * objects.count < candidates.count || imagesByClass.count < 2 {
       obstacle = 2 * objects.count < candidates.count || !parts.isEmpty ? .noObjects : .fewImages

@@ -13,9 +13,8 @@ package struct RelatedObjects {
   /// The fraction of the variance that related properties explain.
   private static let minExplained = 0.1
 
-  /// The images per class that are measured. The background alone is tested for a larger effect, which needs fewer.
+  /// The images per class that are measured.
   private static let imageCounts = Robustness.minMasksPerClass...300
-  private static let imageCountsForBackground = 20...Robustness.minMasksPerClass
 
   private let images: ImageDataset
 
@@ -52,15 +51,6 @@ package struct RelatedObjects {
       }
     }
     return isRelated ? .relatedObjects : nil
-  }
-
-  /// The fraction of the variance of a class that the brightness and contrast of the background explains, for the
-  /// class in which it is largest; `nil` if the masks are too few to tell. For scans, which have no swap test.
-  package var varianceExplainedByBackground: Double? {
-    let samples = sample(perClass: Self.imageCountsForBackground) { image in
-      return images.appearance(of: image, ignoring: images.irrelevantPixels(of: image).inverted)
-    }
-    return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
   }
 
   /// Whether the class can be predicted from the look of the irrelevant regions, or from whether images have any.

@@ -25,6 +25,7 @@ package struct SwapTest {
     let other: Int
   }
 
+  private let centerBox: CenterBox?
   private let sample: ObjectSample
   private var backgrounds: ObjectSample
   private var images: ImageDataset { sample.images }
@@ -35,15 +36,21 @@ package struct SwapTest {
   /// points.
   package static let maxObjectCount = 250
 
-  /// - Parameter training: `nil` if the model's training images are unknown. The tested images then exchange their own
-  ///   backgrounds, which reveals only a shortcut that they share with the training images.
-  package init(on tested: Source, training: Source?, objectCount: Int, seed: UInt64) throws {
+  /// - Parameters:
+  ///   - training: `nil` if the model's training images are unknown. The tested images then exchange their own
+  ///     backgrounds, which reveals only a shortcut that they share with the training images.
+  ///   - centerBox: the box that counts as the object of every image; `nil` for the objects of the sources.
+  package init(on tested: Source, training: Source?, centerBox: CenterBox? = nil, objectCount: Int, seed: UInt64) throws
+  {
+    self.centerBox = centerBox
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
-    sample = try ObjectSample(of: tested, classes: nil, objectCount: objectCount, seed: seed, &random)
+    sample = try ObjectSample(
+      of: tested, centerBox: centerBox, classes: nil, objectCount: objectCount, seed: seed, &random)
     backgrounds = sample
     if let training, sample.obstacle == nil {
       let classes = sample.imagesByClass.map { tested.images.classIndices[$0[0]] }
-      backgrounds = try ObjectSample(of: training, classes: classes, objectCount: objectCount, seed: seed, &random)
+      backgrounds = try ObjectSample(
+        of: training, centerBox: centerBox, classes: classes, objectCount: objectCount, seed: seed, &random)
     }
     obstacle = backgrounds.obstacle
     guard obstacle == nil else { return }
@@ -77,11 +84,15 @@ package struct SwapTest {
     let tested = swaps.map(\.image)
     let donors = swaps.map(\.control) + swaps.map(\.other)
     let interventions = RegionInterventions(classifier, images: images, donors: backgrounds.images)
-    let decisions = try interventions.decisions(on: tested + tested) { position in
-      [exchange(of: tested[position % tested.count], with: donors[position])]
-    }
-    let inControl = decisions.prefix(tested.count).map(\.classIndex)
-    let inOther = decisions.suffix(tested.count).map(\.classIndex)
+    // A model that sees only the center gets the same pixels with any border.
+    let ignoresEdits = centerBox != nil && classifier.models.allSatisfy { $0.centerBox == centerBox }
+    let predictions =
+      try ignoresEdits
+      ? (tested + tested).map { result.predictions[$0] }
+      : interventions.decisions(on: tested + tested) { [exchange(of: tested[$0 % tested.count], with: donors[$0])] }
+        .map(\.classIndex)
+    let inControl = Array(predictions.prefix(tested.count))
+    let inOther = Array(predictions.suffix(tested.count))
     let outcomes = [inControl, inOther].map { predicted in
       ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
     }
@@ -108,9 +119,9 @@ package struct SwapTest {
 
   private func exchange(of image: Int, with donor: Int) -> RegionInterventions.Change {
     let format = images.format
-    // What is left of the donor's object would speak for its class, and pass for a shortcut.
-    let hole = backgrounds.objects[donor, default: []].enlarged(
-      by: (format.height + format.width) / 48, width: format.width)
+    // What is left of the donor's object would speak for its class, and pass for a shortcut. A box leaves nothing.
+    let object = backgrounds.objects[donor, default: []]
+    let hole = centerBox == nil ? object.enlarged(by: (format.height + format.width) / 48, width: format.width) : object
     return .exchange(sample.objects[image, default: []].inverted, with: donor, region: hole.inverted)
   }
 }
@@ -118,12 +129,10 @@ package struct SwapTest {
 extension Trial {
   /// The maximum number of objects in the swap test of this model; 0 if it has none.
   var swappedObjectCount: Int {
-    let format = experiment.source.format
+    let region = experiment.source.region
     guard experiment.evaluates(.swapAccuracy),
-      !format.segments.isEmpty || arm.canPredictRegions(with: baseNetwork, in: format)
-    else {
-      return 0
-    }
+      region != .attention || arm.canPredictRegions(with: baseNetwork, from: region)
+    else { return 0 }
     let foldCount = experiment.source.foldCount ?? 1
     return max(SwapTest.maxObjectCount / foldCount, 2)
   }

@@ -71,6 +71,9 @@ struct ArmReader {
     let recommended = recommendedMitigation(for: arm)
     arm.mitigations = requested.flatMap { $0.settings.map { [$0] } ?? recommended }
     if recommended.allSatisfy(arm.mitigations.contains) { arm.recommendation = recommended.map(\.type) }
+    for index in arm.mitigations.indices where arm.mitigations[index].type.effects.contains(.cropsToRegion) {
+      arm.mitigations[index].centerBox = experiment.source.region.centerBox
+    }
     // Target layers that equal the default are stored as if they were not set, so that spelling out the default in the
     // study file does not invalidate existing results.
     for index in arm.mitigations.indices where arm.mitigations[index].targetLayers == model.network?.attributionLayers {
@@ -78,14 +81,13 @@ struct ArmReader {
     }
   }
 
-  /// Returns the mitigations that `mitigation: recommended` resolves to. If the dataset has no masks, the attention of
-  /// a pretrained transformer takes the place of object masks.
+  /// Returns the mitigations that `mitigation: recommended` resolves to.
   private func recommendedMitigation(for arm: Arm) -> [MitigationSettings] {
     let source = experiment.source
-    let hasAttention = arm.isPretrained && model.network?.hasAttentionOverFeatureMap == true
-    let masksMarkObjects = source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : hasAttention
+    guard source.region.centerBox == nil else { return [MitigationSettings(.secondPass)] }
     return MitigationSettings.recommended(
-      masksMarkObjects: masksMarkObjects, isPretrained: arm.isPretrained, isBackboneFrozen: arm.trainsPretrainedHead)
+      masksMarkObjects: !source.format.masksMarkIrrelevantRegion, isPretrained: arm.isPretrained,
+      isBackboneFrozen: arm.trainsPretrainedHead)
   }
 
   /// Throws if the settings conflict with each other, the network or the dataset.

@@ -56,7 +56,7 @@ extension Experiment {
       search then maximizes the accuracy on unedited images. `variants: false` skips the tests with a demo dataset's \
       shortcut removed, added or swapped. For two classes, `sensitivity: 0.9` sets the \
       [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
-      accuracy. `swap_test` is `auto`, which runs the [background swap test](swap-test.md) on photographs, `always` or \
+      accuracy. `swap_test` is `auto`, which runs the [swap test](swap-test.md) unless there are masks, `always` or \
       `never`. `metric` [selects epochs, trials and the model](statistics.md#the-score): `score` (default), \
       `balanced_accuracy`, `auroc`, `worst_group_accuracy` or `loss`.
       """

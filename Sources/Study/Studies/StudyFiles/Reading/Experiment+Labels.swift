@@ -41,7 +41,7 @@ extension Experiment {
       let images = try all.applying(settings)
       var selected = CustomDataset(settings: settings, seed: seed, images: images)
       selected.labelSet = set
-      selected.subject = dataset.subject
+      selected.statedRegion = dataset.statedRegion
       return (label: label, dataset: selected, lacksMasks: images.lacksMasks)
     }
     guard let grouped = datasets.first(where: { !$0.dataset.lacksGroup })?.dataset else {
@@ -113,7 +113,7 @@ extension Arm {
   }
 
   fileprivate var usesMasks: Bool {
-    alternatives.flatMap(\.mitigations).contains { $0.requirement == .masks || $0.fill != nil }
+    alternatives.flatMap(\.mitigations).contains { $0.type.requirement == .masks || $0.fill != nil }
   }
 }
 

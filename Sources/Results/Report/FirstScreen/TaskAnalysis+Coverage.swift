@@ -1,0 +1,33 @@
+import Conclusions
+import Studies
+
+extension TaskAnalysis {
+  /// The sentence on what the tests for shortcuts in the images have left out; `nil` if they had the regions of
+  /// objects, for a demo, and without models.
+  var coverageNote: String? {
+    let experiment = experiments[0]
+    let source = experiment.source
+    let arms = experiments.flatMap(\.arms)
+    let results = arms.flatMap(\.included).compactMap(\.result)
+    guard source.customDataset != nil, !results.isEmpty else { return nil }
+    guard arms.allSatisfy({ Reliance(of: $0) == nil }) else {
+      return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
+    }
+    let reason =
+      if let obstacle = results.compactMap(\.swap?.obstacle).first {
+        obstacle.text
+      } else if let unreliability = arms.compactMap(\.unreliability).first(where: { $0 != .notTested }) {
+        unreliability.text
+      } else if source.region == .nowhere {
+        "`region` is `none`"
+      } else if source.region == .masks, !experiment.settings.evaluation.skipsRobustness {
+        "the masks leave no region to exchange between the classes"
+      } else if !experiment.settings.runsSwapTest {
+        source.region == .masks ? "`robustness` and `swap_test` are off" : "`swap_test` is off"
+      } else {
+        source.region == .attention
+          ? "`region: attention` needs a pretrained transformer" : "the swap test has no result"
+      }
+    return "No test for shortcuts in the images could run, since \(reason)."
+  }
+}
