@@ -6,8 +6,12 @@ package struct SlicePosition: Hashable, Comparable {
   /// The value of the field `slice`.
   package let number: String
 
-  /// Orders the slices of a volume by their numbers, and by their texts if they are no integers.
+  /// Orders the slices of a volume by their numbers, and puts texts such as `s9` and `s10` after these.
   package static func < (first: Self, second: Self) -> Bool {
-    (Int(first.number) ?? .max, first.number) < (Int(second.number) ?? .max, second.number)
+    first.sortKey < second.sortKey
+  }
+
+  private var sortKey: (Double, Int, String) {
+    (Double(number).flatMap { $0.isFinite ? $0 : nil } ?? .infinity, number.count, number)
   }
 }

@@ -7,7 +7,8 @@ struct SecondPass: Mitigation {
   let settings: MitigationSettings
 
   func conflict(with arm: ArmContext) -> String? {
-    guard arm.isPretrained || settings.centerBox != nil else {
+    // Whether the region is the center is known only once the images have been read.
+    guard arm.isPretrained || settings.centerBox != nil || arm.model == nil else {
       return "`second_pass` finds the region with a pretrained network; set `weights`"
     }
     guard arm.mitigations.first(where: \.type.predictsRegions) != settings else { return nil }

@@ -41,7 +41,9 @@ package struct ModelAudit {
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     external.exclude(pipeline.trainingImages)
     let ofModel = pipeline.warnings + [pipeline.models.missingViewsWarning(for: external.images)].compactMap(\.self)
-    let omissions = external.omissions.map { "\(dataset.path): \($0.text)" }
+    let absent = external.omissions.filter { $0.topic == .absentImages }
+    Logger.console.log(level: .notice, lines: absent.map { "\(dataset.path): \($0.text)" })
+    let omissions = external.omissions.filter { !absent.contains($0) }.map { "\(dataset.path): \($0.text)" }
     let unusableFiles = external.unusableFiles.lines.map { "left out \($0)" }
     Logger.console.log(level: .warning, lines: ofModel + omissions + unusableFiles)
     let counts = external.omissions.map { "\(dataset.path): \($0.withoutNames.text)" }
@@ -72,6 +74,9 @@ package struct ModelAudit {
     guard hasMasks || region != .masks else {
       throw HeatsweepError(
         "--region masks: no image of \(dataset.path) has a mask; add --masks, or choose another region")
+    }
+    guard !hasMasks || region != .attention else {
+      throw HeatsweepError("--region attention: \(dataset.path) has masks, which mark the objects; omit the option")
     }
     var choices = choices
     choices.add(region)

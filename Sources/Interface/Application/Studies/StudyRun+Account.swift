@@ -79,7 +79,9 @@ extension Experiment {
     let format = source.format
     let texts: KeyValuePairs<String, String?> = [
       "positive": source.label == nil && format.classes.count == 2 ? format.classes[format.positiveClass] : nil,
-      "region": source.region.text + (source.customDataset?.statedRegion == nil ? "; \(RegionSource.defaultRule)" : ""),
+      "region": source.region.text
+        + (source.customDataset?.statedRegion == nil && source.region != .attention
+          ? "; \(RegionSource.defaultRule)" : ""),
       "patient_input": format.patients.isRequired
         ? alternatives.map(\.patientInput.rawValue).uniqued().list("or") : nil,
       "recommended": alternatives.recommendations.list("or"),

@@ -47,7 +47,7 @@ extension ExperimentAnalysis {
     let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
     let external = mainReference.testSets.external.flatMap { test in
       test.warnings.filter { $0.topic != .absentImages }.map {
-        Warning(.dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details)
+        Warning($0.kind ?? .dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details)
       }
     }
     return external

@@ -23,7 +23,7 @@ extension TaskAnalysis {
       } else if source.region == .masks, !experiment.settings.evaluation.skipsRobustness {
         "the masks leave no region to exchange between the classes"
       } else if !experiment.settings.runsSwapTest {
-        source.region == .masks ? "`robustness` and `swap_test` are off" : "`swap_test` is off"
+        source.region == .masks ? "`robustness` and `swap_test` are off" : "`swap_test` is off; set it to `always`"
       } else {
         source.region == .attention
           ? "`region: attention` needs a pretrained transformer" : "the swap test has no result"

@@ -145,7 +145,8 @@ package struct ExternalImages {
     if testedCount > 0 {
       omissions.append(
         DatasetWarning(
-          "\(testedCount) of the images are the study’s own test images, and say nothing about other sources."))
+          "\(testedCount) of the images are the study’s own test images, and say nothing about other sources.",
+          topic: .leak))
     }
   }
 

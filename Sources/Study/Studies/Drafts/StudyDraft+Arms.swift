@@ -54,7 +54,7 @@ extension StudyDraft {
     guard hasMasks else {
       return [
         .comment("Sees only the center of each image:"),
-        .item(["name": "center", "mitigation": .text(MitigationKind.secondPass.name)]),
+        .item(["name": "center", "mitigation": "recommended"]),
         .comment("With `region: attention`, use this arm instead. It classifies the object that the network finds:"),
         .disabled(pooled),
       ]

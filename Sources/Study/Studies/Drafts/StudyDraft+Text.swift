@@ -113,7 +113,7 @@ extension StudyDraft {
     ]
     let hint = """
       Without masks, models are tested for their reliance on the border. `heatsweep check` shows it, and how to move it.
-      For another region than the center, remove the `#` before one of these lines:
+      For another region, rename the arm `center`, and remove the `#` before one of these lines:
       """
     return [.comment(hint)] + examples.map(YAMLEntry.disabled)
   }

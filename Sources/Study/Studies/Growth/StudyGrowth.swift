@@ -91,7 +91,9 @@ package struct StudyGrowth {
     require("final_trials", old.finalTrials ?? 0 <= new.finalTrials ?? 0)
     require("min_validation_accuracy", old.minValidationAccuracy == new.minValidationAccuracy)
     require("min_selection_accuracy", old.minSelectionAccuracy == new.minSelectionAccuracy)
-    require("evaluation", old.evaluation == new.evaluation && old.runsSwapTest == new.runsSwapTest)
+    var evaluation = new.evaluation
+    evaluation.swapTest = old.evaluation.swapTest
+    require("evaluation", old.evaluation == evaluation && old.runsSwapTest == new.runsSwapTest)
     requireAll(old.arms.map(new.nameOfSuccessor), in: new.arms.map(\.name), of: "arms")
   }
 
