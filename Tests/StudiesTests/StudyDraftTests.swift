@@ -162,7 +162,7 @@ import Testing
   {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
-      #expect(try !StudyDraft(folder: photos, directory: directory).needsColumnCheck)
+      #expect(try !StudyDraft(folder: photos, directory: directory).needsConfounderCheck)
       let paths = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
       let rows = paths.enumerated().map { "\($1),\($1.prefix(3)),\($0 < 5 ? "Yes" : "No")\n" }
       try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "metadata.csv"))
@@ -170,7 +170,7 @@ import Testing
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.needsColumnCheck)
+      #expect(draft.needsConfounderCheck)
       let plain = try study(draft, directory)
       let patients = Array(0..<80)
       let marks = ImageColumn(
