@@ -119,7 +119,7 @@ import TrialResults
       ClassifierPredictions(
         classCount: 3, trueClasses: result.trueClasses, predictedClasses: result.predictions, logits: logits))
     let audit = Audit(
-      format: format, result: result, byImage: predictions, byPatient: nil,
+      format: format, region: .masks, result: result, byImage: predictions, byPatient: nil,
       examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), inference: nil)
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }
