@@ -134,12 +134,7 @@ package struct CacheDirectory: Sendable {
   /// - Parameter isContinued: whether to keep the part of the file that another process has written.
   /// - Throws: `FileError` if the directory cannot be used.
   package func acquire(_ key: String, isContinued: Bool = false) throws -> DraftFile? {
-    do {
-      try FileManager.default.createDirectory(
-        at: url, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    } catch {
-      throw FileError(path: url.path, action: "create", code: (error as? CocoaError)?.underlyingErrno ?? EACCES)
-    }
+    try url.createDirectories(mode: 0o700)
     let path = path(key, "partial")
     if let draft = try DraftFile.acquire(path: path, isContinued: isContinued) {
       draft.touch()
@@ -225,13 +220,5 @@ package struct CacheDirectory: Sendable {
       size = Int(status.st_size)
       lastUse = Double(status.st_mtim.tv_sec) + Double(status.st_mtim.tv_nsec) / 1e9
     }
-  }
-}
-
-extension CocoaError {
-  fileprivate var underlyingErrno: Int32? {
-    if let error = underlying as? POSIXError { return error.code.rawValue }
-    guard let error = userInfo[NSUnderlyingErrorKey] as? NSError else { return nil }
-    return Int32(error.code)
   }
 }

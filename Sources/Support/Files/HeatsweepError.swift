@@ -73,17 +73,28 @@ extension URL {
 
   package var inode: UInt64 { UInt64(fileStatus?.st_ino ?? 0) }
 
+  /// Creates the directory and its missing parents.
   /// - Throws: `HeatsweepError` with the path.
-  package func makeDirectory(mode: Int = 0o755) throws {
+  package func makeDirectory(mode: mode_t = 0o755) throws {
     do {
-      try FileManager.default.createDirectory(
-        at: self, withIntermediateDirectories: true, attributes: [.posixPermissions: mode])
+      try createDirectories(mode: mode)
     } catch {
-      // Foundation does not always pass on the system's error, so the call is repeated.
-      guard mkdir(path, mode_t(mode)) != 0 else { return }
-      let error = FileError(path: path, action: "create", code: errno)
       if error.isDiskFull { throw HeatsweepError.diskFull(at: path) }
       throw HeatsweepError("\(path): cannot create the directory: \(error.reason)")
+    }
+  }
+
+  /// Foundation sets the mode in a second step, so another process could see a private directory that is still open.
+  func createDirectories(mode: mode_t) throws(FileError) {
+    if mkdir(path, mode) == 0 { return }
+    var code = errno
+    if code == ENOENT, pathComponents.count > 1 {
+      try URL(filePath: (path as NSString).deletingLastPathComponent).createDirectories(mode: mode)
+      if mkdir(path, mode) == 0 { return }
+      code = errno
+    }
+    guard let status = fileStatus, status.st_mode & S_IFMT == S_IFDIR else {
+      throw FileError(path: path, action: "create", code: code)
     }
   }
 }

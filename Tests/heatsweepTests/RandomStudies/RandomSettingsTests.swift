@@ -110,7 +110,7 @@ private struct StudyVariants {
       written.file.experiment["data"] = "\(data.setting(name, to: defaults[name]))"
       let study = try written.study(with: [fields])
       #expect(study.trials().map(\.identity) == alone.trials().map(\.identity), "\(name) in \(data)")
-      #expect(study.experiments[0].resolvedEvaluation == alone.experiments[0].resolvedEvaluation, "\(name)")
+      #expect(study.experiments[0].runsSwapTest == alone.experiments[0].runsSwapTest, "\(name)")
     }
   }
 
