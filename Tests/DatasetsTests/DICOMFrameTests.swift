@@ -40,6 +40,15 @@ import Testing
     #expect(try middleSlices(of: frames) == ["3: 100", "2: 200"])
   }
 
+  @Test(arguments: [5, 6]) func `missing repetition is noticed`(frameCount: Int) throws {
+    let file = SmallDICOM(frames: (0..<frameCount).map { Self.frame(10 * $0, at: Double($0 % 3)) }).file
+    try LesionFolder.with { set in
+      let url = set.folder.url.appending(path: "scan.dcm")
+      try file.write(to: url)
+      #expect(try ImageDecoder.read(url).dicom?.hasIncompleteRepetitions == (frameCount == 5))
+    }
+  }
+
   @Test func `stacks are volumes of their own, even if one continues the other`() throws {
     var frames = (0..<6).map { Self.frame(10 * $0, at: Double($0)) }
     for index in 3..<6 {

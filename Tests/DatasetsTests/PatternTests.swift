@@ -80,6 +80,14 @@ import Testing
     }
   }
 
+  @Test func `class whose images are all absent is named`() throws {
+    try withClinic { set in
+      #expect(try !set.folder.prepare(clinic).hasWarning("All images of"))
+      try set.writeTable(header: "Id,Category,Weight", row: "N,C,N", more: ["7,cyst,1"], to: "patients.csv")
+      #expect(try set.folder.prepare(clinic).hasWarning("`cyst` are absent"))
+    }
+  }
+
   @Test func `views of a patient can be volumes`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {

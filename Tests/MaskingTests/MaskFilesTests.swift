@@ -167,6 +167,22 @@ import Testing
     }
   }
 
+  @Test func `copies keep patients that have no names`() throws {
+    try Self.withFolder { folder in
+      try Self.writePhotos(in: folder)
+      // Equal files are of one patient, as those with one identifier in their DICOM headers are.
+      let photos = folder.appending(path: "photos")
+      for name in try FileManager.default.subpathsOfDirectory(atPath: photos.path) where name.hasSuffix(".png") {
+        try FileManager.default.copyItem(at: photos.appending(path: name), to: photos.appending(path: name + ".png"))
+      }
+      let sets = try ImageSets(ImageSets.Source(of: Self.study("{folder: photos}", in: folder).trials()[0]))
+      _ = try MaskFiles(of: .object, directory: folder.appending(path: "output"), sets: sets, files: nil)
+        .write(regions: { $0.map { _ in (0..<32 * 40).map(Self.isMarked) } })
+      let copies = try ImageSets(ImageSets.Source(of: Self.study("{table: output/images.csv}", in: folder).trials()[0]))
+      #expect(Set(copies.all.patientNames).count == 24)
+    }
+  }
+
   @Test func `images without files are written with their masks`() throws {
     try Self.withFolder { folder in
       let planted = ImageSets(

@@ -76,8 +76,12 @@ import TrialResults
     #expect(MitigationMasks(.inside, of: sets, negatives: .emptyInSample, seed: 1).isUsed.count { $0 } == 8)
   }
 
-  @Test func `regions that are nearly empty or whole, and single images, allow no test`() throws {
-    #expect(try result(on: Self.images(objectSize: 1)) == .skipped(because: .noObjects))
+  @Test func `small drawn lesion is tested`() throws {
+    #expect(try result(on: Self.images(objectSize: 1)).obstacle == nil)
+  }
+
+  @Test func `regions that are empty or nearly whole, and single images, allow no test`() throws {
+    #expect(try result(on: Self.images(objectSize: 0)) == .skipped(because: .noObjects))
     #expect(try result(on: Self.images(objectSize: 240)) == .skipped(because: .noObjects))
     #expect(try result(on: Self.images(perClass: 1)) == .skipped(because: .fewImages))
   }

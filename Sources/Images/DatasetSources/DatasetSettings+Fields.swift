@@ -9,7 +9,7 @@ extension DatasetSettings {
       "slices",
       """
       The slices of each [volume](datasets.md#volumes) that models learn from: `masked` (default; those in which the \
-      mask marks something, or else all), `all` or `middle`.
+      mask marks something, or else all), `all` or `middle`. With `middle`, models are also tested on that slice alone.
       """),
     FieldDefinition("frames", "For `acdc`, the cardiac phases: end-diastole `ED`, end-systole `ES`; both by default."),
     FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),

@@ -139,19 +139,25 @@ package struct MaskFiles {
   private func writeTable(of entries: [Entry]) throws -> URL {
     let groups = sets.training.format.groups
     // Without its patient, each slice of a volume would count as an independent case.
-    let hasPatients = !sets.training.patientNames.isEmpty
+    let hasPatients = !sets.training.patientNames.isEmpty || !sets.training.patientIndices.isEmpty
     let header =
       ["image", "mask", "label", "split"] + (groups == nil ? [] : ["group"]) + (hasPatients ? ["patient"] : [])
     let rows = entries.map { entry in
       let images = sets[entry.split]
       let paths = ["images/\(entry.fileName)", "\(subject.folderName)/\(entry.fileName)"]
       let group = groups.map { names in [images.group(of: entry.index).map { names[$0] } ?? ""] } ?? []
-      let patient = hasPatients ? [images.patientNames[entry.index]] : []
+      let patient = hasPatients ? [Self.patient(of: entry.index, in: images)] : []
       return paths + [images.className(of: entry.index), entry.split.rawValue] + group + patient
     }
     let file = directory.appending(path: "images.csv").standardizedFileURL
     try DurableFile.write(Data(([header] + rows).map(CSVWriter.line).joined().utf8), to: file.path)
     return file
+  }
+
+  /// Returns the name of an image's patient, or else a number, since the identifiers in DICOM files stay private.
+  private static func patient(of index: Int, in images: ImageDataset) -> String {
+    let name = images.patientNames.dropFirst(index).first ?? ""
+    return name.isEmpty && !images.patientIndices.isEmpty ? "unnamed \(images.patientIndices[index])" : name
   }
 
   private func writePNG(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws

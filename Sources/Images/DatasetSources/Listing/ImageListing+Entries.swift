@@ -169,7 +169,19 @@ extension ImageListing {
     let message = DatasetMessage(
       "Left out \(count) of the table, whose images are absent",
       suchAs: "\(quoted(table.name(of: first))) in line \(first.line)")
-    return notes + [ManifestNote(message, kind: .missingImages)]
+    return notes + [ManifestNote(message, kind: .missingImages)] + self.notes(onClassesOnlyIn: rows, of: table)
+  }
+
+  /// Returns a warning if all images of a class are absent, since the study would silently have another task.
+  private func notes(onClassesOnlyIn absent: [CSVTable.Row], of table: MetadataTable) -> [ManifestNote] {
+    func classes(in labels: [String]) -> Set<String> {
+      let names = labels.compactMap { try? layout.labelRule.className(of: $0, location: "") }
+      return Set(names.filter { !$0.isEmpty && !ClassName.missingValues.contains($0.lowercased()) })
+    }
+    let lost = classes(in: absent.compactMap { table.values(of: $0)[FieldName.label] })
+      .subtracting(classes(in: records.compactMap { $0[FieldName.label] }))
+    guard !lost.isEmpty else { return [] }
+    return [ManifestNote("All images of \(ClassName.phrase(ClassName.sorted(lost))) are absent.", kind: .warning)]
   }
 
   /// Returns a note for each further column in which the rows of one image differ. Rows that differ in a field, such as

@@ -178,11 +178,12 @@ package enum StackReader {
 
   private static func volumes(in image: DecodedImage, _ location: String) throws -> [PixelStack] {
     guard let volumes = image.dicom?.volumes, volumes.count > 1 else { return [try stack(image, location)] }
+    var text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
+    if image.dicom?.hasIncompleteRepetitions == true { text += "; frames are missing, so a volume may mix time points" }
     return try volumes.map { frames in
       var stack = try stack(image.selecting(frames: frames), location)
       stack.isVolume = true
       stack.part = (frames, image.frameCount)
-      let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
       stack.remarks.append(FileRemark(.volumes, text))
       return stack
     }

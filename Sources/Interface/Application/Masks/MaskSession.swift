@@ -139,7 +139,7 @@ package struct MaskSession {
     let replaced =
       if case .table = manifest.files { " in place of the fields that find, crop and split the images" } else { "" }
     let fields = manifest.yamlFields(from: job.studyFile.directory)
-    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), and "
+    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), remove `region` if it is set, and "
     // The results without these masks stay in their directory.
     let output = StudyDirectory.defaultName(study: "\(job.studyFile.unresolved.name)-masks")
     let doubt = isGuess ? "They show the most salient object, which in scans is rarely the organ. " : ""

@@ -7,8 +7,11 @@ import TrialResults
 
 /// Some images of a `SwapTest`, one per patient, with the regions of their objects.
 struct ObjectSample {
-  /// The fractions of an image that an object can cover, so that both it and its background can be seen.
-  private static let areas = 0.01...0.8
+  /// The fraction of an image that an object can cover, so that its background can be seen.
+  private static let maxArea = 0.8
+
+  /// The fraction of an image below which a located region is taken for noise. A drawn lesion may be smaller.
+  private static let minLocatedArea = 0.01
 
   /// Of an object that fills its image, only a part is located, and the rest would pass for a shortcut. Such a part
   /// resembles its background: its contrast is below this fraction of the median.
@@ -94,7 +97,10 @@ struct ObjectSample {
         contrasts[image] = object?.contrast
       }
     }
-    objects = objects.filter { _, object in Self.areas.contains(Double(object.area) / Double(object.count)) }
+    objects = objects.filter { image, object in
+      let fraction = Double(object.area) / Double(object.count)
+      return fraction > (contrasts[image] == nil ? 0 : Self.minLocatedArea) && fraction <= Self.maxArea
+    }
     guard !contrasts.isEmpty else { return [] }
     let median = contrasts.values.sorted()[(contrasts.count - 1) / 2]
     return Set(contrasts.filter { $0.value < Self.minRelativeContrast * median }.keys)

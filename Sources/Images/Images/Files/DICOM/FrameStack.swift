@@ -33,6 +33,11 @@ package struct FrameStack {
 }
 
 extension DICOMHeader {
+  /// Whether some positions of a stack have fewer frames than others.
+  package var hasIncompleteRepetitions: Bool {
+    FrameStack.all(of: frames).contains { Set($0.positions.map(\.count)).count > 1 }
+  }
+
   /// The indices of the frames of each volume in the file, in ascending order: a volume per stack and repetition.
   /// Frames without positions, or at a single one, stay together.
   package var volumes: [[Int]] {
