@@ -43,8 +43,8 @@ import Testing
   @Test(arguments: [5, 6]) func `missing repetition is noticed`(frameCount: Int) throws {
     let file = SmallDICOM(frames: (0..<frameCount).map { Self.frame(10 * $0, at: Double($0 % 3)) }).file
     try LesionFolder.with { set in
+      try set.folder.write(file, to: "scan.dcm")
       let url = set.folder.url.appending(path: "scan.dcm")
-      try file.write(to: url)
       #expect(try ImageDecoder.read(url).dicom?.hasIncompleteRepetitions == (frameCount == 5))
     }
   }

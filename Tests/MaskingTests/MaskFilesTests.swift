@@ -177,7 +177,7 @@ import Testing
       }
       let sets = try ImageSets(ImageSets.Source(of: Self.study("{folder: photos}", in: folder).trials()[0]))
       _ = try MaskFiles(of: .object, directory: folder.appending(path: "output"), sets: sets, files: nil)
-        .write(regions: { $0.map { _ in (0..<32 * 40).map(Self.isMarked) } })
+        .write(regions: { $0.map { _ in (0..<64 * 80).map { $0 < 500 } } })
       let copies = try ImageSets(ImageSets.Source(of: Self.study("{table: output/images.csv}", in: folder).trials()[0]))
       #expect(Set(copies.all.patientNames).count == 24)
     }

@@ -38,7 +38,7 @@ import TrialResults
     case .region:
       return try study(
         .init(skills: [4, 3.5], foldCount: 5, swaps: [[1, 0.5], [1, 0.9375]]),
-        arm: "name: energy, mitigation: energy"
+        arm: "name: center, mitigation: recommended"
       ).report()
     case .gap: return try study(.init(skills: [3], externalSkills: [[0.8]], foldCount: 5)).report()
     case .confounded:

@@ -182,7 +182,7 @@ import TrialResults
     #expect(study.report().advisedArms == ["other"])
     // Nothing is wrong with such images.
     #expect(!study.report().warningKinds.contains(.untested))
-    #expect(try study.report().html().contains("cannot be determined: no image has a mask. To find out, set"))
+    #expect(try study.report().html().contains("No test for shortcuts in the images could run"))
     #expect(!study.study.plannedComparisons.map(\.metric).contains(.hirescamInside))
   }
 

@@ -67,8 +67,8 @@ import TrialTestKit
     (", region: {center: [0, 0, 1, 1]}", "recommended", "that leave a center and a border"),
     (", region: {center: [0.6, 0, 0.4, 1]}", "recommended", "that leave a center and a border"),
     (", region: {center: [0.1, 0.9]}", "recommended", "left, top, right and bottom"),
-    (", region: attention", "recommended", "needs a pretrained transformer"),
-    ("", "background_exchange", "use `second_pass` on `region: center`"),
+    (", region: attention", "cam_variance", "needs a pretrained transformer"),
+    ("", "energy", "use `second_pass` on `region: center`"),
   ])
   func `region that cannot be used is an error`(data: String, mitigation: String, message: String) {
     let error = #expect(throws: (any Error).self) { try study(data: data, mitigation: mitigation) }

@@ -73,7 +73,8 @@ import TrialTestKit
       let study = try StudyFile.parse(text: text, name: "study.yaml")
       for arm in study.experiments.flatMap(\.arms) {
         let type = arm.mitigations.first.map { $0.type.formula == nil ? $0.type.name : "formula" } ?? "baseline"
-        #expect(arm.name.hasPrefix(type) || (!arm.recommendation.isEmpty && arm.name == "recommended"), "\(study.name)")
+        let isRecommended = !arm.recommendation.isEmpty && ["recommended", "center"].contains(arm.name)
+        #expect(arm.name.hasPrefix(type) || isRecommended, "\(study.name)")
       }
     }
   }

@@ -145,7 +145,7 @@ import Testing
       #expect(
         draft.text.hasPrefix("# Written by `heatsweep run photos --model compact --counterexamples reversed` for "))
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining])
+      #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining, .secondPass])
       #expect(study.plannedComparisons.map(\.metric) == [Metric(.worstGroupAccuracy), .testAccuracy])
       #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
@@ -221,7 +221,7 @@ import Testing
       let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")
       let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
-      #expect(arms.count > 3 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
+      #expect(arms.count > 2 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
       #expect(arms[0].isLinearProbe == (epochs == nil))
       #expect(text.contains("\nrefit: false") == (epochs == nil && counterexamples != nil))
     }
@@ -371,9 +371,8 @@ import Testing
         " needs masks, and no image has one. Add `masks` (a folder or a pattern), `annotations` or "
         + "`irrelevant_boxes` to `data`, or remove "
       #expect(message("") == nil)
-      #expect(
-        message("mitigation: {type: energy}") == "s:10: experiments[0].arms[0]: `mitigation`\(advice)`mitigation`")
-      // Colors and sharpness can be exchanged without masks.
+      let expected = "s:10: experiments[0].arms[0]: `energy`\(advice)`energy`. Without masks, use `second_pass`"
+      #expect(message("mitigation: {type: energy}")?.hasPrefix(expected) == true)
       #expect(message("mitigation: recommended") == nil)
       for metric in ["robust_accuracy", "gradcam_inside"] {
         #expect(

@@ -97,10 +97,11 @@ import TrialTestKit
     arm.model = .described(Network.Description(transformer.network))
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
-    trial.experiment.source = .custom(
-      CustomDataset(
-        settings: DatasetSettings(source: .files(.folder("photos"))), seed: 1, format: sets.training.format,
-        counts: trial.experiment.images, digest: ""))
+    var dataset = CustomDataset(
+      settings: DatasetSettings(source: .files(.folder("photos"))), seed: 1, format: sets.training.format,
+      counts: trial.experiment.images, digest: "")
+    if !sets.training.hasMask.contains(true) { dataset.statedRegion = .attention }
+    trial.experiment.source = .custom(dataset)
     return trial
   }
 

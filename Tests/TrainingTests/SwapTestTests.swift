@@ -93,7 +93,10 @@ import TrialResults
     let images = ImageDataset(
       format: format, intensities: .uint8((0..<40 * 256).map { _ in UInt8(random.uniform(below: 256)) }),
       masks: [UInt8](repeating: 0, count: 40 * 256), classIndices: (0..<40).map { $0 / 20 })
-    let network = try Network.sequential("tiny", inputShape: [16, 16, 1], layers: ["flatten", "dense 2"])
+    var network = Network(name: "tiny", inputShape: [16, 16, 1])
+    try network.add("cells", Convolution(filters: 1, window: Window(1), hasBias: true))
+    try network.add("flatten", Reshaping([256]))
+    try network.add("classifier", Dense(2))
     let fitted = FittedNetwork(network, network.initialParameters(seed: 1))
     let samePixels = CenterBox(left: 0.12, top: 0.12, right: 0.88, bottom: 0.88)
     let results = try [[CenterStep(.standard)], [CenterStep(samePixels)], []].map { steps in

@@ -59,7 +59,7 @@ extension EndToEndTests {
           screened       Age
           not used       columns: camera
           positive       glaucoma
-          region         masks; the default is `masks` if there are any, and otherwise `center`
+          region         center; the default is `masks` if there are any, and otherwise `center`
           patient_input  logits
 
         """

@@ -27,12 +27,13 @@ extension EndToEndTests {
       try #require(warnings.count > 1 && warnings[0].contains("The patients are not stated"), "\(run.errors)")
       #expect(warnings[1].lowercased().contains("border color alone tells “day”"), "\(run.errors)")
       #expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
-      #expect(run.errors.contains("only a baseline") && run.errors.contains(/positive +night/))
+      #expect(run.errors.contains(/region +center/) && run.errors.contains(/positive +night/))
       #expect(
         try text("photos.yaml").hasPrefix(
           "# Written by `heatsweep run photos --model compact` for 24 images of 2 classes."))
       let results = try sandbox.results()
-      #expect(results.keys.sorted() == ["photos-baseline-00", "photos-baseline-01", "photos-baseline-02"])
+      #expect(
+        results.keys.sorted() == ["baseline", "center"].flatMap { arm in (0..<3).map { "photos-\(arm)-0\($0)" } })
       for row in results.values {
         #expect(row["state"] == "done" && row["test_accuracy"] != "")
         #expect(row["robust_accuracy"] ?? "" == "" && row["hirescam_inside"] ?? "" == "")
@@ -80,7 +81,7 @@ extension EndToEndTests {
       )
       .write(to: directory)
       let check = try sandbox.succeed("check", "photos", "--model", "compact")
-      #expect(check.output.contains(isEdited ? "Plan: 1 arm" : "Plan: 2 arms"), "\(check.output)")
+      #expect(check.output.contains(isEdited ? /region +center/ : /region +masks/), "\(check.output)")
       #expect(check.errors.contains("set `masks: heatsweep-masks-photos/masks`") == isEdited, "\(check.errors)")
       #expect(try (text("photos.yaml") == first) == isEdited)
     }
@@ -103,7 +104,7 @@ extension EndToEndTests {
       try sandbox.write(table, to: "scans/metadata.csv")
       let check = try sandbox.succeed("check", "scans", "--model", "compact")
       #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
-      #expect(check.output.contains("Plan: 2 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
+      #expect(check.output.contains("Plan: 3 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
       #expect(try sandbox.page(of: check).contains("not_shortcuts: [sex]"))
       let study = try text("scans.yaml")
       #expect(study.contains("group: ruler "))
@@ -192,7 +193,9 @@ extension EndToEndTests {
     }
 
     @Test func `failed download leaves no study file that lacks an arm`() throws {
-      try GeneratedScans().write(0..<12, to: sandbox.root.appending(path: "photos"))
+      let rows = try GeneratedScans().write(0..<12, to: sandbox.root.appending(path: "photos"))
+      let lines = rows.enumerated().map { "\($1[0]),\($1[1]),\($0 % 3)\n" }
+      try sandbox.write("image,label,scanner\n" + lines.joined(), to: "photos/metadata.csv")
       let environment = ["HF_ENDPOINT": "file:///missing", "XDG_DATA_HOME": sandbox.root.appending(path: "data").path]
       let run = try sandbox.start(["run", "photos"], environment: environment)
       #expect(try run.waitForExit() == 1 && run.errors.contains("cannot download"), "\(run.errors)")

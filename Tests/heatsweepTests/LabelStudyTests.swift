@@ -220,7 +220,7 @@ extension EndToEndTests {
       for dismissed in ["date", "borders, border color, compression"] {
         try? FileManager.default.removeItem(at: sandbox.output)
         try sandbox.runStudy(
-          data: "folder: scans, split: {folds: 3}, group: borders, not_shortcuts: [\(dismissed)]",
+          data: "folder: scans, split: {folds: 3}, region: none, group: borders, not_shortcuts: [\(dismissed)]",
           arms: "{name: baseline}", settings: Self.probe)
         let summary = try sandbox.summary()
         #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")

@@ -202,8 +202,7 @@ extension EndToEndTests {
       }
       try writeNetwork(kernel: kernel(readsBackground ? [0, 1] : [1]), threshold: readsBackground ? 0.7 : 0.2)
       let run = try sandbox.succeed(
-        "test", "mine.onnx", ".", "--images", "photos/{label}/{name}.png", "--masks", "masks/{label}/{name}.png",
-        "--region", "attention")
+        "test", "mine.onnx", ".", "--images", "photos/{label}/{name}.png", "--masks", "masks/{label}/{name}.png")
       let path = try #require(run.output.firstMatch(of: /report: (.*)/)).1
       let page = try String(contentsOf: sandbox.root.appending(path: String(path)), encoding: .utf8)
       let title = try #require(page.firstMatch(of: /<h1>(.*?)<\/h1>/)).1

@@ -139,7 +139,10 @@ package struct MaskSession {
     let replaced =
       if case .table = manifest.files { " in place of the fields that find, crop and split the images" } else { "" }
     let fields = manifest.yamlFields(from: job.studyFile.directory)
-    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), remove `region` if it is set, and "
+    // With masks, the region is no longer the center, so that a stated one is an error, and an arm's name misleads.
+    let region = job.experiment.source.customDataset?.statedRegion == nil ? "" : "remove `region`, "
+    let renaming = job.experiment.arms.contains { $0.name == "center" } ? "rename the arm `center`, " : ""
+    let edit = "set \(fields) in `data` of \(job.studyFile.name)\(replaced), \(region)\(renaming)and "
     // The results without these masks stay in their directory.
     let output = StudyDirectory.defaultName(study: "\(job.studyFile.unresolved.name)-masks")
     let doubt = isGuess ? "They show the most salient object, which in scans is rarely the organ. " : ""

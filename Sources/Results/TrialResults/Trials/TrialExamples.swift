@@ -111,8 +111,10 @@ package struct TrialExamples: Sendable, Equatable {
   /// The number of slices that are shown for each of `minCommonCount` patients.
   package static let slicesPerPatient = 3
 
-  private static let maxCount =
-    maxCommonCount + 3 + 2 * maxErrorCount + (2 + slicesPerPatient) * minCommonCount + 3 * swappedObjectCount
+  private static func maxCount(for format: ImageFormat) -> Int {
+    let sliceCount = format.hasVolumes ? slicesPerPatient * minCommonCount : 0
+    return maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * swappedObjectCount + sliceCount
+  }
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: takes indices of test images, and returns a heatmap for each index, or `nil` for a map
@@ -234,7 +236,7 @@ extension TrialExamples {
   /// Returns the maximum size of an examples file in bytes. It allows for compression to enlarge the data slightly, and
   /// for Base64 to add a third.
   package static func maxFileSize(for format: ImageFormat) -> Int {
-    maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
+    maxCount(for: format) * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
   }
 
   /// Reads the examples of a trial, which may come from another machine.
@@ -250,7 +252,8 @@ extension TrialExamples {
   /// - Throws: `HeatsweepError` if the data are damaged, or for other images.
   package init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
     let damaged = HeatsweepError("\(name): the file is damaged")
-    guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount else {
+    guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount(for: format)
+    else {
       throw damaged
     }
     examples = try stored.map { example in
