@@ -87,7 +87,15 @@ struct PredictCommand: ParsableCommand {
   @OptionGroup var selection: ModelSelectionOptions
   @OptionGroup var device: DeviceOptions
 
-  func validate() throws {
+  /// A JSON file with `images` and `mask`, from the Python package, whose lists may be too long for a command line.
+  @Option(help: .hidden) var pathFile: String?
+
+  mutating func validate() throws {
+    if let pathFile {
+      let paths = try JSONDecoder().decode([String: [String]].self, from: Data(mappingFileAt: pathFile))
+      images = paths["images", default: []]
+      mask = paths["mask", default: []]
+    }
     try requireOption("--count", count, in: 1...10_000)
     if let sensitivity, !(0.01...1).contains(sensitivity) {
       throw ValidationError("--sensitivity: expected a number from 0.01 to 1, found \(sensitivity)")

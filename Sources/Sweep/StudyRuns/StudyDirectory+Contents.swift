@@ -27,6 +27,8 @@ extension StudyDirectory {
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
     FieldDefinition(.splits, "The split or fold of each of your own images, for `split: {table: FILE}`."),
+    FieldDefinition(.inputs, "The study files, tables and images of a study that was written in [Python](python.md)."),
+    FieldDefinition("tracking-id", "The name by which Python finds the study's runs in MLflow and W&B."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
       .store,
@@ -54,7 +56,8 @@ extension StudyDirectory {
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
   private static let filesBeforeDatabase: [String] =
-    [OutputEntry.lock, .logs, .endpoint, .hostLaunchRecord].map(\.rawValue) + BatchSystem.allCases.map(\.folderName)
+    [OutputEntry.lock, .logs, .inputs, .endpoint, .hostLaunchRecord].map(\.rawValue)
+    + BatchSystem.allCases.map(\.folderName)
     + [StudyStore.activeHostsFileName, WebServerState.tokenName, "keys"]
 
   /// Throws `HeatsweepError` if a directory contains unrelated files but no study.

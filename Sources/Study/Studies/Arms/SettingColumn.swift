@@ -35,7 +35,7 @@ package struct SettingColumn: Sendable {
 
 extension SettingColumn {
   /// The columns of all settings. A column's value is `nil` for an arm on which its setting has no effect.
-  private static let all = ArmSetting.all.flatMap { setting in
+  package static let all = ArmSetting.all.flatMap { setting in
     setting.columns.map { column in
       SettingColumn(field: column.field, isNumeric: column.isNumeric) { $0.uses(setting) ? column.valueInArm($0) : nil }
     }

@@ -17,7 +17,9 @@ package struct FileRelocation: Sendable {
   package init(near output: URL, dataFolder: URL? = nil) {
     self.dataFolder = dataFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
-    searchedFolders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
+    // The Python package stores datasets in the output directory, which may have been renamed since.
+    let inputs = output.absoluteURL.standardizedFileURL.appending(path: "inputs")
+    searchedFolders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels)) + [inputs]
   }
 
   package func relocated(_ trial: Trial) -> Trial {

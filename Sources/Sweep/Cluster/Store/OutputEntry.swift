@@ -4,7 +4,7 @@ import Foundation
 ///
 /// All that heatsweep opens there must be listed, so that `OutputDirectory` checks it.
 package enum OutputEntry: String, CaseIterable, Sendable {
-  case models, logs, tensorboard, endpoint, tests, data, figures, splits
+  case models, logs, tensorboard, endpoint, tests, data, figures, splits, inputs
   case store = "study.sqlite"
   case newStore = "study.sqlite.new"
   case receivedStore = ".received.sqlite"

@@ -62,7 +62,7 @@ package struct StoreHeader: Sendable {
       throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
     }
     // The folders that grow with the trials are left to the commands, since the header is read every second.
-    let largeFolders: Set<OutputEntry> = [.models, .logs, .tensorboard, .tests, .data, .figures]
+    let largeFolders: Set<OutputEntry> = [.models, .logs, .tensorboard, .tests, .data, .figures, .inputs]
     try OutputDirectory(directory).check(OutputEntry.allCases.filter { !largeFolders.contains($0) })
     guard access(path, R_OK) == 0 else {
       let error = FileError(path: path, action: "read", code: errno)

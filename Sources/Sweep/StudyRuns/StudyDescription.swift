@@ -1,0 +1,31 @@
+import Search
+import Studies
+
+/// What the Python package needs to know of a stored study beyond its tables.
+package struct StudyDescription: Encodable {
+  private struct TrialDescription: Encodable {
+    let id: String
+
+    /// Identifies the trial and its result. Unlike the ID, it stays the same if the study grows.
+    let key: String
+
+    let settings: SettingValues
+  }
+
+  /// The study file.
+  private let text: String
+
+  /// The trials that have a result.
+  private let trials: [TrialDescription]
+
+  package init(_ directory: StudyDirectory) {
+    text = directory.stored.header.studyText
+    trials = directory.records.map(\.trial).compactMap { trial in
+      guard let digest = directory.stored.trials[trial.number].resultDigest else { return nil }
+      let settings = SettingColumn.all.compactMap { column in column.valueInArm(trial.arm).map { (column.field, $0) } }
+      return TrialDescription(
+        id: trial.id, key: [trial.experiment.name, trial.arm.baseName, trial.identity, digest].joined(separator: " "),
+        settings: Dictionary(settings) { first, _ in first })
+    }
+  }
+}
