@@ -73,7 +73,8 @@ extension EndToEndTests {
         """
       let names = try JSONDecoder().decode([String].self, from: try run(["-c", script, wheel.lastPathComponent]))
       for name in [
-        "heatsweep/__init__.py", "heatsweep/program/heatsweep", "heatsweep/program/lib/libzmq.so.5",
+        "heatsweep/__init__.py", "heatsweep/py.typed", "heatsweep/program/heatsweep",
+        "heatsweep/program/lib/libzmq.so.5",
         "heatsweep-1.2.3.data/data/share/heatsweep/studies/quick.yaml", "heatsweep-1.2.3.dist-info/METADATA",
       ] {
         #expect(names.contains(name), "\(names)")

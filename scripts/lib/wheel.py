@@ -31,6 +31,17 @@ Summary: Train image classifiers with attribution losses and compare them statis
 Requires-Python: >=3.9
 Provides-Extra: pandas
 Requires-Dist: pandas; extra == "pandas"
+Provides-Extra: notebook
+Requires-Dist: pandas; extra == "notebook"
+Requires-Dist: tqdm; extra == "notebook"
+Requires-Dist: ipywidgets; extra == "notebook"
+Requires-Dist: matplotlib; extra == "notebook"
+Provides-Extra: mlflow
+Requires-Dist: pandas; extra == "mlflow"
+Requires-Dist: mlflow>=3; extra == "mlflow"
+Provides-Extra: wandb
+Requires-Dist: pandas; extra == "wandb"
+Requires-Dist: wandb>=0.20; extra == "wandb"
 Description-Content-Type: text/markdown
 
 `heatsweep run study.yaml` runs a study, and `heatsweep --help` lists all commands. In Python, `heatsweep.run("study.yaml", "output")`
@@ -50,7 +61,7 @@ def files_below(folder, pattern="*"):
 def wheel_files(tree, version, platform):
     """The contents and executable flags of the wheel's files except RECORD, by path."""
     sources = {
-        "heatsweep": files_below(MODULE, "*.py"),
+        "heatsweep": files_below(MODULE, "*.py") | files_below(MODULE, "py.typed"),
         "heatsweep/program": files_below(tree / "lib/heatsweep"),
         # Installed into the directory `share` of the environment.
         f"heatsweep-{version}.data/data/share": files_below(tree / "share"),

@@ -1,12 +1,17 @@
 """The chosen model of an experiment."""
 
-import dataclasses
-import os
-import pathlib
-import typing
+from __future__ import annotations
 
-from ._prediction import predict
-from ._program import command
+import dataclasses
+import pathlib
+from typing import TYPE_CHECKING, Any
+
+from ._export import export
+from ._prediction import Images, predict
+from ._program import PathLike
+
+if TYPE_CHECKING:
+    import pandas
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,34 +25,35 @@ class Configuration:
     value     the mean of that metric over the models
     loss      their mean validation loss, which breaks ties
     trials    the IDs of the models: the column `trial_id` of the tables
-    options   the options with which `heatsweep export` and `predict` use these models, even after the study has grown
     """
 
     experiment: str
-    label: typing.Optional[str]
+    label: str | None
     arm: str
     reason: str
-    settings: dict
+    settings: dict[str, Any]
     metric: str
     value: float
-    loss: typing.Optional[float]
-    trials: list
-    options: list = dataclasses.field(repr=False)
+    loss: float | None
+    trials: list[str]
     directory: pathlib.Path = dataclasses.field(repr=False)
 
     @classmethod
-    def chosen_by(cls, choice, directory):
-        experiment = choice["experiment"]
-        trials = choice["trials"]
-        options = [word for trial in trials for word in ("--trial", trial)]
-        fields = {name: choice.get(name) for name in ["label", "arm", "settings", "metric", "value", "loss", "trials"]}
-        return cls(experiment=experiment, reason=choice["reason"], options=options, directory=directory, **fields)
+    def chosen_by(cls, choice: dict[str, Any], directory: pathlib.Path) -> Configuration:
+        """The model of an item of `choices` in the status of a study."""
+        names = ["experiment", "label", "arm", "reason", "settings", "metric", "value", "loss", "trials"]
+        fields: dict[str, Any] = {name: choice.get(name) for name in names}
+        return cls(directory=directory, **fields)
 
-    def predict(self, images, heatmaps=False, **options):
+    @property
+    def options(self) -> list[str]:
+        """The options with which `heatsweep export` and `predict` use these models, even after the study has grown."""
+        return [word for trial in self.trials for word in ("--trial", trial)]
+
+    def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Does what `Study.predict` does, with this model."""
-        return predict(self.directory, images, heatmaps, self.options, options)
+        return predict(self.directory, images, heatmaps, {**options, "trial": self.trials})
 
-    def export(self, path):
+    def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""
-        command(["export", *self.options, f"--output={os.fspath(path)}"], self.directory)
-        return pathlib.Path(path)
+        return export(self.directory, path, {**options, "trial": self.trials})

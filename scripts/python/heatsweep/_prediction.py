@@ -1,57 +1,134 @@
 """Predictions for new images, which `heatsweep predict` makes."""
 
+from __future__ import annotations
+
+import itertools
 import json
 import os
 import pathlib
-import subprocess
-import sys
 import tempfile
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Union
 
-from ._program import Error, option_arguments, pandas, program
+from ._commands import command
+from ._frames import frame_of
+from ._images import is_image, is_path, listed, write_image
+from ._packages import is_data_frame, is_instance, require
+from ._program import PathLike
+from ._table import Table
+from ._wording import Wording
+
+if TYPE_CHECKING:
+    import numpy.typing
+    import pandas
+    import PIL.Image
+
+Image = Union[PathLike, "numpy.typing.NDArray[Any]", "PIL.Image.Image"]
+Images = Union[Image, Iterable[Image], "pandas.DataFrame"]
 
 
-def predict(model, images, heatmaps, selection, options):
+def predict(model: PathLike, images: Images, heatmaps: bool, options: Mapping[str, Any]) -> pandas.DataFrame:
     """Runs the command for a model or a study, and returns its table as a data frame."""
-    paths = [images] if isinstance(images, (str, os.PathLike)) else list(images)
-    if not paths or not all(isinstance(path, (str, os.PathLike)) for path in paths):
-        raise TypeError("images: expected the path of an image, a folder or a table, or a list of such paths")
+    require("pandas", "read tables")
     if "output" in options or not isinstance(heatmaps, bool):
-        raise TypeError("predict returns the table and the heatmaps, and writes no files; to get heatmaps, pass heatmaps=True")
-    with tempfile.TemporaryDirectory() as folder:
-        table = pathlib.Path(folder, "predictions.json")
-        options = {**options, "output": table, "heatmaps": folder if heatmaps or "method" in options else None}
-        _run([program(), "predict", *selection, *option_arguments(options), "--", *map(os.fspath, [model, *paths])])
-        return pandas().DataFrame([_flattened(row) for row in json.loads(table.read_text(encoding="utf-8"))])
+        raise TypeError("predict returns a data frame, and writes no files; to get heatmaps in it, pass heatmaps=True")
+    options = dict(options)
+    wording = Wording("predict", options, {"--heatmaps": "heatmaps=True"})
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = pathlib.Path(temporary).resolve()
+        files = InputFiles(folder, wording)
+        paths = {"images": files.of_images(images), "mask": files.of_masks(options.pop("mask", None))}
+        (folder / "paths.json").write_text(json.dumps(paths), encoding="utf-8")
+        maps = folder / "heatmaps" if heatmaps or "method" in options else None
+        options |= {"path_file": folder / "paths.json", "output": folder / "predictions.json", "heatmaps": maps}
+        command(wording, options, model)
+        rows = json.loads((folder / "predictions.json").read_text(encoding="utf-8"))
+        arrays: list[str] = []
+        table = frame_of([flattened(row, files.names, arrays) for row in rows], arrays=arrays)
+    # With the same index, a column can be assigned to the input. A file with a volume has a row per slice, though.
+    source: Any = images
+    if (is_data_frame(source) or is_instance(source, "pandas", "Series")) and len(source) == len(table):
+        table.index = source.index
+    return table
 
 
-def _run(arguments):
-    """Shows the thresholds and warnings of the program while it runs, and raises its error."""
-    error = []
-    with subprocess.Popen(
-        arguments, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-    ) as process:
-        for line in process.stderr:
-            if error or line.startswith("Error: "):
-                error.append(line)
+class InputFiles:
+    """Writes the arguments of a prediction that are not files yet into a folder.
+
+    names  what the column `file` shows for the paths that the user has not written in this way
+    """
+
+    def __init__(self, folder: pathlib.Path, wording: Wording) -> None:
+        self.names: dict[str, str] = {}
+        self._folder = folder
+        self._wording = wording
+
+    def of_images(self, images: Any) -> list[str]:
+        if is_data_frame(images):
+            table = Table.of_frame(images, "images")
+            self.names |= table.resolve_paths(os.getcwd())
+            return [self._written(table)]
+        items = listed(images, "images")
+        if not items:
+            raise ValueError("images: the list is empty")
+        paths = []
+        for are_paths, run in itertools.groupby(enumerate(items), key=lambda entry: is_path(entry[1])):
+            positions, cells = zip(*run)
+            if are_paths:
+                paths += list(map(os.fspath, cells))
             else:
-                print(line, end="", file=sys.stderr, flush=True)
-    if process.returncode != 0:
-        raise Error("".join(error).strip().removeprefix("Error: ") or "heatsweep predict has died", process.returncode)
+                require_images(positions, cells, "images")
+                paths.append(self._written(Table("images", {"image": list(cells)}, positions)))
+        return paths
+
+    def of_masks(self, masks: Any) -> list[str]:
+        paths = []
+        for position, mask in enumerate([] if masks is None else listed(masks, "mask")):
+            if not is_path(mask):
+                require_images([position], [mask], "mask")
+                mask = write_image(mask, self._folder / f"mask{position}", f"mask[{position}]")
+            paths.append(os.fspath(mask))
+        self._wording.names[f"{self._folder}/mask"] = "mask "
+        return paths
+
+    def _written(self, table: Table) -> str:
+        folder = self._folder / str(table.positions[0])
+        folder.mkdir()
+        path = os.fspath(folder / Table.FILE_NAME)
+        self._wording.rows[path] = table.write(folder)
+        self._wording.names |= {path: table.name, f"{folder}/": ""}
+        self.names |= {os.fspath(file): f"images[{file.stem.rstrip('m')}]" for file in folder.iterdir()}
+        return path
 
 
-def _flattened(row):
-    """A row of the program's table with a value in each column, and with arrays in place of the files of heatmaps."""
+def require_images(positions: Iterable[int], items: Iterable[Any], name: str) -> None:
+    for position, item in zip(positions, items):
+        if not is_image(item):
+            raise TypeError(
+                f"{name}[{position}]: expected a path, an array with rows and columns, or a Pillow image, found "
+                f"{type(item).__name__}")
+
+
+def flattened(row: dict[str, Any], names: Mapping[str, str], arrays: list[str]) -> dict[str, Any]:
+    """A row of the program's table with a value in each column. Adds the columns that have heatmaps to `arrays`."""
     import numpy
 
-    probabilities, heatmaps, of_patient = row.pop("probabilities"), row.pop("heatmaps"), row.pop("patient_probabilities", {})
+    probabilities = row.pop("probabilities")
+    of_patient = row.pop("patient_probabilities", {})
+    heatmaps = row.pop("heatmaps")
     # The figure of the region is deleted with the temporary folder.
     row.pop("region", None)
-    columns = {name: row.pop(name) for name in ("file", "predicted", "probability") if name in row}
+    row["file"] = names.get(row["file"], row["file"])
+    # A skipped file has no prediction, whereas an image without any of several labels has an empty one.
+    row["predicted"] = row["predicted"] if probabilities else None
+    columns: dict[str, Any] = {name: row.pop(name) for name in ("file", "predicted", "probability") if name in row}
     columns |= {f"probability_{name}": value for name, value in probabilities.items()} | row
     columns |= {f"patient_probability_{name}": value for name, value in of_patient.items()}
     for heatmap in heatmaps:
         # With several labels, there is no single probability, and each label has its own heatmaps.
         name = heatmap["method"] if "probability" in columns else f"{heatmap['method']}_{heatmap['explained']}"
+        if name not in arrays:
+            arrays.append(name)
         columns[name] = numpy.load(heatmap["map"]) if "map" in heatmap else None
         columns |= {f"{name}_{metric}": value for metric, value in heatmap["metrics"].items()}
     return columns

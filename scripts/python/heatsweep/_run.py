@@ -1,103 +1,142 @@
 """Studies that are run from Python."""
 
+from __future__ import annotations
+
+import contextlib
 import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 import time
+import weakref
+from collections.abc import Mapping
+from typing import Any
 
-from ._program import EXIT_CODES, Error, option_arguments, program, state_after, status
+from ._commands import EXIT_CODES, Error, description, state_after, status
+from ._inputs import Inputs
+from ._program import PathLike, option_arguments, program
+from ._progress import Progress
 from ._study import Study
+from ._study_file import StudySource, study_path
+from ._wording import Wording
+
+# The seconds between two questions to a cluster, whose controller serves all its users.
+CLUSTER_INTERVAL = 10
 
 
-def start(study, output=None, **options):
+def start(study: StudySource, output: PathLike | None = None, **options: Any) -> Run:
     """Starts or resumes a study, and returns a `Run` at once.
 
-    study    the path of a study file or of a folder of images; or an output directory, to resume its last launch
+    study    a dictionary with the fields of a study file; the path of such a file or of a folder of images; or an
+             output directory, to resume its last launch
     output   the output directory, unless `study` is one
     options  those of `heatsweep run`, such as workers=4, skip_damaged=True or hosts="hosts.yaml". A list
              repeats an option, and sbatch=["--partition=gpu"] is what follows `--`. With kubernetes=20 and
              image="...", the study is running until its results are in the output directory
+
+    In a dictionary, paths are relative to the working directory, and `None` stands for `none`. The `table` of a dataset
+    may be a data frame. Its `images` and `masks` may then be arrays or lists with an image per row; or the cells of the
+    data frame are images. An image is a Pillow image, or an array (rows, columns) or (rows, columns, 3). All of this is
+    stored in the folder `inputs` of the output directory.
     """
     return Run(study, output, options)
 
 
-def run(study, output=None, **options):
-    """Runs a study as `start` does, prints its messages, and returns its results. An interrupt stops the study."""
+def run(study: StudySource, output: PathLike | None = None, **options: Any) -> Study:
+    """Runs a study as `start` does, shows its progress, and returns its results. An interrupt stops the study.
+
+    The same call resumes the study, and trains the trials, arms and experiments that were added to it. Raises `Error`
+    if the study has a mistake or any other change, or if a trial fails or is cancelled.
+    """
     running = start(study, output, **options)
     try:
-        return running.wait(verbose=True)
+        return running.wait()
     except KeyboardInterrupt:
         running.stop()
         raise
 
 
 class Run:
-    """A study in a process of its own or on a cluster, which continues if Python exits."""
+    """A study in a process of its own or on a cluster, which continues if Python exits. `directory` is its output."""
 
-    def __init__(self, study, output, options):
+    def __init__(self, study: StudySource, output: PathLike | None, options: Mapping[str, Any]) -> None:
         if options.get("detach"):
             raise ValueError("detach: the study runs in the background anyway; remove the option")
-        if output is None and not (pathlib.Path(study) / "study.sqlite").exists():
-            raise ValueError(f"{study}: is not the output directory of a study; give one as the second argument")
-        self.directory = pathlib.Path(study if output is None else output).absolute()
-        path = os.fspath(study)
-        arguments = [program(), "run", f"./{path}" if path.startswith("-") else path]
+        if output is not None:
+            directory = output
+        elif isinstance(study, (str, os.PathLike)) and (pathlib.Path(study) / "study.sqlite").exists():
+            directory = study
+        else:
+            raise ValueError("output: is missing, and `study` is not the output directory of a study; name a directory")
+        self.directory = pathlib.Path(directory).absolute()
+        executable = program()
+        self._wording = Wording("run", options)
+        self._inputs = Inputs(self.directory)
+        path = study_path(study, self._inputs, self._wording)
+        arguments = [executable, "run", f"./{path}" if path.startswith("-") else path]
         arguments += option_arguments({**options, "output": output})
-        self._slurm_answer = None
+        self._slurm_answer: tuple[float, dict[str, Any]] | None = None
         # A file instead of a pipe, which would block the study when it is full.
         self._log = tempfile.TemporaryFile()
-        self._printed_length = 0
+        weakref.finalize(self, self._log.close)
+        self._shown_length = 0
         self._process = subprocess.Popen(
             arguments, stdin=subprocess.DEVNULL, stdout=self._log, stderr=self._log, start_new_session=True)
 
+    def __repr__(self) -> str:
+        return f"Run({os.fspath(self.directory)!r}): {self.state}"
+
     @property
-    def is_running(self):
+    def is_running(self) -> bool:
+        """Whether the study is running, or waits in the queue of a cluster."""
         return self.state in ("queued", "running")
 
     @property
-    def state(self):
+    def state(self) -> str:
         """As in `heatsweep status`: "queued", "running", "complete", "incomplete", "failed", "stopped" or "died"."""
         if self._process.poll() is None:
             return "running"
         on_slurm = self._slurm_status()
-        return on_slurm["state"] if on_slurm else state_after(self._process.returncode)
+        return str(on_slurm["state"]) if on_slurm else state_after(self._process.returncode)
 
     @property
-    def messages(self):
+    def messages(self) -> str:
         """All lines that the study has printed so far."""
-        descriptor = self._log.fileno()
-        # Not `read`, which would move the position at which the study writes.
-        text = os.pread(descriptor, os.fstat(descriptor).st_size, 0)
-        return text[: text.rfind(b"\n") + 1].decode(errors="replace")
+        return self._wording(self._lines(0).decode(errors="replace"))
 
-    def wait(self, timeout=None, verbose=False):
+    def wait(self, timeout: float | None = None, verbose: bool = True) -> Study:
         """Waits until the report is written, and returns the `Study`.
 
         Raises `TimeoutError` if the study still runs after `timeout` seconds, and `Error` unless it is complete.
-        With `verbose`, prints the messages of the study meanwhile.
+        With `verbose`, shows the messages of the study and a progress bar meanwhile.
         """
         deadline = None if timeout is None else time.monotonic() + timeout
-        while True:
-            has_ended = not self.is_running
-            if verbose:
-                self._print_new_messages()
-            if has_ended:
-                break
-            if deadline is not None and time.monotonic() >= deadline:
-                raise TimeoutError(f"{self.directory}: the study is still running")
-            time.sleep(0.1)
+        next_update = 0.0
+        with contextlib.closing(Progress()) as progress:
+            while True:
+                has_ended = not self.is_running
+                if verbose:
+                    self._show_new_messages(progress)
+                if verbose and progress.has_bar and (has_ended or time.monotonic() >= next_update):
+                    next_update = self._update(progress, has_ended)
+                if has_ended:
+                    break
+                if deadline is not None and time.monotonic() >= deadline:
+                    raise TimeoutError(f"{self.directory}: the study is still running")
+                time.sleep(0.1)
         on_slurm = self._slurm_status()
         if on_slurm and on_slurm["state"] != "complete":
             message = on_slurm.get("error") or f"{self.directory}: {on_slurm['state']}"
-            raise Error(message, EXIT_CODES[on_slurm["state"]])
+            raise Error(self._wording(message), EXIT_CODES[on_slurm["state"]])
+        if self._process.returncode in (EXIT_CODES["failed"], os.EX_USAGE):
+            self._discard_refused_inputs()
         if self._process.returncode != 0:
             raise Error(self._failure(), self._process.returncode)
+        progress.fold()
         return Study(self.directory)
 
-    def stop(self):
+    def stop(self) -> None:
         """Stops the study as Ctrl-C does, and waits until its workers have saved their checkpoints."""
         self._process.send_signal(signal.SIGINT)
         self._process.wait()
@@ -106,12 +145,11 @@ class Run:
             subprocess.run([program(), "stop", self.directory], stdout=subprocess.DEVNULL, check=True)
             self._slurm_answer = None
 
-    def _slurm_status(self):
+    def _slurm_status(self) -> dict[str, Any] | None:
         """The status of a study that the program has submitted to Slurm; `None` for any other study."""
         if self._process.returncode != 0 or not (self.directory / "slurm-jobs").exists():
             return None
-        # Slurm's controller serves all users of a cluster, so it is asked only now and then.
-        if self._slurm_answer is None or time.monotonic() - self._slurm_answer[0] >= 10:
+        if self._slurm_answer is None or time.monotonic() - self._slurm_answer[0] >= CLUSTER_INTERVAL:
             self._slurm_answer = (time.monotonic(), status(self.directory))
         answer = self._slurm_answer[1]
         # While Slurm does not answer, a study whose coordinator waits in the queue looks stopped.
@@ -119,12 +157,43 @@ class Run:
             return {**answer, "state": "queued"}
         return answer
 
-    def _print_new_messages(self):
-        messages = self.messages
-        print(messages[self._printed_length :], end="", file=sys.stderr, flush=True)
-        self._printed_length = len(messages)
+    def _lines(self, start: int) -> bytes:
+        """The complete lines of the log from a position on."""
+        descriptor = self._log.fileno()
+        # Not `read`, which would move the position at which the study writes.
+        text = os.pread(descriptor, os.fstat(descriptor).st_size - start, start)
+        return text[: text.rfind(b"\n") + 1]
 
-    def _failure(self):
+    def _show_new_messages(self, progress: Progress) -> None:
+        lines = self._lines(self._shown_length)
+        self._shown_length += len(lines)
+        # An error is raised instead.
+        text = ("\n" + self._wording(lines.decode(errors="replace"))).split("\nError: ")[0].removeprefix("\n")
+        if text:
+            progress.write(text.removesuffix("\n") + "\n")
+
+    def _update(self, progress: Progress, has_ended: bool) -> float:
+        """Updates the bar, and returns the time of the next update."""
+        begin = time.monotonic()
+        answer: dict[str, Any] = {}
+        with contextlib.suppress(Error):
+            answer = self._slurm_status() or status(self.directory)
+        duration = time.monotonic() - begin
+        # While the images are read, there is no status, or only that of an earlier run.
+        if answer.get("state") in ("queued", "running") or (has_ended and answer.get("state") == self.state):
+            progress.update(answer)
+        is_on_cluster = any((self.directory / name).exists() for name in ("slurm-jobs", "kubernetes-jobs"))
+        # The bar takes at most a tenth of a core from the training.
+        return begin + max(CLUSTER_INTERVAL if is_on_cluster else 1, 10 * duration)
+
+    def _discard_refused_inputs(self) -> None:
+        """Removes the files that this call has written, unless the program has accepted their study."""
+        # If the store cannot be read, it is unknown which files it needs.
+        with contextlib.suppress(Error):
+            has_store = (self.directory / "study.sqlite").exists()
+            self._inputs.discard(description(self.directory)["text"] if has_store else "")
+
+    def _failure(self) -> str:
         """The program's error, or else its last messages, which count the failed and cancelled trials."""
         messages = self.messages
         _, found, error = ("\n" + messages).rpartition("\nError: ")

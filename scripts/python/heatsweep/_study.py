@@ -1,57 +1,73 @@
 """The results in an output directory."""
 
+from __future__ import annotations
+
 import json
 import os
 import pathlib
 import textwrap
+from typing import TYPE_CHECKING, Any
 
+from ._commands import Error, status
 from ._configuration import Configuration
-from ._prediction import predict
-from ._program import Error, command, pandas, status
+from ._export import export
+from ._first_screen import first_screen_html
+from ._frames import frame_of, read_frame
+from ._mlflow import MlflowStudy
+from ._prediction import Images, predict
+from ._program import PathLike
+from ._tracking import TrackedStudy
+from ._wandb import WandbStudy
+
+if TYPE_CHECKING:
+    import pandas
 
 
-def load(directory):
+def load(directory: PathLike) -> Study:
     """Opens the output directory of a study. Its files are read whenever they are used, and so are never outdated."""
     return Study(directory)
 
 
 class Study:
-    """The results of a study.
+    """The results of a study in its output directory, `directory`. A notebook displays the report's first screen.
 
-    directory  the output directory
-    state      as in `heatsweep status`, such as "complete" or "incomplete"
-    best       the chosen `Configuration`, which `heatsweep predict` and `export` use
-    summary    summary.json as a dictionary: the conclusions, warnings, chosen models and comparisons
-    results    results.csv as a data frame: a row per model
-    curves     curves.csv as a data frame: a row per model and epoch, including those of running trials
-    classes    classes.csv as a data frame: a row per model and class
-    images     images.csv as a data frame: a row per model and test image
-    labels     with several labels, a data frame with the AUROC and the average precision of each label and arm
+    A column has the same type in all data frames. Names, such as those of classes and patients, are always text.
     """
 
-    def __init__(self, directory):
+    def __init__(self, directory: PathLike) -> None:
         self.directory = pathlib.Path(directory)
         if not any((self.directory / name).exists() for name in ("results.csv", "study.sqlite")):
             raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
 
-    def __repr__(self):
+    def __repr__(self) -> str:
         """The state and the number of trials and, once the study has ended, its finding."""
         try:
             answer = status(self.directory)
         except (Error, FileNotFoundError):
             return f"Study({os.fspath(self.directory)!r})"
         trials = answer["trials"]
-        lines = [f"Study({os.fspath(self.directory)!r}): {answer['state']}, {trials['done']} of {trials['planned']} trials done"]
+        progress = f"{trials['done']} of {trials['planned']} trials done"
+        lines = [f"Study({os.fspath(self.directory)!r}): {answer['state']}, {progress}"]
         lines += textwrap.wrap(answer.get("verdict", ""), 100)
         chosen = [f"{choice['arm']} ({choice['experiment']})" for choice in answer["choices"]]
         return "\n".join(lines + (textwrap.wrap(f"predict uses: {', '.join(chosen)}", 100) if chosen else []))
 
-    @property
-    def state(self):
-        return status(self.directory)["state"]
+    def _repr_html_(self) -> str | None:
+        """The first screen; `None`, for which a notebook shows `repr`, unless the study has ended with a finding."""
+        try:
+            has_finding = "verdict" in status(self.directory)
+            path = os.fspath(self.directory).removeprefix(os.getcwd() + os.sep)
+            return first_screen_html(self.summary, path) if has_finding else None
+        except (Error, FileNotFoundError):
+            return None
 
     @property
-    def best(self):
+    def state(self) -> str:
+        """As in `heatsweep status`, such as "complete" or "incomplete"."""
+        return str(status(self.directory)["state"])
+
+    @property
+    def best(self) -> Configuration | None:
         """The chosen model of the experiment that the verdict is about.
 
         `None` if there is no model yet. Raises `ValueError` for a dataset with `labels`, each of which has its own.
@@ -62,50 +78,55 @@ class Study:
         return chosen[0] if chosen else None
 
     @property
-    def best_by_label(self):
+    def best_by_label(self) -> dict[str, Configuration]:
         """The chosen model of each label. Raises `ValueError` if several experiments have the same label."""
         chosen = [best for best in self.best_by_experiment.values() if best.label is not None]
-        if len({best.label for best in chosen}) < len(chosen):
+        by_label = {str(best.label): best for best in chosen}
+        if len(by_label) < len(chosen):
             raise ValueError("several experiments have the same labels; use best_by_experiment")
-        return {best.label: best for best in chosen}
+        return by_label
 
     @property
-    def best_by_experiment(self):
+    def best_by_experiment(self) -> dict[str, Configuration]:
         """The chosen model of each experiment that has a model. Those of different experiments are not comparable."""
         choices = status(self.directory)["choices"]
         return {choice["experiment"]: Configuration.chosen_by(choice, self.directory) for choice in choices}
 
     @property
-    def summary(self):
-        return json.loads(self._file("summary.json").read_text(encoding="utf-8"))
+    def summary(self) -> dict[str, Any]:
+        """summary.json as a dictionary: the conclusions, warnings, chosen models and comparisons."""
+        return dict(json.loads(self._file("summary.json").read_text(encoding="utf-8")))
 
     @property
-    def verdict(self):
+    def verdict(self) -> str:
         """The first sentences of the report."""
-        return self.summary["finding"]
+        return str(self.summary["finding"])
 
     @property
-    def results(self):
-        return self._table("results.csv")
+    def results(self) -> pandas.DataFrame:
+        """results.csv: a row per model, with its settings and metrics."""
+        return read_frame(self._file("results.csv"))
 
     @property
-    def curves(self):
-        """The epochs that are finished by now."""
+    def curves(self) -> pandas.DataFrame:
+        """curves.csv: a row per model and epoch, including the finished epochs of running trials."""
         if not (self.directory / "curves.csv").exists() and self.state in ("running", "queued"):
-            return pandas().DataFrame(columns=["trial_id", "experiment", "arm", "epoch"])
-        return self._table("curves.csv")
+            return frame_of([], columns=["trial_id", "experiment", "arm", "epoch"])
+        return read_frame(self._file("curves.csv"))
 
     @property
-    def classes(self):
-        return self._table("classes.csv")
+    def classes(self) -> pandas.DataFrame:
+        """classes.csv: a row per model and class."""
+        return read_frame(self._file("classes.csv"))
 
     @property
-    def images(self):
-        return self._table("images.csv")
+    def images(self) -> pandas.DataFrame:
+        """images.csv: a row per model and test image. The `file` of the array in row 12 of a table is `12.npy`."""
+        return read_frame(self._file("images.csv"))
 
     @property
-    def labels(self):
-        """A row per label and arm, and one per arm for the means, whose label is missing."""
+    def labels(self) -> pandas.DataFrame:
+        """With several labels, the AUROC and average precision by label and arm. The rows of means have no label."""
         rows = []
         for item in self.summary["labels"]:
             row = {name: item.get(name) for name in ("label", "experiment", "arm")}
@@ -113,25 +134,48 @@ class Study:
                 row[metric] = item[metric]["value"]
                 row |= {f"{metric}_{end}": item[metric].get("interval", {}).get(end) for end in ("lower", "upper")}
             rows.append(row)
-        return pandas().DataFrame(rows)
+        return frame_of(rows)
 
-    def predict(self, images, heatmaps=False, **options):
+    def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Classifies new images as `heatsweep predict` does, and returns a data frame with a row per image.
 
-        images    the path of an image, a folder or a CSV table, or a list of such paths
+        images    the path of an image, a folder or a CSV table; a Pillow image; an array (rows, columns) or (rows,
+                  columns, 3); a list of any of these; or an array with an image per index of its first axis. Or a data
+                  frame with the column `image` and, if needed, `mask`, `patient`, `view` and `slice`
         heatmaps  whether to add a column per attribution method, such as "hirescam". Each cell is an array from 0 to
                   1 with the size of the network's input, or `None` if the heatmap has no positive value
         options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam".
-                  A method implies heatmaps=True
+                  A method implies heatmaps=True. `mask` takes paths or images, and `--class` is `class_`
         """
-        return predict(self.directory, images, heatmaps, [], options)
+        return predict(self.directory, images, heatmaps, options)
 
-    def export(self, path):
+    def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""
-        command(["export", f"--output={os.fspath(path)}"], self.directory)
-        return pathlib.Path(path)
+        return export(self.directory, path, options)
 
-    def _file(self, name):
+    def to_mlflow(self, experiment: str | None = None, tracking_uri: str | None = None) -> list[str]:
+        """Sends the trials that have a result to MLflow, nested by arm, and the report, which contains images.
+
+        experiment    the name of MLflow's experiment; by default that of the study
+        tracking_uri  the store or server; by default the one that MLflow is set up for
+
+        A later call sends only what is new. Returns the IDs of the trials whose runs were added or updated.
+        """
+        study = TrackedStudy.of(self)
+        return MlflowStudy(study, experiment or study.name, tracking_uri).send()
+
+    def to_wandb(self, project: str | None = None, **options: Any) -> list[str]:
+        """Sends the trials that have a result to W&B, grouped by arm, and the report, which contains images.
+
+        project  the name of W&B's project; by default that of the study
+        options  further arguments of `wandb.init`, such as entity="lab", mode="offline" or dir="runs"
+
+        A later call sends only what is new. Returns the IDs of the trials whose runs were added or updated.
+        """
+        study = TrackedStudy.of(self)
+        return WandbStudy(study, project or study.name, options).send()
+
+    def _file(self, name: str) -> pathlib.Path:
         """The path of a file of the report. Raises `Error` if the directory is from a newer version."""
         # `status` checks the version, and writes summary.json again if it is missing or outdated. The files can also
         # be read without the program, or without an intact store.
@@ -149,11 +193,3 @@ class Study:
         if self.directory.resolve() not in file.parents or not file.is_file():
             raise OSError(f"{self.directory / name}: expected a regular file in {self.directory}; remove it")
         return file
-
-    def _table(self, name):
-        # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
-        names = [
-            "trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "site", "class", "predicted",
-            "patient_predicted"]
-        return pandas().read_csv(
-            self._file(name), dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])

@@ -1,0 +1,64 @@
+"""The check of a study before it is trained."""
+
+from __future__ import annotations
+
+import dataclasses
+import html
+import pathlib
+import tempfile
+from typing import TYPE_CHECKING, Any
+
+from ._commands import command
+from ._frames import read_frame
+from ._inputs import Inputs
+from ._program import PathLike
+from ._study_file import StudySource, study_path
+from ._wording import Wording
+
+if TYPE_CHECKING:
+    import pandas
+
+
+def check(study: StudySource, output: PathLike = "heatsweep-data", **options: Any) -> Check:
+    """Reads a study and its images as `run` would, trains nothing, and prints what it has read, warnings and the plan.
+
+    study    a dictionary, as for `run`, or the path of a study file or of a folder of images
+    output   the directory for a page with example images, and for a table of all images
+    options  those of `heatsweep check`, such as skip_damaged=True
+
+    Raises `Error` if the study or its dataset has a mistake.
+    """
+    directory = pathlib.Path(output).absolute()
+    wording = Wording("check", options)
+    with tempfile.TemporaryDirectory() as folder:
+        path = study_path(study, Inputs(pathlib.Path(folder)), wording)
+        text = wording(command(wording, {**options, "output": directory}, path))
+    print(text, end="")
+    return Check(text, directory)
+
+
+@dataclasses.dataclass(frozen=True)
+class Check:
+    """What `check` has found. A notebook displays it as the page with example images.
+
+    text       what was printed
+    directory  the directory of the page and the table
+    """
+
+    text: str = dataclasses.field(repr=False)
+    directory: pathlib.Path
+
+    @property
+    def page(self) -> pathlib.Path:
+        """The HTML file with example images, their masks, and all details."""
+        return self.directory / "data.html"
+
+    @property
+    def images(self) -> pandas.DataFrame:
+        """A row per image, with its split, its class and the size of its mask."""
+        return read_frame(self.directory / "images.csv")
+
+    def _repr_html_(self) -> str:
+        page = html.escape(self.page.read_text(encoding="utf-8"))
+        style = "width: 100%; height: 40em; box-sizing: border-box; border: 1px solid #8886"
+        return f'<div style="width: 100%"><iframe sandbox style="{style}" srcdoc="{page}"></iframe></div>'

@@ -1,0 +1,41 @@
+"""The first screen of a report, for notebooks."""
+
+from __future__ import annotations
+
+import html
+import re
+import shlex
+from typing import Any
+
+from ._wording import Wording
+
+# The colors are those of the notebook, which may be light or dark.
+LEFT = 'style="text-align: left"'
+
+
+def first_screen_html(summary: dict[str, Any], directory: str) -> str:
+    """The finding, the table, the warnings and the next step of summary.json. Commands become calls."""
+    screen = summary["first_screen"]
+    headline, *sentences = screen["finding"]
+    titles, *rows = screen["table"]["rows"]
+    command = Wording("run")(screen["command"].replace(" DIRECTORY", f" {shlex.quote(directory)}"))
+    parts = [
+        f"<p><strong>{marked_up(headline)}</strong> {marked_up(' '.join(sentences))}</p>",
+        f"<table><thead>{table_row(titles, 'th')}</thead>",
+        f"<tbody>{''.join(table_row(row, 'td') for row in rows)}</tbody></table>",
+        f"<p><small>{marked_up(Wording('predict')(screen['table']['caption']))}</small></p>",
+        *(f"<p>{marked_up(finding)}</p>" for finding in summary["other_findings"]),
+        *(f'<p style="border-left: 3px solid #e69f00; padding-left: 0.6em">{marked_up(Wording("run")(warning))}</p>'
+          for warning in screen["warnings"]),
+        f"<p>{marked_up(Wording('run')(screen['next_step']))} <code>{html.escape(command)}</code></p>",
+        f"<p><small>The whole report is <code>{html.escape(directory)}/report.html</code>.</small></p>",
+    ]
+    return f'<div style="max-width: 60em">{"".join(parts)}</div>'
+
+
+def table_row(cells: list[str], tag: str) -> str:
+    return f"<tr>{''.join(f'<{tag} {LEFT}>{html.escape(cell)}</{tag}>' for cell in cells)}</tr>"
+
+
+def marked_up(text: str) -> str:
+    return re.sub(r"`([^`]*)`", r"<code>\1</code>", html.escape(text))

@@ -1,0 +1,64 @@
+"""The types of the columns, which are the same in all data frames that heatsweep returns."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from ._packages import require
+
+if TYPE_CHECKING:
+    import pandas
+
+# Names are text even if they look like numbers, as the class "1" and the patient "007" do.
+TEXT = re.compile(
+    r"trial_id|experiment|arm|match_id|test_set|split|file|patient|group|site|label|class|predicted|patient_predicted"
+    r"|column_.*|state|exclusion_reason|robustness_unreliability|image_digest"
+    r"|worker|worker_(device|cpu|instruction_set|build)")
+
+INTEGERS = re.compile(
+    r"trial|replicate|fold|epoch|epochs|finished_epochs|tested_epoch|image|images|attempts|training_version"
+    r"|worker_threads|.*_empty_count")
+
+BOOLEANS = re.compile(r"final|included|has_mask|out_of_distribution")
+
+
+def dtype(column: str) -> Any:
+    """The type of a column. Integers and booleans have the types of pandas that allow missing values."""
+    if column == "seed":
+        return "uint64"
+    types = [(TEXT, str), (INTEGERS, "Int64"), (BOOLEANS, "boolean")]
+    return next((kind for names, kind in types if names.fullmatch(column)), "float64")
+
+
+def read_frame(file: pathlib.Path) -> pandas.DataFrame:
+    """Reads a table of an output directory."""
+    library = require("pandas", "read tables")
+    columns = list(library.read_csv(file, nrows=0).columns)
+    # The settings that vary in a study stand between these columns. They can be numbers or text.
+    has_settings = "seed" in columns and "state" in columns
+    settings = columns[columns.index("seed") + 1 : columns.index("state")] if has_settings else []
+    types = {name: dtype(name) for name in columns if name not in settings}
+    # By default, pandas would read the class "NA" as a missing value.
+    frame = library.read_csv(
+        file, dtype={name: kind for name, kind in types.items() if kind != "float64"}, keep_default_na=False,
+        na_values={name: [""] if types.get(name) is str else ["", "nan", "-nan"] for name in columns},
+        low_memory=False)
+    # A metric of single images, such as the pointing game, may be written as true or false.
+    typed: pandas.DataFrame = frame.astype({name: kind for name, kind in types.items() if kind == "float64"})
+    return typed
+
+
+def frame_of(
+    rows: Sequence[dict[str, Any]], columns: Sequence[str] = (), arrays: Sequence[str] = ()
+) -> pandas.DataFrame:
+    """A data frame with `columns` and all other keys of the rows. The cells of `arrays` may be any objects."""
+    library = require("pandas", "read tables")
+    series = {}
+    for name in dict.fromkeys([*columns, *(name for row in rows for name in row)]):
+        cells = library.Series([row.get(name) for row in rows], dtype=object)
+        series[name] = cells if name in arrays else cells.astype(dtype(name)).where(cells.notna())
+    frame: pandas.DataFrame = library.DataFrame(series)
+    return frame

@@ -1,0 +1,106 @@
+"""A study as runs of Weights & Biases."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ._packages import require
+from ._tracking import TrackedStudy, TrackedTrial, digest
+
+# By default, W&B would add the console, code, packages and load of this process, which has not trained the models.
+SETTINGS = {
+    "console": "off", "disable_git": True, "save_code": False, "silent": True, "x_disable_meta": True,
+    "x_disable_stats": True, "x_save_requirements": False,
+}
+
+# The revision of a trial that the study no longer has.
+REMOVED = "removed"
+
+
+class WandbStudy:
+    """The runs of a study in a project: one per trial, grouped by arm, and one with the report.
+
+    Since W&B cannot be asked in offline mode, a file in its folder `wandb` lists what was sent. Without that file, a
+    server still gets no second run, since the ID of a run follows from its trial.
+    """
+
+    def __init__(self, study: TrackedStudy, project: str, options: Mapping[str, Any]) -> None:
+        self._wandb = require("wandb", "send a study to W&B")
+        self._study = study
+        self._options = {"project": project, **options}
+        settings = self._wandb.setup().settings
+        destination = [project, options.get("entity") or settings.entity, options.get("mode") or settings.mode]
+        self._folder = pathlib.Path(options.get("dir") or settings.root_dir, "wandb").absolute()
+        self._file = self._folder / f"heatsweep-{study.id}-{digest(settings.base_url, *destination)}.json"
+        # For each run, the `revision` that was sent last, its `identity`, and any `unfinished` folder of offline files.
+        self._sent: dict[str, dict[str, Any]] = json.loads(self._file.read_bytes()) if self._file.exists() else {}
+
+    def send(self) -> list[str]:
+        """Sends what is new, and returns the IDs of the trials whose runs were added or updated."""
+        study = self._study
+        new = [trial for trial in study.trials if self._revision(trial.key) != trial.revision]
+        for trial in new:
+            self._send_trial(trial)
+        report_key = digest(study.id)
+        for key in self._sent.keys() - {trial.key for trial in study.trials} - {report_key}:
+            if self._revision(key) not in (None, REMOVED):
+                with self._run(key, REMOVED, self._sent[key]["identity"]) as run:
+                    run.summary["included"] = False
+        if self._revision(report_key) != study.report_revision:
+            identity = {"name": study.id, "job_type": "report", "notes": study.finding}
+            with self._run(report_key, study.report_revision, identity) as run:
+                artifact = self._wandb.Artifact(f"{study.id}-report", type="report")
+                artifact.add_file(os.fspath(study.report), name="report.html")
+                run.log_artifact(artifact)
+        return [trial.name for trial in new]
+
+    def _send_trial(self, trial: TrackedTrial) -> None:
+        has_curves = self._revision(trial.key) is not None
+        group = f"{self._study.id}/{trial.labels['experiment']}-{trial.labels['arm']}"
+        with self._run(trial.key, trial.revision, {"name": trial.name, "group": group, "job_type": "trial"}) as run:
+            names = {"study": self._study.id, "experiment": trial.labels["experiment"], "arm": trial.labels["arm"]}
+            run.config.update(names | trial.settings, allow_val_change=True)
+            # A run that the server resumes begins after the last epoch that it has.
+            first = run.step
+            for epoch, values in trial.curves.items():
+                if not has_curves and epoch >= first:
+                    run.log(values, step=epoch, commit=True)
+            run.summary.update(trial.metrics | trial.labels)
+
+    def _revision(self, key: str) -> str | None:
+        return self._sent.get(key, {}).get("revision")
+
+    @contextlib.contextmanager
+    def _run(self, key: str, revision: str, identity: dict[str, str]) -> Iterator[Any]:
+        """Opens the run with a key, beside any run of the user. Notes its revision once all is sent."""
+        entry = self._sent.setdefault(key, {})
+        # What an interrupted call has left would be uploaded together with its repetition.
+        for folder in self._folder.glob(f"offline-run-*-{key}*"):
+            if folder.name == entry.get("unfinished"):
+                shutil.rmtree(folder)
+        run = self._wandb.init(
+            id=key, resume="allow", reinit="create_new", settings=self._wandb.Settings(**SETTINGS), **identity,
+            **self._options)
+        try:
+            if run.offline:
+                entry["unfinished"] = pathlib.Path(run.dir).parent.name
+                self._save()
+            yield run
+        except BaseException:
+            run.finish(exit_code=1)
+            raise
+        run.finish()
+        self._sent[key] = {"revision": revision, "identity": identity}
+        self._save()
+
+    def _save(self) -> None:
+        self._folder.mkdir(parents=True, exist_ok=True)
+        draft = self._file.with_suffix(".new")
+        draft.write_text(json.dumps(self._sent), encoding="utf-8")
+        os.replace(draft, self._file)
