@@ -21,6 +21,7 @@ CONTENTS = [
     ("Sources/Interface/HeatsweepKit/Manual.docc", ["*.md"], "share/doc/heatsweep/manual"),
     ("cluster", ["README.md", "evidence.md", "hosts.yaml", "kubernetes/*", "slurm/*", "systemd/*"], "share/doc/heatsweep/cluster"),
     ("cluster/studies", ["*.yaml", "*.md", "*.csv"], "share/heatsweep/studies"),
+    ("scripts/python", ["example.ipynb"], "share/heatsweep/studies"),
 ]
 
 DEFINITION = re.compile(r"^\[(?P<label>[\w-]+)\]: (?P<target>\S+)\n", re.MULTILINE)

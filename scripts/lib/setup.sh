@@ -170,9 +170,10 @@ require_test_python() {
   for python in "$environment/bin/python" /usr/bin/python3 python3; do
     # Does not import the packages, which would take seconds.
     "$python" -c 'import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))' \
-      nibabel numpy onnx onnxruntime onnxscript pandas PIL safetensors sklearn tensorboard timm torch torchvision >/dev/null 2>&1 && return
+      alembic ipykernel ipywidgets matplotlib mlflow nbclient nibabel numpy onnx onnxruntime onnxscript pandas PIL safetensors sklearn tensorboard \
+      timm torch torchvision tqdm wandb >/dev/null 2>&1 && return
   done
-  echo "Installing PyTorch, timm, ONNX, TensorBoard, NiBabel, pandas and scikit-learn into $environment" >&2
+  echo "Installing PyTorch, timm, ONNX, TensorBoard, NiBabel, pandas, scikit-learn, Jupyter, MLflow and W&B into $environment" >&2
   # PyTorch's own index has a small CPU-only package, but not all dependencies; PyPI's package includes several gigabytes for GPUs.
   # Errors of that index are not shown, since PyPI is tried next.
   # --no-compile saves 15 seconds of CPU time, which the build needs.
@@ -181,7 +182,8 @@ require_test_python() {
   {
     python3 -m venv --clear "$environment" && python=$environment/bin/python &&
       "$python" -m "${install[@]}" filelock fsspec huggingface-hub jinja2 networkx nibabel numpy onnx==1.24.0 onnxruntime onnxscript pandas \
-        pillow safetensors scikit-learn setuptools sympy tensorboard typing-extensions &&
+        pillow safetensors scikit-learn setuptools sympy tensorboard typing-extensions \
+        alembic ipykernel ipywidgets matplotlib mlflow-skinny nbclient sqlalchemy tqdm wandb &&
       { "$python" -m "${install[@]}" --no-deps --retries 0 --index-url https://download.pytorch.org/whl/cpu torch 2>/dev/null ||
         "$python" -m "${install[@]}" torch; } &&
       # Without their dependencies, which are installed above. Each release of torchvision is for a single version of PyTorch.

@@ -1,0 +1,201 @@
+"""Studies that are written in Python, and predictions for images in memory."""
+
+import contextlib
+import io
+import os
+import pathlib
+import subprocess
+import unittest
+
+import numpy as np
+import pandas as pd
+from PIL import Image
+
+import heatsweep
+from heatsweep._wording import Wording
+from support import COUNT, scans, study
+
+IMAGES, MASKS, TABLE = scans()
+DATA = {"table": TABLE, "images": IMAGES, "masks": MASKS}
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+def setUpModule():
+    global results, terminal
+    external = TABLE.assign(image=list(IMAGES[:, ::-1]), patient=range(100, 100 + COUNT))
+    with contextlib.redirect_stderr(Terminal()) as terminal:
+        results = heatsweep.run(study(DATA, external=external), "results", workers=1)
+    pathlib.Path("files").mkdir()
+    for row, image in enumerate(IMAGES):
+        Image.fromarray(image).save(f"files/{row}.png")
+
+
+def files(folder):
+    return {path: path.stat().st_ctime_ns for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+
+
+def stored_table(output):
+    (file,) = pathlib.Path(output).glob("inputs/*/data/table.csv")
+    return file.parent, pd.read_csv(file, dtype=str, keep_default_na=False)
+
+
+class StudyTests(unittest.TestCase):
+    def test_arrays_give_the_model_of_the_same_files(self):
+        pathlib.Path("masks").mkdir()
+        for row, mask in enumerate(MASKS):
+            np.save(f"masks/{row}.npy", mask)
+        paths = TABLE.assign(photo=[pathlib.Path(f"files/{row}.png") for row in range(COUNT)])
+        tables = {
+            "paths": paths.assign(mask=[f"masks/{row}.npy" for row in range(COUNT)]),
+            "mixed": paths.assign(mask=list(MASKS)).set_index("patient"),
+            "pillow": TABLE.assign(photo=[Image.fromarray(image) for image in IMAGES], mask=list(MASKS)),
+        }
+        for name, table in tables.items():
+            with self.subTest(name):
+                other = heatsweep.run(study({"table": table, "columns": {"image": "photo"}}), name, workers=1)
+                pd.testing.assert_frame_equal(other.curves, results.curves)
+
+    def test_values_and_names_are_stored_as_they_are(self):
+        images = [
+            IMAGES[0].astype(np.int16) - 1024, IMAGES[1].astype(np.uint16) * 257, IMAGES[2] / 7, MASKS[3],
+            np.asfortranarray(np.stack([IMAGES[4]] * 3, axis=-1)),
+        ]
+        table = pd.DataFrame({"label": [1, 0, None, 1, 0], "patient": ["007", "a,b", 'c"', "NA", "7.0"]})
+        heatsweep.start(study({"table": table, "images": images}), "values").stop()
+        folder, stored = stored_table("values")
+        self.assertEqual(list(stored.label), ["1", "0", "", "1", "0"])
+        self.assertEqual(list(stored.patient), list(table.patient))
+        for name, image in zip(stored.image, images):
+            np.testing.assert_array_equal(np.load(folder / name), image, strict=True)
+
+    def test_slices_in_rows_are_volumes_and_npy_takes_arrays(self):
+        slices = TABLE.assign(slice=np.arange(COUNT) % 2, image=list(IMAGES.astype(np.int16) - 1024))
+        arrays = {"images": IMAGES, "labels": TABLE.label, "patients": TABLE.patient}
+        self.assertIn("24, with 48 slices", heatsweep.check(study({"table": slices})).text)
+        self.assertIn("48 images of 24 patients", heatsweep.check(study({"npy": arrays})).text)
+
+    def test_paths_of_a_dictionary_are_relative_to_the_working_directory(self):
+        TABLE.assign(image=[f"files/{row}.png" for row in range(COUNT)]).to_csv("table.csv", index=False)
+        names = TABLE.assign(image=[f"{row}.png" for row in range(COUNT)])
+        forms = [{"table": "table.csv"}, {"images": "files/*.png", "table": names}, {"root": "files", "table": names}]
+        for data in forms:
+            checked = heatsweep.check(study(data), "checked")
+            self.assertEqual(len(checked.images), COUNT)
+            self.assertTrue(checked.page.exists())
+
+    def test_equal_values_continue_the_study_and_others_are_refused(self):
+        first = heatsweep.run(study(DATA), "grown", workers=1).results
+        before = files("grown/inputs")
+        other = IMAGES.copy()
+        other[5, 0, 0] += 1
+        with self.assertRaisesRegex(heatsweep.Error, "can only grow.*another directory with `output`"):
+            heatsweep.run(study(DATA | {"images": other}), "grown")
+        self.assertEqual(files("grown/inputs"), before)
+        folder, _ = stored_table("grown")
+        np.save(folder / "5.npy", other[5])
+        copies = {"table": TABLE.copy(), "images": list(IMAGES), "masks": MASKS.copy()}
+        second = heatsweep.run(study(copies, trials_per_arm=np.int64(2)), "grown").results
+        self.assertEqual(len(second), 2)
+        self.assertEqual(second.training_seconds[0], first.training_seconds[0])
+
+    def test_renamed_study_is_resumed_from_the_shell(self):
+        heatsweep.run(study(DATA), "before", workers=1, cache_limit=0)
+        os.renames("before", "elsewhere/after")
+        subprocess.run(["heatsweep", "run", "elsewhere/after", "--retry", "0", "--cache-limit", "0"], check=True)
+        resumed = heatsweep.load("elsewhere/after")
+        self.assertEqual(resumed.results.attempts[0], 2)
+        pd.testing.assert_frame_equal(resumed.curves, results.curves)
+
+    def test_mistakes_name_the_value_and_leave_nothing(self):
+        cases = [
+            (study(DATA, epochs="many"), {}, r"^study: epochs: expected an integer"),
+            (study(DATA), {"wrkers": 1}, r"^Unknown option `wrkers`. Did you mean `workers`\?$"),
+            (study(DATA | {"images": IMAGES[1:]}), {}, r"data.images: expected one per row of the table, 48, found 47"),
+            (study(DATA | {"images": np.zeros((COUNT, 3, 28, 32))}), {}, r"row 0, column `image`: expected the shape"),
+            (study({"images": IMAGES}), {}, "need a data frame in `table`"),
+            (study(DATA | {"table": TABLE.assign(split=["test"] * 7 + ["tset"] * 41)}), {},
+             r"^experiments\[0\].data.table, row 7: "),
+        ]
+        for mistaken, options, message in cases:
+            with self.subTest(message), self.assertRaisesRegex((heatsweep.Error, ValueError), message):
+                heatsweep.run(mistaken, "mistaken", **options)
+            self.assertFalse(os.path.exists("mistaken"))
+
+    def test_inputs_are_not_written_through_a_link(self):
+        os.makedirs("foreign")
+        os.makedirs("mine")
+        os.symlink("../mine", "foreign/inputs")
+        with self.assertRaisesRegex(OSError, "leads out"):
+            heatsweep.run(study(DATA), "foreign")
+        self.assertEqual(os.listdir("mine"), [])
+
+    def test_options_and_commands_become_python_unless_it_lacks_them(self):
+        cases = {
+            "to leave them out, add --skip-damaged": "to leave them out, add `skip_damaged=True`",
+            "out of memory; try --device cpu": 'out of memory; try `device="cpu"`',
+            "--kubernetes requires --image": "`kubernetes` requires `image`",
+            "run: /bin/heatsweep run 'my study' --retry 3.": 'run: heatsweep.run("my study", retry=3).',
+            "run: heatsweep masks a --output b; or set --output": "run: heatsweep masks a --output b; or set `output`",
+            "`plastimatch --input IN`, in a--workers.png": "`plastimatch --input IN`, in a--workers.png",
+        }
+        for message, expected in cases.items():
+            self.assertEqual(Wording("run")(message), expected)
+
+    def test_columns_have_one_type_in_all_data_frames(self):
+        predicted = results.predict(TABLE.assign(image=list(IMAGES), mask=list(MASKS))[:4], heatmaps=True)
+        checked = heatsweep.check(study(DATA)).images
+        types = {}
+        for frame in results.results, results.curves, results.classes, results.images, predicted, checked:
+            for name, dtype in frame.dtypes.items():
+                self.assertEqual(types.setdefault(name, dtype), dtype, name)
+        self.assertEqual(list(predicted.patient), ["000", "000", "001", "001"])
+        internal = results.images.query("test_set == 'internal'")
+        rows = TABLE.iloc[internal.file.str.removesuffix(".npy").astype(int)]
+        self.assertEqual(list(internal.patient), list(rows.patient))
+        self.assertEqual(list(internal["class"]), list(rows.label.astype(str)))
+
+    def test_terminal_has_a_bar_and_a_notebook_the_first_screen(self):
+        self.assertRegex(terminal.getvalue(), r"tiny: 100%\|.*1/1 trials")
+        screen = results.summary["first_screen"]
+        for text in [screen["finding"][0], *screen["table"]["rows"][1]]:
+            self.assertIn(text, results._repr_html_())
+
+
+class PredictionTests(unittest.TestCase):
+    def test_images_in_memory_get_the_predictions_of_their_files(self):
+        paths = [f"files/{row}.png" for row in range(4)]
+        expected = results.predict(paths).probability_1.to_numpy()
+        self.assertEqual(len(set(expected)), 4)
+        turned = Image.fromarray(IMAGES[3]).rotate(180)
+        turned.getexif()[0x0112] = 3
+        mixed = [IMAGES[0][..., None], paths[1], Image.open(paths[2]), turned]
+        frame = pd.DataFrame({"image": paths}, index=list("dcba"))
+        for images in IMAGES[:4], mixed, frame, frame.image:
+            np.testing.assert_allclose(results.predict(images).probability_1, expected, rtol=1e-5)
+        self.assertEqual(list(results.predict(mixed).file), ["images[0]", paths[1], "images[2]", "images[3]"])
+        self.assertEqual(results.predict(frame).file.to_dict(), frame.image.to_dict())
+        single = results.best.predict(IMAGES[0], mask=MASKS[0], method="input_gradient")
+        self.assertEqual(single.input_gradient[0].shape, (28, 32))
+        self.assertGreater(single.input_gradient_inside[0], 0)
+
+    def test_paths_may_exceed_the_limit_of_a_command_line(self):
+        # Linux has a limit of at most 6 MiB, whatever the size of the stack.
+        count = min(os.sysconf("SC_ARG_MAX"), 6 << 20) // 3000 + 1
+        paths = ["./" * 1500 + f"files/{row % COUNT}.png" for row in range(count)]
+        self.assertEqual(list(results.predict(paths).file), paths)
+
+    def test_mistakes_name_the_argument(self):
+        cases = [
+            (IMAGES[:3], {}, "is ambiguous"),
+            (np.zeros((28, 32, 4)), {}, r"expected the shape .* found \(28, 32, 4\)"),
+            ([IMAGES[0], 7], {}, r"^images\[1\]: expected a path"),
+            (["files/0.png", np.full((28, 32), np.nan)], {}, r"(?s)images, row 1: .*`skip_damaged=True`"),
+            (IMAGES[0], {"class_": "1"}, r"^`method` and `class_` apply to heatmaps; add `heatmaps=True`$"),
+        ]
+        for images, options, message in cases:
+            with self.subTest(message), self.assertRaisesRegex((heatsweep.Error, TypeError, ValueError), message):
+                results.predict(images, **options)

@@ -1,0 +1,190 @@
+"""Sends a growing study to a store of MLflow and to the offline files of W&B, and reads it back from them."""
+
+import collections
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+from unittest import mock
+
+os.environ |= {"MLFLOW_DISABLE_TELEMETRY": "true", "WANDB_ERROR_REPORTING": "false", "WANDB_MODE": "offline"}
+os.environ |= {f"WANDB_{name}_DIR": os.path.abspath(f"wandb-{name}") for name in ("CACHE", "CONFIG", "DATA")}
+
+import mlflow
+import numpy as np
+import wandb
+from wandb.proto.wandb_internal_pb2 import Record
+
+import heatsweep
+from support import COUNT, scans, study
+
+FIRST = ["scans-a-00", "scans-b-00"]
+ADDED = ["scans-a-01", "scans-b-01"]
+
+
+def setUpModule():
+    """Leaves a study with one trial per arm in `first`, with two in `grown`, and after an external test in `tested`."""
+    images, _, table = scans()
+    data = {"table": table.assign(group=["<50", ">50"] * (COUNT // 2)), "images": images, "region": "none"}
+    arms = [{"name": "a"}, {"name": "b", "batch_size": 4}]
+    heatsweep.run(study(data, arms=arms), "first", workers=1)
+    shutil.copytree("first", "grown")
+    heatsweep.run(study(data, arms=arms, trials_per_arm=2), "grown")
+    shutil.copytree("grown", "tested")
+    for row, label in enumerate(table.label[:8]):
+        os.makedirs(f"external/{label}", exist_ok=True)
+        np.save(f"external/{label}/{row}.npy", images[row, ::-1])
+    subprocess.run(["heatsweep", "test", "tested", "external", "--patients", "none"], check=True)
+
+
+def tearDownModule():
+    wandb.teardown()
+
+
+def placed(source, output):
+    """Copies a state of the study over an output directory, as if that had grown."""
+    for suffix in "-wal", "-shm":
+        pathlib.Path(output, f"study.sqlite{suffix}").unlink(missing_ok=True)
+    return heatsweep.load(shutil.copytree(source, output, dirs_exist_ok=True))
+
+
+def shrunk(results):
+    """The same study without its added trials, as if they had been the final trials of a search's former winner."""
+    other = placed("first", f"{results.directory}-shrunk")
+    shutil.copy(results.directory / "tracking-id", other.directory)
+    return other
+
+
+def interrupted(owner, name, call):
+    """Lets a method of a client do its work, and interrupts Python after its `call`th call."""
+    original = getattr(owner, name)
+    calls = []
+
+    def method(*arguments, **options):
+        calls.append(original(*arguments, **options))
+        if len(calls) == call:
+            raise KeyboardInterrupt
+        return calls[-1]
+
+    return mock.patch.object(owner, name, method)
+
+
+def losses(results, trial):
+    curve = results.curves[results.curves.trial_id == trial]
+    return list(zip(curve.epoch, curve.validation_loss))
+
+
+class MlflowTests(unittest.TestCase):
+    def test_each_trial_has_one_run_after_interruptions_and_growth(self):
+        uri = f"sqlite:///{os.path.abspath('mlflow.db')}"
+        results = placed("first", "for-mlflow")
+        with interrupted(mlflow.MlflowClient, "log_batch", 2), self.assertRaises(KeyboardInterrupt):
+            results.to_mlflow(tracking_uri=uri)
+        self.assertEqual(results.to_mlflow(tracking_uri=uri), FIRST[1:])
+        placed("grown", "for-mlflow")
+        results = heatsweep.load(shutil.move("for-mlflow", "moved"))
+        self.assertEqual(results.to_mlflow(tracking_uri=uri), ADDED)
+        placed("tested", "moved")
+        self.assertEqual(sorted(results.to_mlflow(tracking_uri=uri)), sorted(FIRST + ADDED))
+        with mock.patch.object(mlflow.MlflowClient, "log_artifact") as log_artifact:
+            self.assertEqual(results.to_mlflow(tracking_uri=uri), [])
+        log_artifact.assert_not_called()
+
+        client = mlflow.MlflowClient(uri)
+        runs = client.search_runs([client.get_experiment_by_name("tiny").experiment_id])
+        by_name = {run.info.run_name: run for run in runs}
+        self.assertEqual([run.info.status for run in runs], ["FINISHED"] * (1 + 2 + 4))
+        for row in results.results.to_dict("records"):
+            run = by_name[row["trial_id"]]
+            arm = by_name[f"scans-{row['arm']}"]
+            self.assertEqual(run.data.tags["mlflow.parentRunId"], arm.info.run_id)
+            self.assertEqual(run.data.tags["included"], "true")
+            self.assertEqual(
+                [run.data.params[name] for name in ("batch_size", "optimizer", "seed")],
+                [str(row["batch_size"]), "adamw", str(row["seed"])])
+            self.assertEqual(run.data.metrics["group_-3e-50_accuracy"], row["group_>50_accuracy"])
+            for name in "auroc", "external_auroc":
+                history = client.get_metric_history(run.info.run_id, name)
+                self.assertEqual([point.value for point in history], [row[name]])
+            history = client.get_metric_history(run.info.run_id, "curves/validation_loss")
+            self.assertEqual(sorted((point.step, point.value) for point in history), losses(results, row["trial_id"]))
+        report = client.download_artifacts(arm.data.tags["mlflow.parentRunId"], "report.html", ".")
+        self.assertEqual(pathlib.Path(report).read_bytes(), pathlib.Path("tested/report.html").read_bytes())
+
+        shrunk(results).to_mlflow(tracking_uri=uri)
+        included = {name: client.get_run(by_name[name].info.run_id).data.tags["included"] for name in FIRST + ADDED}
+        self.assertEqual(included, {name: "true" if name in FIRST else "false" for name in included})
+
+        # A study of the same name in another directory has runs of its own.
+        self.assertEqual(placed("first", "other").to_mlflow(tracking_uri=uri), FIRST)
+
+
+def records(file):
+    """The records of an offline run. The file is a log of LevelDB, with blocks of 32 KiB, after a header of 7 bytes."""
+    data = file.read_bytes()
+    position = 7
+    parts = b""
+    while position + 7 <= len(data):
+        if -position % 32768 < 7:
+            position += -position % 32768
+        length, kind = int.from_bytes(data[position + 4 : position + 6], "little"), data[position + 6]
+        parts += data[position + 7 : position + 7 + length]
+        position += 7 + length
+        if kind in (1, 4):
+            yield Record.FromString(parts)
+            parts = b""
+
+
+def values(items):
+    return {item.key or ".".join(item.nested_key): json.loads(item.value_json) for item in items}
+
+
+def offline_runs():
+    """What the offline files say of each run, by its ID."""
+    runs = collections.defaultdict(lambda: {"config": {}, "summary": {}, "history": [], "reports": []})
+    for file in sorted(pathlib.Path("wandb").glob("offline-run-*/*.wandb")):
+        run = runs[file.stem]
+        for record in records(file):
+            if record.HasField("run"):
+                run |= {"name": record.run.display_name, "group": record.run.run_group, "project": record.run.project}
+            run["config"] |= values(record.config.update)
+            run["summary"] |= values(record.summary.update)
+            run["history"] += [values(record.history.item)] if record.HasField("history") else []
+            run["reports"] += [entry.local_path for entry in record.artifact.manifest.contents]
+    return runs
+
+
+class WandbTests(unittest.TestCase):
+    def test_each_trial_has_one_run_after_interruptions_and_growth(self):
+        results = placed("first", "for-wandb")
+        with interrupted(wandb.Run, "log", 3), self.assertRaises(KeyboardInterrupt):
+            results.to_wandb()
+        self.assertEqual(results.to_wandb(), FIRST[1:])
+        self.assertEqual(placed("grown", "for-wandb").to_wandb(), ADDED)
+        self.assertEqual(sorted(placed("tested", "for-wandb").to_wandb()), sorted(FIRST + ADDED))
+        folders = sorted(os.listdir("wandb"))
+        self.assertEqual(results.to_wandb(), [])
+        self.assertEqual(sorted(os.listdir("wandb")), folders)
+
+        runs = offline_runs().values()
+        by_name = {run["name"]: run for run in runs}
+        self.assertEqual([run["project"] for run in runs], ["tiny"] * (1 + 4))
+        for row in results.results.to_dict("records"):
+            run = by_name[row["trial_id"]]
+            self.assertRegex(run["group"], f"/scans-{row['arm']}$")
+            self.assertEqual(
+                [run["config"][name] for name in ("batch_size", "optimizer", "seed")],
+                [row["batch_size"], "adamw", str(row["seed"])])
+            for name in "auroc", "external_auroc", "included":
+                self.assertEqual(run["summary"][name], row[name])
+            history = [(point["_step"], point["curves/validation_loss"]) for point in run["history"]]
+            self.assertEqual(history, losses(results, row["trial_id"]))
+        reports = [pathlib.Path(path).read_bytes() for run in runs for path in run["reports"]]
+        states = ["first", "grown", "tested"]
+        self.assertCountEqual(reports, [pathlib.Path(state, "report.html").read_bytes() for state in states])
+
+        shrunk(results).to_wandb()
+        included = {run["name"]: run["summary"]["included"] for run in offline_runs().values() if run["history"]}
+        self.assertEqual(included, {name: name in FIRST for name in FIRST + ADDED})
