@@ -1,7 +1,7 @@
 import Search
 import Studies
 
-/// What the Python package needs to know of a stored study beyond its tables.
+/// The text of a stored study and its trials that have a result, which the Python package needs beyond the tables.
 package struct StudyDescription: Encodable {
   private struct TrialDescription: Encodable {
     let id: String
@@ -12,10 +12,7 @@ package struct StudyDescription: Encodable {
     let settings: SettingValues
   }
 
-  /// The study file.
   private let text: String
-
-  /// The trials that have a result.
   private let trials: [TrialDescription]
 
   package init(_ directory: StudyDirectory) {
