@@ -267,7 +267,9 @@ let tests: [Target] = [
   .executableTarget(name: "heatsweep-example", dependencies: ["HeatsweepKit"], path: "cluster/example/Sources"),
   .target(
     name: "TestKit",
-    dependencies: ["Autodiff", "Coordination", "Files", "Kernels", "Networks", "Processes", "PyTorch", "Randomness"],
+    dependencies: [
+      "Autodiff", "Coordination", "Files", "Kernels", "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness",
+    ],
     path: "Tests/TestKit"),
   .target(
     name: "StudyTestKit",

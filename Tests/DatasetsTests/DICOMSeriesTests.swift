@@ -199,7 +199,7 @@ import Testing
         let new = try model.read(file, fileExtension)
         #expect(new.slices == [expected], "\(fileExtension): \(new.unusableFiles)")
       }
-      #expect(model.preprocessing.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
+      #expect(model.preprocessing.usualFiles.scaling == .range(low: 0, high: 400))
     }
   }
 
@@ -273,7 +273,8 @@ import Testing
       let images = try stored.read(list).images
       #expect(list.omissions == [] && images.count == 24 && images.patientNames.last == "p5")
       #expect(images.intensities.slice(images.valueRange(of: 21)) == prepared.byName["b/p5 slice 1"]?.intensities)
-      #expect(stored.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
+      let exported = Preprocessing(stored.settings, format: stored.format, fingerprint: prepared.summary.fingerprint)
+      #expect(exported.usualFiles.scaling == .range(low: 0, high: 400))
     }
   }
 }

@@ -250,25 +250,15 @@ import Testing
     }
   }
 
-  @Test func `preprocessing is described as a NumPy expression`() throws {
+  @Test func `preprocessing is described in words`() throws {
     let table = "table: table/images.csv\n"
-    #expect(try preprocessing(table, bits: 8).intensityExpression == "pixels / 127.5 - 1")
-    #expect(
-      try preprocessing(table + "intensities: {range: [-200, 300.5]}").intensityExpression
-        == "numpy.interp(pixels, [-200, 300.5], [-1, 1])")
-    #expect(
-      try preprocessing("acdc: acdc").intensityExpression
-        == "numpy.interp(pixels, numpy.percentile(pixels, [0.5, 99.5]), [-1, 1])")
-    #expect(
-      try preprocessing(table).intensityExpression
-        == "numpy.interp(pixels, [0, 255] if is_8_bit else window or numpy.percentile(pixels, [0.5, 99.5]), [-1, 1])")
-    #expect(
-      try preprocessing(table + "intensities: full").intensityExpression
-        == """
-        numpy.interp(pixels, [0, 255] if is_8_bit else [0, 65535] if is_16_bit else [pixels.min(), pixels.max()], [-1, \
-        1])
-        """
-    )
+    let descriptions = [
+      "": "from 0.0 to 255.0", "intensities: {range: [-200, 300.5]}": "from -200.0 to 300.5",
+      "intensities: {percentiles: [1, 99]}": "from percentile 1.0 to 99.0 of each file",
+    ]
+    for (field, description) in descriptions {
+      #expect(try preprocessing(table + field, bits: 8).intensityDescription == description)
+    }
     #expect(
       try preprocessing("acdc: acdc\nspacing: 1.5\ncrop: {size: [64, 60], center: mask}").sizeDescription
         == "volumes resampled to 1.5 mm per pixel, cropped to 64 x 60 pixels around the center of the mask, "

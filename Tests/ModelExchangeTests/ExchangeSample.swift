@@ -1,7 +1,7 @@
+import Attribution
 import Autodiff
 import Foundation
 import Kernels
-import ModelExchange
 import Networks
 import TestKit
 import Testing
@@ -39,16 +39,18 @@ final class ExchangeSample {
 
   /// Writes `model.onnx`, `model.safetensors`, and `expected.safetensors` with the outputs that heatsweep computes.
   func export(images count: Int) throws {
-    try ONNXModel(
-      network, parameters, classNames: classes, preprocessing: "pixels / 127.5 - 1", metadata: ["trial": "a-b-00"]
+    try PlainONNXFile(
+      network, parameters, classNames: classes, metadata: ["trial": "a-b-00"], explainedClass: 1
     ).write(to: file("model.onnx"))
     try parameters.pyTorchSafetensors(of: network, metadata: ["trial": "a-b-00"]).write(
       to: file("model.safetensors"))
     let shape = [count, network.imageHeight, network.imageWidth, network.imageChannels]
     let images = TensorRecipe(shape, seed: 99, scale: 1).tensor
     let outputs = network(images, parameters)
+    let maps = HiResCAM().maps(of: outputs, classes: Array(repeating: 1, count: count), isDifferentiable: false)[0]
     try Safetensors(tensors: [
       ("images", images), ("logits", outputs.logits), ("activations", outputs.attributionActivations[0]),
+      ("maps", maps.reshaped([count, maps.shape.count / count])),
     ]).write(to: file("expected.safetensors"))
   }
 }

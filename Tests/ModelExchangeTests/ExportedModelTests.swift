@@ -1,4 +1,6 @@
 import Foundation
+import Kernels
+import ModelExchange
 import Networks
 import TestKit
 import Testing
@@ -60,23 +62,78 @@ struct ExportedModelTests {
     return try outcome.decoded()
   }
 
+  private static let stridedWindow = Window(
+    rows: Window.Axis(3, stride: 2, paddingBefore: 1), columns: Window.Axis(2, stride: 3, dilation: 2, paddingAfter: 1))
+
+  /// Layers that take one image of 8 x 9 x 4.
+  private static var operations: [any LayerOperation] {
+    let functions: [Activation.Function] = [
+      .relu, .clip(-0.5, 1), .sigmoid, .silu, .hardSwish, .hardSigmoid(alpha: 0.4, beta: 0.5), .gelu, .tanhGelu, .tanh,
+      .leakyRelu(0.1), .elu(alpha: 1.5, scale: 1.1), .softplus, .mish, .softsign, .absolute, .negative, .exponential,
+      .erf, .power(3),
+    ]
+    let constant = ConstantParameter(shape: [1, 9, 4])
+    let others: [any LayerOperation] = [
+      Convolution(filters: 6, window: stridedWindow, groups: 2, hasBias: true), MaxPool(stridedWindow),
+      AveragePool(stridedWindow), AveragePool(stridedWindow, countsPadding: false), AveragePool.global, Dense(5),
+      BatchNormalization(), GroupNormalization(groups: 2), LayerNormalization(epsilon: 1e-3), Softmax(),
+      ParametricRelu(ConstantParameter(shape: [1, 1, 4])), Padding(before: [1, 0, 0], after: [2, 1, 0], value: 1),
+      Interpolation(rows: 5, columns: 12, .cubic), Arithmetic(.subtract, constant: constant, isConstantFirst: true),
+      Rearrangement(StridedView(offset: 4, sizes: [3, 2, 4], strides: [36, 0, 1]), shape: [3, 2, 4]),
+    ]
+    return others + functions.map(Activation.init) + Reduction.Function.allCases.map { Reduction($0, axes: [1]) }
+  }
+
+  /// Returns a network whose target layer is followed by some layers and a classifier.
+  private static func network(_ name: String, adding layers: (inout Network) throws -> Void) throws -> Network {
+    var network = Network(name: name, inputShape: [8, 9, 3])
+    try network.add("target", Convolution(filters: 4, window: Window(1), hasBias: true))
+    try layers(&network)
+    try network.add("flatten", Reshaping([network.layers[network.layers.count - 1].shape.count]))
+    try network.add("classifier", Dense(3))
+    network.attributionLayers = ["target"]
+    return network
+  }
+
+  @Test func `heatmaps in onnxruntime follow the gradient through every kind of layer`() throws {
+    var networks = try Self.operations.map { operation in
+      try Self.network(operation.summary) { try $0.add("tested", operation) }
+    }
+    let pairs: [any LayerOperation] = Arithmetic.Function.allCases.map { Arithmetic($0) } + [Concatenation(axis: 1)]
+    networks += try pairs.map { operation in
+      try Self.network("\(operation.summary) of two") { network in
+        try network.add("means", Reduction(.mean, axes: [1]))
+        try network.add("tested", operation, [0, network.add("positive", Activation(.exponential))])
+      }
+    }
+    var samples = try networks.map(ExchangeSample.init)
+    for name in ["vit", "swin"] {
+      let file = try #require(Bundle.module.url(forResource: "Golden/\(name)", withExtension: "onnx"))
+      var network = try ImportedNetwork(onnx: Data(contentsOf: file), name: name).network
+      network.attributionLayers = [
+        try #require(network.availableAttributionLayers.first { !network.normalizesOutput(of: $0) })
+      ]
+      samples += try [network, network.poolingByRegions(regionCount: 2)].map(ExchangeSample.init)
+    }
+    for (sample, report) in zip(samples, try reports(of: samples)) {
+      #expect(try #require(report.onnxruntime["maps"]) < 5e-3, "\(sample.network.name): \(report.onnxruntime)")
+    }
+  }
+
   @Test func `exported models give the same results in onnxruntime and PyTorch`() throws {
     let samples = try (Self.sequentialNetworks + Self.otherNetworks).map(ExchangeSample.init)
     let reports = try reports(of: samples)
     try #require(reports.count == samples.count)
     for (index, (sample, report)) in zip(samples, reports).enumerated() {
       let isSequential = index < Self.sequentialNetworks.count
-      for differences in [report.onnxruntime] + (isSequential ? [report.pytorch] : []) {
-        #expect(Set(differences.keys) == ["logits", "activations"])
-        for (output, difference) in differences {
-          #expect(difference < 1e-4, "\(output) of \(sample.network.name)")
-        }
+      let ofPyTorch = isSequential ? [report.pytorch["logits"], report.pytorch["activations"]] : []
+      for difference in [report.onnxruntime["logits"]] + ofPyTorch {
+        #expect(try #require(difference) < 1e-4, "\(sample.network.name)")
       }
+      #expect(try #require(report.onnxruntime["maps"]) < 1e-3, "\(sample.network.name): \(report.onnxruntime)")
       #expect(report.model.ir == 8 && report.model.opset && report.model.producer == "heatsweep")
       #expect(report.model.batch == "N")
       let metadata = report.model.metadata
-      #expect(metadata["preprocessing"] == "pixels / 127.5 - 1")
-      #expect(metadata["attribution_layer"] == sample.network.attributionLayers[0])
       #expect(metadata["trial"] == "a-b-00")
       let names = try JSONDecoder().decode([String].self, from: Data((metadata["classes"] ?? "").utf8))
       #expect(names == sample.classes)

@@ -13,7 +13,7 @@ import Testing
 /// Imports ONNX files: exported by heatsweep, exported by PyTorch, and damaged.
 @Suite struct ONNXImporterTests {
   private func file(_ sample: ExchangeSample) throws -> Data {
-    try ONNXModel(sample.network, sample.parameters, classNames: sample.classes, preprocessing: "pixels").encoded()
+    try PlainONNXFile(sample.network, sample.parameters, classNames: sample.classes).encoded()
   }
 
   /// Runs some training steps with a heatmap loss.
@@ -105,7 +105,7 @@ import Testing
     var parameters = network.initialParameters(seed: 1)
     parameters["single/kernel"] = Tensor([4, 1], [-0.5, -0.2, -0.3, -0.4])
     parameters["tail/constant"] = Tensor([1], [function == .divide ? 1.5 : 0.25])
-    let data = try ONNXModel(network, parameters, classNames: ["a"], preprocessing: "").encoded()
+    let data = try PlainONNXFile(network, parameters, classNames: ["a"]).encoded()
     let read = try ImportedNetwork(onnx: data, name: "file")
     try #require(read.hasSingleOutput && read.seemsToOutputProbabilities == isProbability)
     let images = TensorRecipe([3, 8, 8, 3], seed: 7).tensor
@@ -120,7 +120,7 @@ import Testing
     var network = try Network.sequential("caffe", inputShape: [8, 8, 3], layers: layers)
     network.inputNormalization = .caffe
     let parameters = network.initialParameters(seed: 1)
-    let data = try ONNXModel(network, parameters, classNames: ["a", "b"], preprocessing: "").encoded()
+    let data = try PlainONNXFile(network, parameters, classNames: ["a", "b"]).encoded()
     let read = try ImportedNetwork(onnx: data, name: "file")
     let images = TensorRecipe([3, 8, 8, 3], seed: 7).tensor
     let expected = network(images, parameters).logits.array.map(Double.init)

@@ -69,7 +69,7 @@ import Testing
     try network.add("flatten", Reshaping([2]))
     try network.add("classifier", Dense(3))
     let sample = try ExchangeSample(network)
-    let data = try ONNXModel(network, sample.parameters, classNames: sample.classes, preprocessing: "").encoded()
+    let data = try PlainONNXFile(network, sample.parameters, classNames: sample.classes).encoded()
     let read = try ImportedNetwork(onnx: data, name: "file")
     let parameters = read.network.initialParameters(seed: 0, pretrained: PretrainedWeights(read.weights))
     let images = TensorRecipe([2, 6, 6, 2], seed: 7).tensor

@@ -1,5 +1,4 @@
 import Foundation
-import ModelExchange
 import Networks
 import TestKit
 import Testing
@@ -40,8 +39,8 @@ import Testing
     let sample = try ExchangeSample(.compact)
 
     func bytes() throws -> Data {
-      try ONNXModel(
-        sample.network, sample.parameters, classNames: sample.classes, preprocessing: "pixels",
+      try PlainONNXFile(
+        sample.network, sample.parameters, classNames: sample.classes,
         metadata: ["trial": "t", "a": "b"]
       )
       .encoded()

@@ -78,7 +78,7 @@ import TrialTestKit
     try network.add("flat", Reshaping([4]))
     var parameters = network.initialParameters(seed: 1)
     parameters["scale/constant"] = Tensor([1, 1, 1], [1 / 255])
-    let model = try ONNXModel(network, parameters, classNames: ["a", "b", "c", "d"], preprocessing: "pixels").encoded()
+    let model = try PlainONNXFile(network, parameters, classNames: ["a", "b", "c", "d"]).encoded()
     // Without the metadata, which state the normalization.
     var file = try Onnx_ModelProto(serializedBytes: model)
     file.metadataProps = []

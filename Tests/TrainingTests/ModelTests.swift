@@ -2,7 +2,6 @@ import DatasetSources
 import Documents
 import Foundation
 import Kernels
-import ModelExchange
 import Networks
 import Studies
 import StudyTestKit
@@ -145,7 +144,7 @@ import TrialTestKit
     let directory = try TrialDirectory()
     let network = Network.builtIn("compact", classCount: 4)
     let parameters = network.initialParameters(seed: 77)
-    try ONNXModel(network, parameters, classNames: ["NOR", "DCM", "HCM", "ARV"], preprocessing: "pixels")
+    try PlainONNXFile(network, parameters, classNames: ["NOR", "DCM", "HCM", "ARV"])
       .write(to: directory.url.appending(path: "network.onnx"))
     let file = directory.url.appending(path: "study.yaml")
     try Data(text("model: {onnx: network.onnx}").utf8).write(to: file)

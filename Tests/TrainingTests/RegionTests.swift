@@ -81,7 +81,7 @@ import TrialTestKit
     let network = try Network.compact.poolingByRegions(regionCount: 2)
     let parameters = network.initialParameters(seed: 2, lastLayer: .fanInUniform)
     let classes = (0..<network.classCount).map { "\($0)" }
-    let file = try ONNXModel(network, parameters, classNames: classes, preprocessing: "pixels").encoded()
+    let file = try PlainONNXFile(network, parameters, classNames: classes).encoded()
     let imported = try ImportedNetwork(onnx: file, name: "pooled.onnx")
     let importedParameters = Parameters(imported.weights.map { ($0.key, Tensor($0.value.shape, $0.value.buffer)) })
     let images = TrainingSamples.images.test.tensor(0..<2, channels: network.imageChannels)

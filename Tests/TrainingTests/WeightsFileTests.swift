@@ -62,7 +62,7 @@ import TrialTestKit
     func onnx(width: Int, classes: [String]) throws -> Data {
       let layers = ["conv 3x3x\(width)", "pool", "global average", "dense \(classes.count)"]
       let network = try Network.sequential("small", inputShape: [32, 32, 3], layers: layers)
-      return try ONNXModel(network, network.initialParameters(seed: 1), classNames: classes, preprocessing: "pixels")
+      return try PlainONNXFile(network, network.initialParameters(seed: 1), classNames: classes)
         .encoded()
     }
 
@@ -83,7 +83,7 @@ import TrialTestKit
     throws
   {
     let url = directory.appending(path: "own.onnx")
-    try ONNXModel(.compact, trained, classNames: classes, preprocessing: "pixels").encoded().write(to: url)
+    try PlainONNXFile(.compact, trained, classNames: classes).encoded().write(to: url)
     let yaml = directory.appending(path: "own.yaml")
     let text = """
       {name: own, model: {onnx: own.onnx}, images: {training: 8, validation: 4, test: 4}, epochs: 1, trials_per_arm: 1,

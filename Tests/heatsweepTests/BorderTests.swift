@@ -64,8 +64,8 @@ extension EndToEndTests {
       let chosen = try probabilities("output")
       let baseline = try probabilities("output", "--arm", "baseline")
       #expect(abs(chosen[0] - chosen[1]) < 1e-5 && abs(baseline[0] - baseline[1]) > 0.5)
-      try sandbox.succeed("export", "output", "--output", "center.onnx")
-      #expect(try zip(probabilities("center.onnx"), chosen).count { abs($0 - $1) < 1e-4 } == 2)
+      try sandbox.succeed("export", "output", "--output", "center.heatsweep")
+      #expect(try zip(probabilities("center.heatsweep"), chosen).count { abs($0 - $1) < 1e-4 } == 2)
 
       try sandbox.succeed("check", "scans.yaml", "--output", "checked")
       #expect(sandbox.text("checked/data.html").contains("M4 4h24v24h-24z"))

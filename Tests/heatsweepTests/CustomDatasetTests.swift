@@ -141,9 +141,9 @@ extension EndToEndTests {
         !masked.errors.contains(/warning: (?!this model was not)/) && masked.output.contains("maps/"),
         "\(masked.output)\(masked.errors)")
 
-      let export = try sandbox.run("export", "output", "--output", "best.onnx")
+      let export = try sandbox.run("export", "output", "--output", "best.heatsweep")
       #expect(try export.waitForExit() == 0, "\(export.errors)")
-      let test = try sandbox.run("test", "best.onnx", "new")
+      let test = try sandbox.run("test", "best.heatsweep", "new")
       #expect(
         test.output.contains("(patients: 3 of a, 3 of b)") && test.output.contains("sensitivity (b)"),
         "\(test.output)\(test.errors)")
@@ -220,7 +220,8 @@ extension EndToEndTests {
       try sandbox.succeed("export", "output", "--trial", "own-plain-00", "--output", "model.onnx")
       let exported = try Data(contentsOf: sandbox.root.appending(path: "model.onnx"))
       #expect(exported.firstRange(of: Data("channels: gray; intensities: 8 bits with values from 30".utf8)) != nil)
-      for arguments in [["predict", "model.onnx", "deep.csv"], ["test", "output", "deep.csv"]] {
+      try sandbox.succeed("export", "output", "--trial", "own-plain-00", "--output", "model.heatsweep")
+      for arguments in [["predict", "model.heatsweep", "deep.csv"], ["test", "output", "deep.csv"]] {
         let refused = try sandbox.start(arguments)
         #expect(try refused.waitForExit() == 1 && refused.errors.contains("--allow-mismatch"), "\(refused.errors)")
         let allowed = try sandbox.start(arguments + ["--allow-mismatch"])

@@ -40,9 +40,9 @@ extension EndToEndTests {
       }
 
       try expectPredictions(of: "output")
-      let export = try sandbox.start(["export", "output", "--output", "best.onnx"])
+      let export = try sandbox.start(["export", "output", "--output", "best.heatsweep"])
       #expect(try export.waitForExit() == 0, "\(export.errors)")
-      try expectPredictions(of: "best.onnx")
+      try expectPredictions(of: "best.heatsweep")
 
       // The same command uses the file again, with its changes.
       try sandbox.write(try text("photos.yaml").replacing("seed: 1 ", with: "seed: 2 "), to: "photos.yaml")

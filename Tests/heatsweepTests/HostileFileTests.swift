@@ -152,7 +152,7 @@ extension EndToEndTests {
         let model = try pooled.trial.model(contentsOf: file)
         let pipeline = Pipeline(preprocessing: honest.preprocessing, models: [model] + honest.models)
         try predict(newImages, with: pipeline)
-        _ = try pipeline.onnxModel(metadata: [:])?.encoded()
+        _ = try pipeline.onnxFile(metadata: [:])
       }
       expectBothOutcomes(fuzzer)
     }
@@ -270,12 +270,9 @@ extension EndToEndTests {
     /// The JSON form of the file's protocol buffer has all its fields.
     private func fuzzONNXModel() throws {
       let pooling = try results.pipeline(of: [regions]).models[0].branches[0].network
-      let original = Pipeline(
-        preprocessing: regions.trial.experiment.source.preprocessing,
-        models: [TrainedModel(pooling.network, pooling.parameters)])
-      var message = try Onnx_ModelProto(serializedBytes: #require(try original.onnxModel(metadata: [:])).encoded())
-      // Then the file alone determines the images, as that of another program does.
-      message.metadataProps.removeAll { $0.key == "heatsweep_preprocessing" }
+      let classes = regions.trial.experiment.source.format.classes
+      let file = try PlainONNXFile(pooling.network, pooling.parameters, classNames: classes)
+      let message = try Onnx_ModelProto(serializedBytes: file.encoded())
       var fuzzer = FieldFuzzer("an ONNX model")
       try fuzzer.fuzz(json: message.jsonUTF8Data()) { json in
         let data = try Onnx_ModelProto(jsonUTF8Data: json).serializedData()

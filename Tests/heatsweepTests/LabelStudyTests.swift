@@ -81,8 +81,10 @@ extension EndToEndTests {
       try waitForTable(on: "3 folds")
       try sandbox.succeed("test", "output", "new/labels.csv")
       try waitForTable(on: "of “")
-      try sandbox.succeed("export", "output", "--arm", "baseline", "--output", "models")
-      let partial = try sandbox.start(["export", "output", "--arm", "arm0", "--output", "models"])
+      try sandbox.succeed("export", "output", "--arm", "baseline", "--format", "heatsweep", "--output", "models")
+      let partial = try sandbox.start([
+        "export", "output", "--arm", "arm0", "--format", "heatsweep", "--output", "models",
+      ])
       #expect(try partial.waitForExit() != 0 && partial.errors.contains("would be mixed with the new models"))
       let tested = try sandbox.rows("output/images.csv").filter { $0["file"] == "7.png" }
       for model in [["output", "--arm", "baseline"], ["models"]] {

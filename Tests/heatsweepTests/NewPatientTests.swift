@@ -3,7 +3,6 @@ import Documents
 import Foundation
 import Images
 import Kernels
-import ModelExchange
 import Networks
 import StudyRuns
 import TestKit
@@ -128,8 +127,8 @@ extension EndToEndTests {
         ("gray/kernel", Tensor([1, 1, 1, 1], [1])), ("fc/kernel", Tensor([1, 2], [-10, 10])),
         ("fc/bias", Tensor([2], [0, 0])),
       ])
-      let model = ONNXModel(
-        network, parameters, classNames: ["a", "b"], preprocessing: "", metadata: ["names": "{0: 'ok', 1: 'defect'}"])
+      let model = try PlainONNXFile(
+        network, parameters, classNames: ["a", "b"], metadata: ["names": "{0: 'ok', 1: 'defect'}"])
       // heatsweep's own list of the classes gets another key.
       try Data([UInt8](try model.encoded()).replacing(Array("classes".utf8), with: Array("ignored".utf8))).write(
         to: url("other.onnx"))
@@ -152,7 +151,7 @@ extension EndToEndTests {
         ("gray/kernel", Tensor([1, 1, 1, 1], [1])), ("fc/kernel", Tensor([1, 2], [-100, 100])),
         ("fc/bias", Tensor([2], [-200, 200])),
       ])
-      try ONNXModel(network, parameters, classNames: ["benign", "malignant"], preprocessing: "")
+      try PlainONNXFile(network, parameters, classNames: ["benign", "malignant"])
         .write(to: url("large.onnx"))
       for number in 0..<8 {
         let folder = url(number < 4 ? "new/benign" : "new/malignant")

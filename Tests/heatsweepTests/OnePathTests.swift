@@ -59,18 +59,11 @@ extension EndToEndTests {
       }
 
       try expectEqual(try predictions(["output"] + choice), expected, "predict \(choice)")
-      for file in ["model.heatsweep", "model.onnx"] {
-        let export = try sandbox.start(["export", "output", "--output", file] + choice)
-        guard try export.waitForExit() == 0 else {
-          #expect(export.errors.contains("onnx cannot hold a model with a second pass"), "\(export.errors)")
-          continue
-        }
-        let hasPatients = !export.errors.contains("classifies single images")
-        try expectEqual(try predictions([file]), expected, "\(file) \(choice)", withPatients: hasPatients)
-      }
+      try sandbox.succeed(["export", "output", "--output", "model.heatsweep"] + choice)
+      try expectEqual(try predictions(["model.heatsweep"]), expected, "model.heatsweep \(choice)")
     }
 
-    private func expectEqual(_ found: [Row], _ expected: [Row], _ what: String, withPatients: Bool = true) throws {
+    private func expectEqual(_ found: [Row], _ expected: [Row], _ what: String) throws {
       func name(_ row: Row) -> Substring? {
         row["file"]?.split(separator: "/").last
       }
@@ -80,7 +73,7 @@ extension EndToEndTests {
       #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
       let columns =
         ["probability_malignant", "predicted", "out_of_distribution"]
-        + (withPatients ? ["patient_probability", "patient_probability_malignant", "patient_predicted"] : [])
+        + ["patient_probability", "patient_probability_malignant", "patient_predicted"]
       for row in found {
         let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")
         for column in columns {

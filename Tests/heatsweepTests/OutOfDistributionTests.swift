@@ -55,9 +55,9 @@ extension EndToEndTests {
       try sandbox.runStudy(
         data: "folder: scans", arms: "{name: plain}",
         settings: "model: compact\nepochs: 3\nbatch_size: 8\ntrials_per_arm: 1")
-      try sandbox.succeed("export", "output", "--output", "model.onnx")
+      try sandbox.succeed("export", "output", "--output", "model.heatsweep")
       let sentence = "These images as a whole are out-of-distribution"
-      for model in ["output", "model.onnx"] {
+      for model in ["output", "model.heatsweep"] {
         let odd = try sandbox.succeed("predict", model, "odd", "--output", "p.csv").errors
         let marks = try sandbox.rows("p.csv").map { $0["out_of_distribution"] }
         #expect(marks == Array(repeating: "true", count: 5), "\(model)")
@@ -67,7 +67,7 @@ extension EndToEndTests {
         #expect(inDistributionCount >= 9 && !twin.contains(sentence), "\(twin)")
       }
 
-      let ofFile = try sandbox.succeed("test", "model.onnx", "odd")
+      let ofFile = try sandbox.succeed("test", "model.heatsweep", "odd")
       #expect(ofFile.output.contains("out-of-distribution: 5 of 5 images") && ofFile.errors.contains(sentence))
       let ofStudy = try sandbox.succeed("test", "output", "odd")
       let rows = try sandbox.rows("output/images.csv").filter { $0["test_set"] != "internal" }

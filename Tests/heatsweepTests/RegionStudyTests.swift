@@ -108,10 +108,10 @@ extension EndToEndTests {
         #expect(try sandbox.run("predict", "output", "empty.png", "--arm", arm).output.contains("none found"))
       }
 
-      _ = try sandbox.run("export", "output", "--arm", "region_pooling", "--output", "pooled.onnx")
-      #expect(try sandbox.run("predict", "pooled.onnx", "empty.png").output.contains("none found"))
-      let refused = try sandbox.run("export", "output", "--arm", "second_pass", "--format", "onnx")
-      #expect(refused.errors.contains("onnx cannot hold a model with a second pass"), "\(refused.errors)")
+      _ = try sandbox.run("export", "output", "--arm", "region_pooling", "--output", "pooled.heatsweep")
+      #expect(try sandbox.run("predict", "pooled.heatsweep", "empty.png").output.contains("none found"))
+      let refused = try sandbox.run("export", "output", "--arm", "second_pass", "--format", "safetensors")
+      #expect(refused.errors.contains("safetensors cannot hold a model with a second pass"), "\(refused.errors)")
     }
 
     @Test func `training images in an external test set do not raise its Dice`() throws {

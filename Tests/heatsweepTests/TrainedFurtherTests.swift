@@ -62,35 +62,33 @@ extension EndToEndTests {
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
       let trainingCount = first.study.experiments[0].images.training
       let leak = "were trained on \(trainingCount) of the 20 test images."
-      let files = ["first.onnx", "first.heatsweep", "first.safetensors"]
-      for file in files {
+      let files = ["first.heatsweep", "first.safetensors"]
+      for file in files + ["first.onnx"] {
         try sandbox.succeed("export", "first", "--output", file)
       }
       let secrets = try secrets(of: first)
-      for file in files + [first.weightsFile(of: first.records[0].trial).path] {
-        // An ONNX file fixes the size of the images.
-        let size = file.hasSuffix("onnx") ? "" : ", size: [32, 32]"
-        let start = file.hasSuffix("onnx") ? "model: {onnx: \(file)}" : "\(Self.layers)\nweights: \(file)"
-        let check = try text(of: "check", "check", start: start, data: "folder: renamed, split: {folds: 4}\(size)")
-        #expect(check.contains(leak), "\(file): \(check)")
-        let contents = try Data(
-          contentsOf: file.hasPrefix("/") ? URL(filePath: file) : sandbox.root.appending(path: file))
+      let weights = first.weightsFile(of: first.records[0].trial).path
+      for start in (files + [weights]).map({ "\(Self.layers)\nweights: \($0)" }) + ["model: first.heatsweep"] {
+        let data = "folder: renamed, split: {folds: 4}, size: [32, 32]"
+        let check = try text(of: "check", "check", start: start, data: data)
+        #expect(check.contains(leak), "\(start): \(check)")
+      }
+      for file in (files + ["first.onnx"]).map({ sandbox.root.appending(path: $0) }) + [URL(filePath: weights)] {
+        let contents = try Data(contentsOf: file)
         #expect(secrets.allSatisfy { contents.range(of: $0) == nil }, "\(file)")
       }
-      for file in files.prefix(2) {
-        let test = try sandbox.succeed("test", file, "renamed")
-        #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
-      }
+      let test = try sandbox.succeed("test", "first.heatsweep", "renamed")
+      #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
 
-      let second = try text(of: "run", "second", start: "model: {onnx: first.onnx}", data: "folder: new")
+      let second = try text(of: "run", "second", start: "model: first.heatsweep", data: "folder: new")
       #expect(!second.contains("were trained on"), "\(second)")
       let external = try sandbox.succeed("test", "second", "renamed")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 
-      try sandbox.succeed("export", "second", "--output", "second.onnx")
+      try sandbox.succeed("export", "second", "--output", "second.heatsweep")
       let third = try text(
-        of: "run", "third", start: "model: {onnx: second.onnx}", data: "folder: old, patients: none, split: {folds: 3}")
-      let warning = "The results may be far too good: the initial weights second.onnx \(leak)"
+        of: "run", "third", start: "model: second.heatsweep", data: "folder: old, patients: none, split: {folds: 3}")
+      let warning = "The results may be far too good: the initial weights second.heatsweep \(leak)"
       #expect(third.contains("\nwarning: \(warning)"))
       #expect(try sandbox.summary(in: "third").firstScreen.warnings.first == warning)
       let report = try String(contentsOf: sandbox.root.appending(path: "third/report.html"), encoding: .utf8)

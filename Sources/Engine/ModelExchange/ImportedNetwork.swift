@@ -5,6 +5,11 @@ import Networks
 
 /// A network imported from an ONNX file, with its weights.
 package struct ImportedNetwork {
+  /// The error for a file that `heatsweep export` has written, which follows its name.
+  package static let ownFileError = """
+    heatsweep exports ONNX files for other programs; to use the model in heatsweep, export it with --format heatsweep
+    """
+
   package let network: Network
 
   /// The weights by parameter name, with the parameters' shapes.
@@ -12,9 +17,6 @@ package struct ImportedNetwork {
 
   /// The softmax or sigmoid with which the file ends, and which the network lacks; `nil` for none.
   package let finalActivation: OutputActivation?
-
-  /// The target layers that the file states, by their names in `network`.
-  package let declaredAttributionLayers: [String]
 
   /// Whether the two logits of the network come from one output of the file.
   package let hasSingleOutput: Bool
@@ -81,7 +83,6 @@ package struct ImportedNetwork {
       }
     }
     finalActivation = importer.finalActivation
-    declaredAttributionLayers = file.attributionLayers.compactMap { importer.layerName(exportedAs: $0) }
     hasSingleOutput = pair != nil
     fileSize = file.imageSize
   }

@@ -47,9 +47,6 @@ struct ONNXFile {
   /// The output with the logits or probabilities of the classes.
   private(set) var output = ""
 
-  /// The target layers of a network that heatsweep has exported, by their names before the export.
-  private(set) var attributionLayers: [String] = []
-
   /// The version of the standard operators.
   private(set) var opsetVersion = 1
 
@@ -78,14 +75,8 @@ struct ONNXFile {
     }
     guard model.hasGraph else { throw NetworkError("expected an ONNX model, found no graph") }
     opsetVersion = Int(model.opsetImport.last { Self.isStandard($0.domain) }?.version ?? 1)
-    attributionLayers = model.metadataProps.dictionary["attribution_layer"]?.components(separatedBy: ", ") ?? []
     let graph = model.graph
     operators = try graph.node.map(Self.decodeOperator)
-    if model.metadataProps.dictionary[ONNXModel.cropKey] != nil,
-      let index = operators.firstIndex(where: { $0.outputs == [ONNXModel.cropOutput] })
-    {
-      operators[index] = Operator(name: "crop", opType: "Identity", inputs: ["images"], outputs: [ONNXModel.cropOutput])
-    }
     for tensor in graph.initializer {
       constants[tensor.name] = try Self.decodeTensor(tensor)
     }
@@ -243,9 +234,13 @@ extension ImportedNetwork {
   package static func contents(of url: URL) throws -> Data {
     if let advice = exportAdvice(for: url.path) { throw NetworkError("\(url.path): \(advice)") }
     let data = try read(url)
-    guard var model = try? Onnx_ModelProto(serializedBytes: data),
-      model.graph.initializer.contains(where: { $0.dataLocation == .external })
-    else { return data }
+    guard var model = try? Onnx_ModelProto(serializedBytes: data) else { return data }
+    // The files of version 3.0 are plain networks, from which the models of its studies may still take their weights.
+    guard model.producerName != ONNXGraph.producer || !model.graph.output.contains(where: { $0.name == "heatmap" })
+    else {
+      throw HeatsweepError("\(url.path): \(ownFileError)")
+    }
+    guard model.graph.initializer.contains(where: { $0.dataLocation == .external }) else { return data }
     var files: [String: Data] = [:]
     model.graph.initializer = try model.graph.initializer.map { tensor in
       guard tensor.dataLocation == .external else { return tensor }

@@ -134,7 +134,7 @@ struct ONNXImporter {
 
   private static let valuePreservingOperators = ["Cast", "Flatten", "Identity", "Reshape", "Squeeze", "Unsqueeze"]
 
-  /// Imports all operators that the output depends on, since files can have more outputs, such as `activations`.
+  /// Imports all operators that the output depends on, since files can have more outputs.
   private mutating func importLayers() throws {
     let producers = operators.producers
     // Skips a final softmax or sigmoid, which are part of the loss here. Operators that keep its values can follow it.
@@ -173,15 +173,6 @@ struct ONNXImporter {
     if let error = network.parameterNameError { throw NetworkError(error) }
     let finished = try network.flatteningChannelsLast()
     return (finished, try convertedWeights(for: finished))
-  }
-
-  /// Returns the name of the layer that holds the pixels of an exported layer or module; `nil` if there is none.
-  /// The names can differ, since a layer may be exported as several operators, or imported as a view of its input.
-  func layerName(exportedAs name: String) -> String? {
-    let members = operators.filter { $0.name == name || $0.name.hasPrefix(name + ".") || $0.name.hasPrefix(name + "/") }
-    let outputs = members.flatMap(\.outputs).filter { $0 == "activations" || $0.hasSuffix("/output") }
-    let indices = outputs.compactMap { values[$0]?.layerView?.layer }
-    return indices.filter { $0 >= 0 && network.layers[$0].grid != nil }.max().map { network.layers[$0].name }
   }
 
   /// Evaluates the operator of an importer that was created for it. Its first input is x.

@@ -111,13 +111,6 @@ extension InputNormalization {
     if channelOrder != .rgb { metadata["channels"] = channelOrder.rawValue }
     return metadata
   }
-
-  /// Returns a NumPy expression of normalized pixels from one of pixels from -1 to 1.
-  package func expression(of pixels: String, channels: Int, areGray: Bool) -> String {
-    guard !isIdentity(channels: channels) else { return pixels }
-    let colors = channelOrder == .rgb ? "" : "[..., ::-1]"
-    return "((\(pixels))\(areGray ? "[..., None]" : colors) / 2 + 0.5 - \(mean)) / \(standardDeviation)"
-  }
 }
 
 extension Network {

@@ -15,12 +15,9 @@ struct ExportCommand: ParsableCommand {
     commandName: "export", abstract: "Export a trained model as one file, or a study for TensorBoard.",
     discussion: """
       Exports the model that 'heatsweep predict' uses with the same options: the calibrated ensemble of an arm's models.
-      A .heatsweep file holds any model with its preprocessing and thresholds, and 'heatsweep predict' reads it on \
-      any machine.
-      An ONNX file does not support two-stage models, which segment a region and then classify its crop. It predicts \
-      per image, not per patient. Its input has the shape N x channels x height x width, and it returns the logits, \
-      the activations from which heatmaps are computed, and the class ('predicted'). Its metadata have the 'size', \
-      the 'preprocessing', the 'threshold', and statistics of the training data (under the key 'fingerprint').
+      An ONNX file is for other programs, such as ONNX Runtime. It takes an 'image' of any size, and gives the \
+      'probabilities', the 'predicted' class and its 'heatmap'. The manual's exporting.md has the code.
+      A .heatsweep file is for heatsweep on any machine: 'predict' and 'test' read it, and a study can train it further.
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
@@ -37,10 +34,7 @@ struct ExportCommand: ParsableCommand {
 
   @OptionGroup var selection: ModelSelectionOptions
 
-  @Option(
-    help: .value(
-      "format",
-      "The format (default: the extension of --output, else onnx if it can hold the model, else heatsweep)."))
+  @Option(help: .value("format", "The format (default: the extension of --output, else onnx)."))
   var format: Format?
 
   @Option(
@@ -77,7 +71,7 @@ struct ExportCommand: ParsableCommand {
   func run() throws {
     let results = try StudyDirectory(resolving: study)
     guard selectedFormat != .tensorboard else { return try exportEventFiles(of: results) }
-    try exportModel(of: results, as: selectedFormat.flatMap { ModelExport.Format(rawValue: $0.rawValue) })
+    try exportModel(of: results, as: selectedFormat.flatMap { ModelExport.Format(rawValue: $0.rawValue) } ?? .onnx)
   }
 
   private func exportEventFiles(of results: StudyDirectory) throws {
@@ -90,13 +84,12 @@ struct ExportCommand: ParsableCommand {
     writeOutput(writer.url.path)
   }
 
-  private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
+  private func exportModel(of results: StudyDirectory, as format: ModelExport.Format) throws {
     let ensembles = try selection.ensembles(in: results)
     let file: URL
     if ensembles.count == 1 {
       try requireFormat()
-      let export = try ModelExport(ensembles[0], of: results)
-      file = try export.write(as: format ?? export.defaultFormat, to: output)
+      file = try ModelExport(ensembles[0], of: results).write(as: format, to: output)
     } else {
       file = try ModelExport.write(labels: ensembles, of: results, as: format, to: output)
     }

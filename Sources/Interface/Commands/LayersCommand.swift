@@ -4,6 +4,7 @@ import Documents
 import Files
 import Foundation
 import ModelExchange
+import Models
 import Networks
 import Studies
 import Terminal
@@ -26,7 +27,7 @@ struct LayersCommand: ParsableCommand {
       """)
 
   @Argument(
-    help: .value("model", "Architecture, as in the field 'model' of a study, or an ONNX file."))
+    help: .value("model", "Architecture, as in the field 'model' of a study, or an .onnx or .heatsweep file."))
   var model: String
 
   @Option(help: .value("size", "Input size as HEIGHTxWIDTH (default: 105x135).")) var size: PixelSize?
@@ -53,6 +54,11 @@ struct LayersCommand: ParsableCommand {
         imageHeight: input.rows, imageWidth: input.columns, imageChannels: channels, classCount: classes)
     }
     guard FileManager.default.fileExists(atPath: model) else { throw unknownModelError }
+    if model.hasSuffix(".\(Pipeline.fileExtension)") {
+      let network = try Pipeline(contentsOf: URL(filePath: model)).models[0].branches[0].network.network
+      guard let size else { return network }
+      return try Network.Description(network).network(for: [size.rows, size.columns, network.imageChannels])
+    }
     // The input size that the file declares has priority over the default, but not over --size.
     let imported = try ImportedNetwork(
       onnx: ImportedNetwork.contents(of: URL(filePath: model)), name: model, size: size.map { ($0.rows, $0.columns) },

@@ -53,8 +53,8 @@ struct ModelPathArgument: ParsableArguments {
     help: .value(
       "model",
       """
-      A study: its output directory, or the study file or folder of images that was run. Or a .heatsweep or .onnx \
-      file, or a folder of them that 'heatsweep export' wrote for several labels.
+      A study: its output directory, or the study file or folder of images that was run. Or a .heatsweep file, a \
+      folder of them that 'heatsweep export' wrote for several labels, or a third-party .onnx file.
       """), completion: .file())
   var path: String
 

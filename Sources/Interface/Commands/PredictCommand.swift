@@ -14,8 +14,8 @@ struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "predict", abstract: "Classify images with a trained model, and show its heatmaps.",
     discussion: """
-      Uses the ensemble of an arm's models: by default, of the arm that the report recommends. Also reads a file that \
-      'heatsweep export' wrote, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON \
+      Uses the ensemble of an arm's models: by default, of the arm that the report recommends. Also reads an exported \
+      .heatsweep file, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON \
       file. That file has a row for each row of the input, in its order, and for a volume one per slice. Without \
       images, uses the first test images of one of the study's models.
       Probabilities are calibrated on held-out images: of similar images with a probability of 0.9, about nine of ten \

@@ -1,4 +1,5 @@
 import Images
+import ModelExchange
 
 /// A step of a model that changes images before its network sees them. It is fitted to training images, stored with the
 /// model, and applied in the same way to training images, test images and new ones.
@@ -13,6 +14,9 @@ package protocol ImageStep: Codable, Sendable {
   var networks: [FittedNetwork] { get }
 
   func apply(to batch: ImageBatch) throws -> [ChangedImage]
+
+  /// Adds the same change to the ONNX graph of some images, batch x channels x height x width, from -1 to 1.
+  func onnxCrop(of images: ONNXValue, format: ImageFormat) -> (images: ONNXValue, box: ONNXBox)
 }
 
 /// All types of steps.

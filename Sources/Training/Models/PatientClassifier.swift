@@ -1,13 +1,14 @@
 import Autodiff
 import Images
 import Kernels
+import ModelExchange
 import Networks
 
 /// Classifies a patient by all of their images: a logistic regression on the inputs of a branch's head, of which the
 /// images of each view are averaged, and the views stand side by side.
 package struct PatientClassifier: Codable, Sendable {
   /// The names of the views, sorted. A single empty name stands for all images.
-  private let views: [String]
+  let views: [String]
 
   /// Whether the classifier takes the logits of the images instead.
   private let takesLogits: Bool
@@ -74,6 +75,19 @@ package struct PatientClassifier: Codable, Sendable {
       }
     }
     return logits
+  }
+
+  /// Returns terms in an ONNX graph whose means over the images of their views add up to the logits. An empty view
+  /// stands for all images. Inputs are centered, so that a view without images adds nothing.
+  func onnxTerms(of network: ONNXNetwork) -> [(view: String, logits: ONNXValue)] {
+    let input = takesLogits ? network.logits : network.headInput
+    let graph = input.graph
+    let means = mean.values.rows(ofLength: mean.values.count / views.count).map { graph.constant($0, [1, $0.count]) }
+    let kernels = kernel.values.rows(ofLength: kernel.values.count / views.count).map {
+      graph.constant($0, [$0.count / bias.count, bias.count])
+    }
+    let ofMeans = zip(means, kernels).reduce(graph.constant(bias, [bias.count])) { $0 + $1.0("MatMul", $1.1) }
+    return views.indices.map { (views[$0], (input - means[$0])("MatMul", kernels[$0])) } + [("", ofMeans)]
   }
 
   /// Whether the classifier, which may come from a file, has the sizes for a network.

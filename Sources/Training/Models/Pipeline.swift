@@ -30,8 +30,11 @@ package struct Pipeline: Codable, Sendable {
   /// Reads a file that `write(to:)` wrote.
   /// - Throws: `WeightsError` if it is damaged.
   package init(contentsOf url: URL) throws {
-    let name = url.relativePath
-    let file = try Safetensors(contentsOf: url)
+    try self.init(Safetensors(contentsOf: url), name: url.relativePath)
+  }
+
+  /// - Parameter name: the file, for messages.
+  package init(_ file: Safetensors, name: String) throws {
     // Another version may compute the digest differently.
     if file.metadata[Safetensors.digestKey] != nil { try ModelFormat.check(file.metadata, of: name) }
     guard file.hasValidDigest else {
@@ -62,6 +65,10 @@ package struct Pipeline: Codable, Sendable {
 
   /// The rule for images. That for patients may differ.
   package var operatingPoint: OperatingPoint { OperatingPoint(meanOf: models.map(\.rule.operatingPoint)) }
+
+  package var patientOperatingPoint: OperatingPoint {
+    OperatingPoint(meanOf: models.map { ($0.patientRule ?? $0.rule).operatingPoint })
+  }
 
   /// The positive one of two classes, and the probability above which it is predicted; `nil` for more classes.
   package var threshold: (className: String, probability: Double)? {

@@ -74,14 +74,16 @@ extension EndToEndTests {
       try expect(PromisedOutput(json: Data(run.output.utf8)), toKeep: name, in: sandbox)
     }
 
-    @Test(arguments: Release.allCases, ["heatsweep", "onnx"])
-    func `study and its old and new exports predict what they predicted`(release: Release, format: String) throws {
-      let arm = format == "onnx" ? "baseline" : "recommended"
+    @Test(arguments: Release.allCases)
+    func `study and its old and new exports predict what they predicted`(release: Release) throws {
       let sandbox = try Fixture.masks.sandbox(of: release)
-      try sandbox.succeed("export", "output", "--arm", arm, "--output", "new.\(format)")
+      try sandbox.succeed("export", "output", "--arm", "recommended", "--output", "new.heatsweep")
+      try expectSingleLineError(try sandbox.start(["predict", "baseline.onnx", "external"]), ["--format heatsweep"])
+      // A study that has started from such a file still needs its weights.
+      try sandbox.succeed("layers", "baseline.onnx")
       let models = [
-        (["output", "--arm", arm], "\(arm).csv"), (["\(arm).\(format)"], "\(format).csv"),
-        (["new.\(format)"], "\(format).csv"),
+        (["output", "--arm", "baseline"], "baseline.csv"), (["output", "--arm", "recommended"], "recommended.csv"),
+        (["recommended.heatsweep"], "heatsweep.csv"), (["new.heatsweep"], "heatsweep.csv"),
       ]
       for (model, name) in models {
         let run = try sandbox.start(["predict"] + model + ["external/images.csv", "--output", "predicted.csv"])

@@ -88,13 +88,12 @@ extension EndToEndTests {
       #expect(Set(keys).symmetricDifference(expectedKeys) == [], "add a migration, if this is intended")
     }
 
-    @Test(arguments: ["heatsweep", "onnx"])
-    func `model of an unknown format is refused`(fileExtension: String) throws {
+    @Test func `model of an unknown format is refused`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
-      let name = "model.\(fileExtension)"
+      let name = "model.heatsweep"
       try sandbox.succeed("export", "output", "--trial", "0", "--output", name)
       let file = sandbox.root.appending(path: name)
-      // In both kinds of file, the version is the first text after its key.
+      // The version is the first text after its key.
       var bytes = try Data(contentsOf: file)
       let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
       let version = try #require(bytes[key.upperBound...].firstRange(of: Data("\(ModelFormat.version)".utf8)))

@@ -1,6 +1,5 @@
 import Foundation
 import Images
-import ModelExchange
 import Networks
 import TestKit
 import Testing
@@ -130,8 +129,8 @@ extension EndToEndTests {
       let side = GeneratedScans.side
       let layers = ["conv 3x3x4", "pool", "pool", "global average", "dense 2"]
       let network = try Network.sequential("mine", inputShape: [side, side, 1], layers: layers)
-      let model = ONNXModel(
-        network, network.initialParameters(seed: 1), classNames: ["benign", "malignant"], preprocessing: "")
+      let model = try PlainONNXFile(
+        network, network.initialParameters(seed: 1), classNames: ["benign", "malignant"])
       try model.encoded().write(to: sandbox.root.appending(path: "mine.onnx"))
       for line in try readmeCommands(containing: "mine.onnx") {
         try run(line)

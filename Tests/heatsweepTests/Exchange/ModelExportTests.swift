@@ -1,4 +1,3 @@
-import Attribution
 import Autodiff
 import Foundation
 import Kernels
@@ -38,10 +37,9 @@ extension EndToEndTests {
       let metadata: [String: String]
       if format == "onnx" {
         metadata = ONNXMetadata(written).properties
-        let kernel = try ImportedNetwork(onnx: written, name: file.path).weights.values.first {
-          $0.array == parameters["conv1/kernel"].array
-        }
-        #expect(kernel != nil)
+        let kernel = try #require(parameters.pyTorchSafetensors(of: network).tensors.first?.tensor)
+        #expect(written.range(of: kernel.array.withUnsafeBytes { Data($0) }) != nil)
+        #expect(metadata["preprocessing"] == nil)
       } else {
         let found = try Safetensors(data: written, name: file.path)
         let expected = parameters.pyTorchSafetensors(of: network)
@@ -49,41 +47,39 @@ extension EndToEndTests {
         #expect(found.tensors.map(\.name) == expected.tensors.map(\.name))
         // The calibration is part of the last layer's kernel and bias.
         #expect(zip(found.tensors, expected.tensors).count { $0.tensor.array != $1.tensor.array } == 2)
-        #expect(metadata["model"] == "compact")
+        #expect(metadata["model"] == "compact" && metadata["intensities"] == "from 0.0 to 255.0")
+        #expect(metadata["size"]?.hasPrefix("resized to 105 x 135 pixels as by Pillow's Image.resize") == true)
       }
-      #expect(metadata["classes"] == #"["NOR","DCM","HCM","ARV"]"#)
-      #expect(metadata["preprocessing"] == "pixels / 127.5 - 1" && metadata["trial"] == key)
-      #expect(metadata["size"]?.hasPrefix("resized to 105 x 135 pixels as by Pillow's Image.resize") == true)
+      #expect(metadata["classes"] == #"["NOR","DCM","HCM","ARV"]"# && metadata["trial"] == key)
     }
 
-    /// SiLU is exported as two operators. The patches are a slice of tokens, which the import does not copy.
-    @Test(arguments: [["first"], ["patches"], ["first", "patches"]])
-    func `exported model keeps its target layers`(targetLayers: [String]) throws {
-      let preprocessing = try StudyDirectory(sandbox.output).trainedTrial(key).trial.experiment.source.preprocessing
-      var features = Network(name: "tokens", inputShape: [105, 135, 1])
-      try features.add("first", Convolution(filters: 4, window: Window(15, stride: 15)))
-      try features.add("first.activation", Activation.silu)
-      let pixels = try features.add("pixels", Reshaping([63, 4]))
-      let token = try features.add("token", LearnedTensor(ConstantParameter(shape: [1, 4])))
-      try features.add("tokens", Concatenation(axis: 0), [token, pixels])
-      try features.add("bounded", Activation(.tanh))
-      let patches = StridedView(offset: 4, sizes: [63, 4], strides: [4, 1])
-      try features.add("patches", Rearrangement(patches, shape: [7, 9, 4]))
-      try features.add("mean", AveragePool.global)
-      features.attributionLayers = targetLayers
-      let network = try features.poolingByRegions(regionCount: 1)
-      let parameters = network.initialParameters(seed: 1, lastLayer: .heUniform)
-      let original = Pipeline(preprocessing: preprocessing, models: [TrainedModel(network, parameters)])
-      let file = try #require(try original.onnxModel(metadata: [:]))
-      let imported = try Pipeline(onnx: file.encoded(), name: "model.onnx")
+    private func writeStudy(model: String) throws -> URL {
+      let text = """
+        {name: further, model: \(model), images: {training: 8, validation: 4, test: 4}, epochs: 1, trials_per_arm: 1,
+         experiments: [{name: size, scenario: size, arms: [{name: plain}]}]}
+        """
+      try sandbox.write(text, to: "further.yaml")
+      return sandbox.root.appending(path: "further.yaml")
+    }
 
-      func maps(of pipeline: Pipeline) -> [Float] {
-        let fitted = pipeline.models[0].firstNetwork
-        let outputs = fitted.network(TensorRecipe([1, 105, 135, 1], seed: 2).tensor, fitted.parameters)
-        return HiResCAM().maps(of: outputs, classes: [0], isDifferentiable: false).flatMap(\.array)
+    @Test func `own ONNX file is refused, and the error names the other format`() throws {
+      try sandbox.succeed("export", "output", "--trial", key, "--output", "own.onnx")
+      _ = try writeStudy(model: "{onnx: own.onnx}")
+      for command in [["predict", "own.onnx", "."], ["layers", "own.onnx"], ["check", "further.yaml"]] {
+        try expectSingleLineError(try sandbox.start(command), ["own.onnx: ", "export it with --format heatsweep"])
       }
+    }
 
-      #expect(relativeError(maps(of: imported), maps(of: original).map(Double.init)) < 1e-4)
+    @Test func `study starts from all weights of an exported ensemble`() throws {
+      try sandbox.succeed("export", "output", "--experiment", "size", "--arm", "cce", "--output", "own.heatsweep")
+      #expect(try sandbox.succeed("layers", "own.heatsweep").output.contains("conv1"))
+      let exported = try #require(try Pipeline(contentsOf: sandbox.root.appending(path: "own.heatsweep")).meanNetwork())
+      let experiment = try StudyFile.load(path: writeStudy(model: "own.heatsweep").path).study.experiments[0]
+      let arm = experiment.arms[0]
+      let network = try arm.backbone(for: experiment.source.format)
+      let parameters = network.initialParameters(seed: 1, pretrained: try #require(arm.weights).read(for: network))
+      let images = TensorRecipe([2, 105, 135, 1], seed: 2).tensor
+      #expect(network(images, parameters).logits.array == exported.network(images, exported.parameters).logits.array)
     }
 
     @Test func `trial can be selected by its number`() throws {

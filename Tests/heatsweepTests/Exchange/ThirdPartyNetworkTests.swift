@@ -6,6 +6,7 @@ import ModelExchange
 import Networks
 import Randomness
 import SwiftProtobuf
+import TestKit
 import Testing
 
 extension EndToEndTests {
@@ -42,7 +43,7 @@ extension EndToEndTests {
       ]
       let parameters = Parameters(weights)
       var file = try Onnx_ModelProto(
-        serializedBytes: ONNXModel(network, parameters, classNames: ["0", "1"], preprocessing: "").encoded())
+        serializedBytes: PlainONNXFile(network, parameters, classNames: ["0", "1"]).encoded())
       file.metadataProps = []
       for axis in hasDynamicSize ? [2, 3] : [] {
         file.graph.input[0].type.tensorType.shape.dim[axis].dimParam = "side\(axis)"

@@ -2,7 +2,6 @@ import Datasets
 import Documents
 import Foundation
 import Images
-import ModelExchange
 import Networks
 import Studies
 import StudyTestKit
@@ -137,7 +136,7 @@ import TrialResults
   }
 
   private func writeONNX(_ network: Network, _ parameters: Parameters) throws {
-    try ONNXModel(network, parameters, classNames: ["healthy", "ill"], preprocessing: "")
+    try PlainONNXFile(network, parameters, classNames: ["healthy", "ill"])
       .write(to: sandbox.root.appending(path: "start.onnx"))
   }
 }

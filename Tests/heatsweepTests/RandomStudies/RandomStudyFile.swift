@@ -2,9 +2,9 @@ import Attribution
 import Foundation
 import Kernels
 import Mitigations
-import ModelExchange
 import Networks
 import Studies
+import TestKit
 
 /// A study file whose fields are drawn from all that the reference lists, and the files that it names.
 ///
@@ -287,7 +287,7 @@ struct RandomStudyFile {
     case .random: break
     case .safetensors: try parameters.safetensors().write(to: directory.appending(path: "start.safetensors"))
     case .onnx:
-      try ONNXModel(network, parameters, classNames: (0..<network.classCount).map(String.init), preprocessing: "")
+      try PlainONNXFile(network, parameters, classNames: (0..<network.classCount).map(String.init))
         .write(to: directory.appending(path: "start.onnx"))
     }
   }

@@ -216,16 +216,16 @@ final class RandomStudyRun {
   }
 
   /// Exports a model in all formats that can hold it.
-  /// - Returns: the arguments with which `predict` applies the study's model, and each file.
+  /// - Returns: the arguments with which `predict` applies the study's model, and the file that it can read.
   private func exportedModels(_ choice: [String]) throws -> [[String]] {
     var models = [["output"] + choice]
     for format in ["heatsweep", "onnx", "safetensors"] {
       let export = try sandbox.start(["export", "output", "--output", "exported.\(format)"] + choice)
       if try export.waitForExit() != 0 {
-        try require(export.errors.contains(/cannot hold a model with a second pass|holds one network/), export.errors)
+        try require(export.errors.contains(/safetensors (cannot hold a model|holds one network)/), export.errors)
       } else if format == "safetensors" {
         try requireSameWeights()
-      } else {
+      } else if format == "heatsweep" {
         models.append(["exported.\(format)"])
       }
     }
@@ -271,9 +271,9 @@ final class RandomStudyRun {
       guard let other = found[name(row)] else { throw Violation(description: "\(model) leaves out \(name(row))") }
       return (other, row)
     }
-    // An ONNX file classifies single images, and a subset may lack some images of a test patient.
+    // A subset may lack some images of a test patient.
     let isCut = path == "data/images.csv" && file.study["subset"]?.contains("images_per_split") == true
-    try requireEqual(pairs, "\(model) on \(path)", withPatients: model[0] != "exported.onnx" && !isCut)
+    try requireEqual(pairs, "\(model) on \(path)", withPatients: !isCut)
   }
 
   private func requireEqual(_ pairs: [(Row, Row)], _ subject: String, withPatients: Bool = true) throws {
@@ -302,7 +302,7 @@ final class RandomStudyRun {
     }
   }
 
-  /// PyTorch applies a safetensors file, so that its weights are compared with those of the network in the ONNX file.
+  /// PyTorch applies a safetensors file, so that its weights are compared with those of the mean network.
   private func requireSameWeights() throws {
     let pipeline = try Pipeline(contentsOf: sandbox.root.appending(path: "exported.heatsweep"))
     guard let mean = try pipeline.meanNetwork() else { throw Violation(description: "the model is no single network") }

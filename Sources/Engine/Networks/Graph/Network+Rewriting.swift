@@ -4,7 +4,7 @@ import Kernels
 /// Networks that are derived from another one.
 extension Network {
   /// The shape of the feature map that is flattened, in channels-last order, to the input of a layer, if any.
-  func flattenedMapShape(beforeLayer index: Int) -> Shape? {
+  package func flattenedMapShape(beforeLayer index: Int) -> Shape? {
     var index = index
     while let input = layers[index].inputs.first, input >= 0, layers[input].shape.rank == 1 {
       let layer = layers[input]

@@ -68,12 +68,6 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// Whether all files have colors.
   var isColored: Bool { colorFractions.lowerBound >= Self.minColorFraction }
 
-  /// The one linear window in which all CT files were displayed; `nil` if there is none.
-  var ctWindow: DisplayWindow? {
-    guard let window = intensities.first(where: \.isCT)?.window, case .linear = window else { return nil }
-    return window
-  }
-
   var sizeText: String {
     "\(rows.text { "\($0)" }) x \(columns.text { "\($0)" }) pixels"
   }

@@ -4,7 +4,7 @@ import PixelProcessing
 /// The settings that make a new file like the training files of a model, and the differences that remain.
 struct FileConversion {
   /// A new file clearly counts as a color image if at least this fraction of its pixels is not gray.
-  private static let clearColorFraction = 10 * DatasetFingerprint.minColorFraction
+  static let clearColorFraction = 10 * DatasetFingerprint.minColorFraction
 
   // A new file is reported if its spacing or size lies outside the range of the training files by more than these
   // factors.

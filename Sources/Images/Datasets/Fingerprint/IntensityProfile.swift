@@ -53,7 +53,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// The range of the files' spans (maximum minus minimum intensity), or `nil` if all files are constant.
   private let spans: ClosedRange<Double>?
 
-  private let hasOnlyVolumes: Bool
+  let hasOnlyVolumes: Bool
 
   /// Whether most files have a `SourceFile.whiteLevel`.
   private let usesWholeDepth: Bool

@@ -4,7 +4,7 @@ import Images
 /// The preparation that a model's training images went through. It is the first step of the model, and prepares new
 /// images in the same way.
 package struct Preprocessing: Codable, Sendable, Equatable {
-  private(set) var settings: DatasetSettings
+  package private(set) var settings: DatasetSettings
   package let format: ImageFormat
 
   /// Statistics of the training files, like nnU-Net's dataset fingerprint; `nil` for synthetic images and for the

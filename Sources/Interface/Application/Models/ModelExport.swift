@@ -26,18 +26,10 @@ package struct ModelExport {
     pipeline = try results.deployedPipelines(of: [members])[0]
   }
 
-  /// ONNX, unless the model predicts a crop or aggregates a patient's images, which ONNX files do not represent.
-  package var defaultFormat: Format {
-    (singleStageNetwork != nil || pipeline.models[0].centerBox != nil) && !classifiesPatients ? .onnx : .heatsweep
-  }
-
   /// The first model's network; `nil` for models with a second pass.
   private var singleStageNetwork: FittedNetwork? {
     pipeline.models.allSatisfy { $0.singleStageNetwork != nil } ? pipeline.models.first?.singleStageNetwork : nil
   }
-
-  /// Whether the models have a learned aggregation of a patient's images.
-  private var classifiesPatients: Bool { pipeline.models.contains(where: \.hasPatientAggregation) }
 
   private var name: String {
     let trial = members[0].trial
@@ -45,10 +37,7 @@ package struct ModelExport {
   }
 
   private var metadata: [String: String] {
-    var metadata = [
-      "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
-      "size": pipeline.preprocessing.sizeDescription,
-    ]
+    var metadata = ["study": study, "trial": members.map(\.trial.id).joined(separator: ", ")]
     // The statistics of the training files, with which new files are compared.
     metadata["fingerprint"] = pipeline.preprocessing.fingerprint?.line
     return metadata
@@ -60,16 +49,25 @@ package struct ModelExport {
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.
     let stem = name.hasPrefix("\(study)-") ? name : "\(study)-\(name)"
     let file = URL(filePath: path ?? "\(stem).\(format.rawValue)")
-    let unsupported = HeatsweepError(
-      "\(name): \(format.rawValue) cannot hold a model with a second pass; export it with --format heatsweep")
     switch format {
     case .heatsweep: try pipeline.write(to: file)
     case .onnx:
-      guard let model = try pipeline.onnxModel(metadata: metadata) else { throw unsupported }
-      try model.write(to: file)
-      if classifiesPatients { Logger.console.notice("\(Pipeline.patientWarning)") }
+      try DurableFile.write(pipeline.onnxFile(metadata: metadata), to: file.path)
+      if let files = pipeline.preprocessing.usualFiles.distinction {
+        Logger.console.warning("the ONNX file is only for images like most of the training files: \(files)")
+      }
+      if pipeline.models.flatMap(\.networks).contains(where: { $0.network.bfloat16LayerCount > 0 }) {
+        Logger.console.notice(
+          """
+          the study ran in bfloat16, and the ONNX file computes in Float32, so that single probabilities can differ by \
+          0.1; to avoid that, train with `precision: float32`
+          """)
+      }
     case .safetensors:
-      guard let singleStageNetwork else { throw unsupported }
+      guard let singleStageNetwork else {
+        throw HeatsweepError(
+          "\(name): safetensors cannot hold a model with a second pass; export it with --format onnx or heatsweep")
+      }
       try safetensors(like: singleStageNetwork).write(to: file)
     }
     Logger.console.log(level: .warning, lines: pipeline.warnings)
@@ -79,20 +77,20 @@ package struct ModelExport {
   /// Writes a file for each label into a folder, and returns the folder.
   /// - Parameter path: the folder, without the extension of a format; `nil` to name it after the study.
   package static func write(
-    labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format?, to path: String?
+    labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format, to path: String?
   ) throws -> URL {
     var folder = URL(filePath: path ?? "\(results.study.name)-models")
     if Format(rawValue: folder.pathExtension) != nil { folder.deletePathExtension() }
     try folder.makeDirectory()
     let exports = try ensembles.map { try ModelExport($0, of: results) }
-    let names = exports.map { "\($0.members[0].trial.experiment.name).\((format ?? $0.defaultFormat).rawValue)" }
+    let names = exports.map { "\($0.members[0].trial.experiment.name).\(format.rawValue)" }
     let others = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path)).subtracting(names)
     if let stale = others.filter({ Format(rawValue: URL(filePath: $0).pathExtension) != nil }).min() {
       throw HeatsweepError(
         "\(folder.relativePath)/\(stale): would be mixed with the new models; name an empty folder with --output")
     }
     for (export, name) in zip(exports, names) {
-      _ = try export.write(as: format ?? export.defaultFormat, to: folder.appending(path: name).path)
+      _ = try export.write(as: format, to: folder.appending(path: name).path)
     }
     return folder
   }
@@ -116,8 +114,8 @@ package struct ModelExport {
         \(members[0].trial.id), or export all with --format onnx
         """)
     }
-    if classifiesPatients {
-      Logger.console.notice("the weights classify single images; a .heatsweep file also classifies patients")
+    if pipeline.models.contains(where: \.hasPatientAggregation) {
+      Logger.console.notice("the weights classify single images; the other formats also classify patients")
     }
     return (folded ?? model.parameters).pyTorchSafetensors(of: model.network, metadata: metadata)
   }
@@ -135,12 +133,11 @@ package struct ModelExport {
     var metadata = metadata.merging(normalization.metadata) { $1 }
     metadata.merge(pipeline.trainingImages.metadata) { $1 }
     metadata["model"] = network.name
+    metadata["size"] = preprocessing.sizeDescription
     let arm = members[0].trial.arm
     if arm.model.hasGlobalPool, !arm.poolsRegions { metadata["global_pool"] = arm.globalPool.rawValue }
     metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
-    metadata["preprocessing"] = normalization.expression(
-      of: preprocessing.intensityExpression, channels: network.imageChannels,
-      areGray: preprocessing.format.channels == 1)
+    metadata["intensities"] = preprocessing.intensityDescription
     return metadata
   }
 }

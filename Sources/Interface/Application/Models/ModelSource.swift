@@ -31,9 +31,9 @@ package enum ModelSource {
         """)
     }
     do {
-      let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
-      // `heatsweep export` marks its ONNX files. All others are third-party networks, to which the options apply.
-      if let onnx, !Pipeline.isExport(onnx: onnx) {
+      if fileExtension == "onnx" {
+        let onnx = try ImportedNetwork.contents(of: url)
+        guard !Pipeline.isExport(onnx: onnx) else { throw HeatsweepError("\(path): \(ImportedNetwork.ownFileError)") }
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         self = .file(try network.pipeline(), thirdParty: network)
         if let line = network.assumedSettingsDescription { Logger.console.notice("\(line)") }
@@ -42,9 +42,7 @@ package enum ModelSource {
       if let option = options.kinds.first?.rawValue {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
       }
-      if let onnx {
-        self = .file(try Pipeline(onnx: onnx, name: path), thirdParty: nil)
-      } else if fileExtension == Pipeline.fileExtension {
+      if fileExtension == Pipeline.fileExtension {
         self = .file(try Pipeline(contentsOf: url), thirdParty: nil)
       } else if let pipelines = try Self.labelModels(in: url) {
         self = .labels(pipelines)

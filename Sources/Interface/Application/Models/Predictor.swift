@@ -197,7 +197,7 @@ extension Pipeline {
     }
 
     let ofImages = sentence(operatingPoint)
-    let ofPatients = sentence(OperatingPoint(meanOf: models.map { ($0.patientRule ?? $0.rule).operatingPoint }))
+    let ofPatients = sentence(patientOperatingPoint)
     // The table of several labels has no predictions for patients.
     guard ofPatients != ofImages, preprocessing.label == nil else { return [ofImages] }
     return [ofImages, "for a patient, \(ofPatients)"]

@@ -48,7 +48,7 @@ extension ArmSetting {
       """
       A [network](networks.md): `compact` (default), `resnet18` and others by name, a pretrained one such as \
       `timm/resnet18.a1_in1k` or [`facebook/dinov2-base`](pretrained.md#foundation-models), its folder, \
-      `{onnx: network.onnx}`, or `{layers: [...]}`.
+      `{onnx: network.onnx}`, an exported `model.heatsweep`, or `{layers: [...]}`.
       """,
       columns: [.text("model") { $0.model.name }], checkedBy: { _ = try ModelField($0) }),
     ArmSetting(

@@ -7,10 +7,10 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// A built-in architecture. In a study from another version of the program, the name may be unknown.
   case named(String)
 
-  /// A network from an ONNX file, or from a list of layers in the study file.
+  /// A network from a file, or from a list of layers in the study file.
   case described(Network.Description)
 
-  /// The path of an ONNX file that has not been read, since the study file was parsed without reading other files.
+  /// The path of a file that has not been read, since the study file was parsed without reading other files.
   case file(String)
 
   /// A vision transformer from the Hugging Face Hub or from a folder. `name` is the last component of its path.

@@ -1,4 +1,5 @@
 import DatasetSources
+import Files
 import Foundation
 import Images
 import Kernels
@@ -25,6 +26,7 @@ extension WeightsFile {
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
     guard isResolved else { return nil }
     let data = try contents()
+    if includesHead == true { return try exportedModel(in: data).network.inputNormalization ?? .inception }
     var normalization = InputNormalization(metadata: try metadata(in: data))
     normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
     return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
@@ -38,7 +40,24 @@ extension WeightsFile {
       throw WeightsError(
         "\(path): found a PyTorch checkpoint; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
     }
-    return try isONNX ? onnxWeights(for: network, in: data) : PretrainedWeights(of: network, data: data, name: path)
+    if includesHead == true {
+      let model = try exportedModel(in: data)
+      return try weights(model.parameters, of: model.network, for: network)
+    }
+    guard isONNX else { return try PretrainedWeights(of: network, data: data, name: path) }
+    let model = try mappingNetworkErrors {
+      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
+    }
+    return try weights(Parameters(model.weights.map { ($0, $1) }), of: model.network, for: network)
+  }
+
+  /// Returns the calibrated ensemble in a `.heatsweep` file as one network.
+  func exportedModel(in data: Data) throws -> (network: Network, parameters: Parameters, classes: [String]) {
+    let pipeline = try Pipeline(Safetensors(data: data, name: path), name: path)
+    guard let (network, parameters) = try pipeline.meanNetwork() else {
+      throw HeatsweepError("\(path): a model that crops a predicted region is not one network; name it in `weights`")
+    }
+    return (network, parameters, pipeline.classes)
   }
 
   /// Returns whether `data` looks like a PyTorch checkpoint: a ZIP archive or, before PyTorch 1.6, a pickle.
@@ -49,24 +68,24 @@ extension WeightsFile {
     return !isSafetensors && (data.starts(with: "PK".utf8) || data.first == pickleMarker)
   }
 
-  private func onnxWeights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    let model = try mappingNetworkErrors {
-      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
-    }
-    let adapted = try mappingNetworkErrors { try model.network.replacingClassifier(classCount: network.classCount) }
+  /// Returns the weights of the file's own network for the network of an arm.
+  private func weights(_ values: Parameters, of own: Network, for network: Network) throws -> PretrainedWeights {
+    let adapted = try mappingNetworkErrors { try own.replacingClassifier(classCount: network.classCount) }
     let shapes = network.parameterShapes
     guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
     }
     // Only the classifier's shape can still differ, if the file has another number of classes. The classifier is then
     // left out, and so initialized randomly.
-    let weights = PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
+    let fitting = values.names.filter { shapes[$0] == values[$0].shape }
+    let weights = PretrainedWeights(Dictionary(uniqueKeysWithValues: fitting.map { ($0, values[$0]) }))
     return try headChange.map { try weights.changingClassifier(of: network, toOutputs: $0.outputs) } ?? weights
   }
 
-  /// Returns the classes that an ONNX file names, or else the `config.json` of transformers in its folder; `nil` if
-  /// neither does, and for other formats.
+  /// Returns the classes that the file of a model names, or else the `config.json` of transformers in its folder; `nil`
+  /// if neither does, and for safetensors files.
   func declaredClasses() throws -> [String]? {
+    if includesHead == true { return try exportedModel(in: contents()).classes }
     guard isONNX, isResolved else { return nil }
     return ThirdPartyNetwork.classes(in: try metadata(in: contents()))
       ?? WeightsConfiguration.classes(beside: URL(fileURLWithPath: path))

@@ -23,6 +23,10 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// `nil` if the file's last layer is kept as it is, or is never read, as in a safetensors file.
   package var headChange: HeadChange?
 
+  /// `true` for a `.heatsweep` file in the field `model`, whose head is read too. Other files have no value, so that
+  /// they are stored as in version 3.0.
+  var includesHead: Bool?
+
   /// The name of the file, or of its folder if the file has the generic name `model.safetensors`.
   package var title: String {
     let url = URL(fileURLWithPath: path)

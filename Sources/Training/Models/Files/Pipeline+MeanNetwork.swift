@@ -2,7 +2,7 @@ import Autodiff
 import Networks
 import Statistics
 
-/// The models of a pipeline as a single network, for formats that hold nothing else.
+/// The models of a pipeline as a single network, for safetensors files and for further training.
 extension Pipeline {
   /// Returns a network whose outputs are the mean of the calibrated logits; `nil` if a model has several branches, or
   /// another step than the crop to a `centerBox`, which the network leaves to its caller. Layers that the models share

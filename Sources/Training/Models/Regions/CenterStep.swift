@@ -1,4 +1,5 @@
 import Images
+import ModelExchange
 
 /// The step that replaces each image by its center, enlarged to the size of the image.
 package struct CenterStep: ImageStep {
@@ -26,6 +27,13 @@ package struct CenterStep: ImageStep {
     return images.map { image in
       ChangedImage(image: { crop.apply(to: image) }, placingHeatmap: crop.placingInImage, region: nil)
     }
+  }
+
+  package func onnxCrop(of images: ONNXValue, format: ImageFormat) -> (images: ONNXValue, box: ONNXBox) {
+    let (rows, columns) = box.pixels(height: format.height, width: format.width)
+    let edges = [rows, columns].map { ($0.lowerBound.value(in: images.graph), $0.upperBound.value(in: images.graph)) }
+    let box = ONNXBox(edges: edges, imageSizes: [images.size(2), images.size(3)])
+    return (box.crop(images), box)
   }
 }
 

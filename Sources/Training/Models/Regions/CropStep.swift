@@ -1,4 +1,5 @@
 import Images
+import ModelExchange
 
 /// The step that replaces each image by the `RegionCrop` around the region that a localizer finds.
 package struct CropStep: ImageStep {
@@ -28,5 +29,11 @@ package struct CropStep: ImageStep {
 
       return ChangedImage(image: croppedImage, placingHeatmap: { crop.placingInImage($0) }, region: map)
     }
+  }
+
+  package func onnxCrop(of images: ONNXValue, format: ImageFormat) -> (images: ONNXValue, box: ONNXBox) {
+    let (cells, geometry) = localizer.onnxMaps(of: images)
+    return RegionCrop.onnxCrop(
+      of: images, around: cells.upsampled(geometry), height: format.height, width: format.width)
   }
 }

@@ -19,11 +19,11 @@ package struct RegionCrop: Sendable {
   private static let margin = 0.022
 
   /// The probabilities, relative to the highest one, over which a pixel goes from outside the region to inside it.
-  private static let edge: ClosedRange<Float> = 0.495...0.505
+  static let edge: ClosedRange<Float> = 0.495...0.505
 
   /// The minimum mass of a part of the region, relative to the largest part. Smaller parts are probably errors. Two
   /// lungs are both kept.
-  private static let minPartMass: Float = 0.4
+  static let minPartMass: Float = 0.4
 
   /// Creates the crop around the most probable region, even if it is improbable.
   package init(_ map: RegionMap) {
@@ -31,8 +31,7 @@ package struct RegionCrop: Sendable {
     let width = map.width
     let height = probabilities.count / width
     let region = Self.region(probabilities, width: width)
-    let radius = Int((Self.margin * Double(max(width, height))).rounded())
-    opacities = Self.dilated(region, width: width, radius: radius)
+    opacities = Self.dilated(region, width: width, radius: Self.marginInPixels(height: height, width: width))
     var rowMaxima = [Float](repeating: 0, count: height)
     var columnMaxima = [Float](repeating: 0, count: width)
     for row in 0..<height {
@@ -55,6 +54,10 @@ package struct RegionCrop: Sendable {
     opacities = [Float](repeating: 1, count: format.pixelsPerImage)
     rows = Float(pixels.rows.lowerBound)..<Float(pixels.rows.upperBound)
     columns = Float(pixels.columns.lowerBound)..<Float(pixels.columns.upperBound)
+  }
+
+  static func marginInPixels(height: Int, width: Int) -> Int {
+    Int((margin * Double(max(width, height))).rounded())
   }
 
   /// Returns how much each pixel belongs to one of the large parts of the region, from 0 to 1.

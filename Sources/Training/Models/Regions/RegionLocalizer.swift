@@ -1,5 +1,6 @@
 import Autodiff
 import Files
+import ModelExchange
 import Networks
 
 /// Predicts where the regions of the masks are, with a network that has a `Network.regionLayer`.
@@ -32,11 +33,23 @@ package struct RegionLocalizer: Codable, Sendable {
     return hash.hexDigest
   }
 
-  /// Returns the map of each image.
-  package func maps(in batch: ImageBatch) throws -> [RegionMap] {
+  private var regionLayer: (index: Int, geometry: MapGeometry) {
     guard let index = network.network.regionLayerIndex, let geometry = network.network.layers[index].geometry else {
       preconditionFailure("\(network.network.name) has no localizer")
     }
+    return (index, geometry)
+  }
+
+  /// Returns the map of each image.
+  package func maps(in batch: ImageBatch) throws -> [RegionMap] {
+    let (index, geometry) = regionLayer
     return RegionMap.all(in: try batch.output(of: index, in: network), geometry: geometry)
+  }
+
+  /// Adds the cells of the maps to the ONNX graph of some images: batch x 1 x rows x columns.
+  func onnxMaps(of images: ONNXValue) -> (cells: ONNXValue, geometry: MapGeometry) {
+    let (index, geometry) = regionLayer
+    let all = network.onnxNetwork(on: images, through: index).output(of: index, in: .channelsFirst)
+    return (all("Slice", [1], [Int.max], [1]).reduced("Sum", [1])("Clip", 0, 1), geometry)
   }
 }

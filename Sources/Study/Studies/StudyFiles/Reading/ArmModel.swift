@@ -93,7 +93,7 @@ struct ArmModel {
     return (try? weights.declaredNormalization(for: network)) == nil
   }
 
-  /// Reads the field `model`. Only an ONNX file has embedded weights.
+  /// Reads the field `model`. Only the file of a model has embedded weights.
   private static func readModel(
     _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL?
   ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {

@@ -37,7 +37,7 @@ struct GridValue: SweepValue {
   /// Returns a short label for a value, such as `sgd`, `batch_size_8`, or `contrastive_5` for a mapping.
   private static func label(of node: YAMLNode, at path: String) -> String {
     func scalars(_ node: YAMLNode) -> [String] {
-      if let text = node.text { return [text.replacing(/\.(?:safetensors|onnx)$/, with: "")] }
+      if let text = node.text { return [text.replacing(/\.(?:safetensors|onnx|heatsweep)$/, with: "")] }
       return (node.list ?? node.fields?.map(\.value) ?? []).flatMap(scalars)
     }
 

@@ -3,12 +3,16 @@ import Documents
 import Foundation
 import Images
 import ModelExchange
+import Models
 import Networks
 
 /// The field `model` of a study file.
 enum ModelField {
   case builtIn(name: String)
   case onnxFile(path: String)
+
+  /// A model that `heatsweep export` has written in its own format.
+  case heatsweepFile(path: String)
 
   case pretrained(PretrainedModel)
 
@@ -25,6 +29,10 @@ enum ModelField {
   private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {
+    if let path = field.node.text, path.hasSuffix(".\(Pipeline.fileExtension)") {
+      self = .heatsweepFile(path: path)
+      return
+    }
     guard field.node.fields != nil else {
       if let advice = field.node.text.flatMap(Self.advice(forName:)) { throw field.error(advice) }
       self =
@@ -59,7 +67,7 @@ enum ModelField {
       """
   }
 
-  /// Returns the model, and the weights that its ONNX file contains.
+  /// Returns the model, and the weights that its file contains.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
   func model(for format: ImageFormat, directory: URL?) throws -> (kind: ModelKind, weights: WeightsFile?) {
     switch self {
@@ -73,6 +81,13 @@ enum ModelField {
     case .onnxFile(let path):
       guard let directory else { return (.file(path), WeightsFile(path: path)) }
       return try Self.model(at: URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL, for: format)
+    case .heatsweepFile(let path):
+      guard let directory else { return (.file(path), WeightsFile(path: path)) }
+      let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
+      let data = try Safetensors.contents(of: url)
+      var weights = try WeightsFile(path: url.path, contents: data)
+      weights.includesHead = true
+      return (try Self.kind(of: weights.exportedModel(in: data).network, at: url, for: format), weights)
     }
   }
 
@@ -99,12 +114,15 @@ enum ModelField {
     let network = try ImportedNetwork(
       onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count
     ).network
+    return (try kind(of: network, at: url, for: format), try WeightsFile(path: url.path, contents: data))
+  }
+
+  private static func kind(of network: Network, at url: URL, for format: ImageFormat) throws -> ModelKind {
     // Grayscale images fit any network, since their single channel is repeated.
     guard format.channels == 1 || network.imageChannels == format.channels else {
       throw NetworkError(
         "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")
     }
-    let description = Network.Description(network, name: url.deletingPathExtension().lastPathComponent)
-    return (.described(description), try WeightsFile(path: url.path, contents: data))
+    return .described(Network.Description(network, name: url.deletingPathExtension().lastPathComponent))
   }
 }

@@ -1,0 +1,38 @@
+import DatasetSources
+import PixelProcessing
+
+/// The most frequent kind of a model's training files, for programs that get the pixels of a file without its header.
+package struct UsualFiles {
+  /// See `FileConversion`.
+  package static let clearColorFraction = FileConversion.clearColorFraction
+
+  package let bitDepth: PixelStack.BitDepth
+
+  /// The intensities of black and white; `nil` if each file states its own window.
+  package let scaling: IntensityScaling?
+
+  package let areVolumes: Bool
+  package let areGray: Bool
+  package let haveSpacing: Bool
+
+  /// The description of these files if the model was also trained on others; otherwise `nil`.
+  package let distinction: String?
+}
+
+extension Preprocessing {
+  package var usualFiles: UsualFiles {
+    let profiles = fingerprint?.intensities ?? []
+    let bitDepth = profiles.first?.kind.depth ?? .uint8
+    var scaling: IntensityScaling? = .resolved(settings.intensities, for: bitDepth)
+    if let profile = profiles.first, profile.kind.scaling == .window {
+      scaling = nil
+      if profile.isCT, case .linear(let black, let white)? = profile.window {
+        scaling = .range(low: black, high: white)
+      }
+    }
+    return UsualFiles(
+      bitDepth: bitDepth, scaling: scaling, areVolumes: profiles.first?.hasOnlyVolumes == true,
+      areGray: fingerprint?.isGray == true, haveSpacing: fingerprint?.spacings != nil,
+      distinction: profiles.count > 1 ? profiles[0].text : nil)
+  }
+}

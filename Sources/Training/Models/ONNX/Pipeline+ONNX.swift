@@ -1,0 +1,62 @@
+import Datasets
+import Foundation
+import Images
+import ModelExchange
+import Statistics
+
+/// A pipeline as an ONNX file, from the pixels of an image to the decision and its heatmap.
+extension Pipeline {
+  /// Returns whether any version of `heatsweep export` has written an ONNX file.
+  package static func isExport(onnx data: Data) -> Bool {
+    ONNXMetadata(data).properties[ModelFormat.key] != nil
+  }
+
+  /// Returns the bytes of the file. The manual's exporting.md describes its inputs, outputs and metadata.
+  /// - Throws: `WeightsError` if it would be too large.
+  package func onnxFile(metadata: [String: String]) throws -> Data {
+    let graph = ONNXGraph(name: models[0].firstNetwork.network.name)
+    let input = ONNXPreprocessing(preprocessing, in: graph)
+    var crops: [[String]: (images: ONNXValue, box: ONNXBox)] = [:]
+    let members = models.map { ONNXMember($0, images: input.images, format: preprocessing.format, crops: &crops) }
+    let logits = members.map(\.logits).combined(by: "Mean")
+    let scores = logits - graph.constant(operatingPoint.cutoffs.map { Float(log($0)) }, [classes.count])
+    let predicted = scores("ArgMax", with: ["axis": .integer(1), "keepdims": .integer(0)])
+    let explained = scores("Hardmax")
+    let heatmaps = input.box.placingInImage(members.map { $0.heatmaps(explaining: explained) }.meanHeatmaps)
+
+    func output(
+      _ name: String, _ value: ONNXValue, _ type: Onnx_TensorProto.DataType, _ shape: [String], _ explanation: String
+    ) {
+      guard preprocessing.usualFiles.areVolumes else {
+        return graph.output(name, value("Squeeze", [0]), type, shape, explanation)
+      }
+      graph.output(name, value, type, ["used_slices"] + shape, explanation)
+    }
+
+    output("probabilities", logits("Softmax"), .float, ["\(classes.count)"], "The calibrated probability of each class")
+    output("predicted", predicted, .int64, [], "The index of the predicted class, not always the most probable one")
+    output("heatmap", heatmaps("Squeeze", [1]), .float, ["rows", "columns"], "HiResCAM of that class, from 0 to 1")
+
+    // A single empty name stands for all images, unless a model tells views apart.
+    let named = models[0].branches.flatMap { $0.patientClassifier?.views ?? [] }
+    let views = Set(named + [""]).sorted().filter { view in models.allSatisfy { $0.knowsView(among: [view]) } }
+    let terms = members.flatMap { $0.patientTerms(views: views, share: 1 / Double(models.count)) }
+    graph.output(
+      "patient_terms", terms.combined(by: "Concat", with: ["axis": .integer(1)]), .float,
+      ["\(views.count)", "\(terms.count)", "\(1 + classes.count)"],
+      "For each view, terms of the logits of the patient: a weight, and weighted logits")
+
+    func json(_ value: some Encodable) throws -> String {
+      String(decoding: try JSONEncoder().encode(value), as: UTF8.self)
+    }
+
+    var metadata = metadata
+    metadata[ModelFormat.key] = "\(ModelFormat.version)"
+    metadata["classes"] = try json(classes)
+    metadata["views"] = try json(views)
+    metadata["cutoffs"] = try json(operatingPoint.cutoffs)
+    metadata["patient_cutoffs"] = try json(patientOperatingPoint.cutoffs)
+    metadata["warnings"] = try json(warnings)
+    return try graph.encoded(metadata: metadata)
+  }
+}
