@@ -3,7 +3,7 @@
 
     precision.py [--bench PROGRAM] [--rounds N]
 
-Needs PyTorch, transformers, and a CPU with instructions for bfloat16. Prints a table for the manual's speed.md, in milliseconds per image.
+Needs PyTorch, transformers, and a CPU with instructions for bfloat16. Prints the times behind the manual's speed.md, in milliseconds per image.
 """
 
 import argparse
