@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what limits a large study, on generated images. It needs no GPU. The manual's speed.md has the results.
+"""Measures what limits a large study, on generated images. It needs no GPU. The manual's speed.md has some results.
 
     large_study.py loader      CPU time for loading and augmenting an image with its mask, against torchvision
     large_study.py operators   operators in a step of ResNet-50 with a heatmap loss, against PyTorch

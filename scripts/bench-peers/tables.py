@@ -44,7 +44,7 @@ def step_table(rows):
 
 
 def device_table(rows):
-    """Training steps with PyTorch's operators in heatsweep, in Markdown for the manual's `speed.md`."""
+    """Training steps with PyTorch's operators in heatsweep, in Markdown."""
     peers = [row for row in rows if row["engine"] != steps.OURS]
     device = next((row["gpu"] for row in peers if row["gpu"]), "the CPU")
     version = next((row["version"].replace("torch", "PyTorch") for row in peers), "PyTorch")
