@@ -106,7 +106,11 @@ struct ExportedModelTests {
         try network.add("tested", operation, [0, network.add("positive", Activation(.exponential))])
       }
     }
-    var samples = try networks.map(ExchangeSample.init)
+    let roots = try Self.network("roots of small numbers, as in GeM pooling") { network in
+      try network.add("positive", Activation(.clip(1e-6, 100)))
+      try network.add("roots", Activation(.power(1 / 3)))
+    }
+    var samples = try (networks + [roots]).map(ExchangeSample.init)
     for name in ["vit", "swin"] {
       let file = try #require(Bundle.module.url(forResource: "Golden/\(name)", withExtension: "onnx"))
       var network = try ImportedNetwork(onnx: Data(contentsOf: file), name: name).network

@@ -5,7 +5,7 @@ import TestKit
 import Testing
 
 /// Simulated studies in which logistic regressions are fitted to simulated features, so that the folds are as alike as
-/// real ones. The tests print the rates that the manual's `statistics.md` lists.
+/// real ones. The tests print the rates.
 @Suite struct FittedHeadsTests {
   struct Design: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -72,6 +72,7 @@ extension EndToEndTests {
         let data = "folder: renamed, split: {folds: 4}, size: [32, 32]"
         let check = try text(of: "check", "check", start: start, data: data)
         #expect(check.contains(leak), "\(start): \(check)")
+        #expect(!start.hasSuffix(".heatsweep") || !check.contains("does not state the preprocessing"), "\(check)")
       }
       for file in (files + ["first.onnx"]).map({ sandbox.root.appending(path: $0) }) + [URL(filePath: weights)] {
         let contents = try Data(contentsOf: file)

@@ -7,7 +7,8 @@ import Networks
 package struct ImportedNetwork {
   /// The error for a file that `heatsweep export` has written, which follows its name.
   package static let ownFileError = """
-    heatsweep exports ONNX files for other programs; to use the model in heatsweep, export it with --format heatsweep
+    heatsweep exports ONNX files for other programs; to use the model in heatsweep, export it with --format heatsweep, \
+    and name that file, in a study as `model: FILE.heatsweep`
     """
 
   package let network: Network

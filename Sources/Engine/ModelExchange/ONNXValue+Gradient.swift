@@ -62,6 +62,7 @@ private struct Pullback {
     case "BatchNormalization": repeated(on: [g, inputs[1], inputs[2] * 0, inputs[2] * 0, inputs[4]])
     case "LayerNormalization": ofStandardization(of: x, g * inputs[1])
     case "GroupNormalization": ofGroupNormalization
+    case "Pow": g * inputs[1] * x("Pow", inputs[1] - 1)
     case "Relu": g * y("Sign")
     case "Clip": g * isBetween(y, inputs[1], inputs[2])
     case "HardSigmoid": g * isBetween(y, 0, 1) * Double(attribute("alpha").f)

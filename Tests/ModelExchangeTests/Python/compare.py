@@ -43,9 +43,11 @@ def by_onnxruntime(images, expected):
         "weights": sorted(tensor.name for tensor in model.graph.initializer if tensor.data_type == onnx.TensorProto.FLOAT),
     }
     errors = differences(found, expected)
-    # Rounding can move a value across a kink of an activation function, which changes the gradient of that image.
+    # Rounding can move a value across a kink of an activation function, which changes the gradient of one image.
     by_image = [differences({"maps": a}, {"maps": b})["maps"] for a, b in zip(found["maps"], expected["maps"])]
-    return errors | {"maps": float(numpy.median(by_image))}, description
+    *others, worst = numpy.sort(by_image)
+    assert worst < 0.05, by_image
+    return errors | {"maps": float(max(others))}, description
 
 
 def by_pytorch(loader, images, expected):

@@ -25,9 +25,10 @@ extension EndToEndTests {
           pixels[random.uniform(size=shape) < 0.02] = 255
           return pixels if color else pixels[..., 0], numpy.uint8(mask)
 
-      def dicom(pixels, center):
+      def dicom(pixels, center, is_inverted):
           short = struct.Struct("<H").pack
-          gray = {2: short(1), 4: b"MONOCHROME2 ", 0x10: short(len(pixels)), 0x11: short(len(pixels.T)),
+          gray = {2: short(1), 4: b"MONOCHROME1 " if is_inverted else b"MONOCHROME2 ",
+                  0x10: short(len(pixels)), 0x11: short(len(pixels.T)),
                   0x100: short(16), 0x101: short(12), 0x102: short(11), 0x103: short(0),
                   0x1050: b"%d" % center, 0x1051: b"3000"}
           elements = [(0x28, *entry) for entry in gray.items()] + [(0x7FE0, 0x10, pixels.tobytes())]
@@ -45,9 +46,11 @@ extension EndToEndTests {
               return f"{number}.nii,{number}-mask.nii"
           Image.fromarray(mask).save(f"{path}-mask.png")
           if kind == "dicom":
-              open(f"{path}.dcm", "wb").write(dicom(numpy.uint16(16 * pixels), center=1500 + 10 * number))
-              numpy.savez(f"{path}.dcm", image=numpy.float32(numpy.uint16(16 * pixels))[..., None],
-                          window=numpy.float32([0, 2999]) + 10 * number)
+              is_inverted = number % 3 == 0
+              values = numpy.uint16(4080 - 16 * pixels if is_inverted else 16 * pixels)
+              open(f"{path}.dcm", "wb").write(dicom(values, 1500 + 10 * number, is_inverted))
+              numpy.savez(f"{path}.dcm", image=numpy.float32(values)[..., None],
+                          window=numpy.float32([2999, 0] if is_inverted else [0, 2999]) + 10 * number)
               return f"{number}.dcm,{number}-mask.png"
           image = Image.fromarray(numpy.uint16(16 * pixels) if kind == "deep" else numpy.uint8(pixels))
           (image.convert("RGB") if kind == "tinted" else image).save(f"{path}.png")
@@ -69,10 +72,10 @@ extension EndToEndTests {
 
     /// Runs the model on the files of the table in its argument, and prints the differences from `predictions.csv`.
     private static let comparison = """
-      import csv, os, sys, types, nibabel, onnx
+      import csv, os, sys, nibabel, onnx
       onnx.checker.check_model("model.onnx", full_check=True)
       assert {entry.domain for entry in onnx.load("model.onnx").opset_import} == {""}
-      classes, runtime, folder = json.loads(metadata["classes"]), session, os.path.dirname(sys.argv[1])
+      classes, folder = json.loads(metadata["classes"]), os.path.dirname(sys.argv[1])
       expected = list(csv.DictReader(open("predictions.csv")))
       differences = {"probabilities": [], "wrongDecisions": [], "heatmaps": [], "patients": []}
 
@@ -85,7 +88,7 @@ extension EndToEndTests {
               all = numpy.load(f"{path}.npz")
           else:
               all = {"image": numpy.atleast_3d(Image.open(path))}
-          return {input.name: all[input.name] for input in runtime.get_inputs()}
+          return {input.name: all[input.name] for input in session.get_inputs()}
 
       def compare(row, prefix, probabilities, predicted):
           stated = [row.get(f"{prefix}probability_{name}") for name in classes]
@@ -102,19 +105,18 @@ extension EndToEndTests {
       table = list(csv.DictReader(open(sys.argv[1])))
       for file in table:
           rows = [row for row in expected if row["patient"] == file["patient"] and file["image"] in row["file"]]
-          outputs = runtime.run(["probabilities", "predicted", "heatmap"], inputs(file))
+          outputs = session.run(["probabilities", "predicted", "heatmap"], inputs(file))
           is_volume = outputs[0].ndim == 2
           by_slice = zip(*outputs) if is_volume else [outputs]
           for row, (probabilities, predicted, heatmap) in zip(rows, by_slice, strict=True):
               differences["probabilities"].append(compare(row, "", probabilities, predicted))
               assert heatmap.shape == inputs(file)["image"].shape[-3:-1]
-              if is_volume: continue
+              # In a volume, predict explains the class of the patient. `placed` does not know where a mask lies.
+              if is_volume and (row["predicted"] != row["patient_predicted"] or sys.argv[2] == "masked"): continue
               small = numpy.load(row["heatmap"][:-3] + "npy") if row["heatmap"] else numpy.zeros((1, 1), numpy.float32)
               differences["heatmaps"].append(abs(heatmap - placed(small, *heatmap.shape)).max())
           if not is_volume and views == [""]: continue
-          # The manual's code passes only the image.
-          session = types.SimpleNamespace(run=lambda names, feed: runtime.run(names, inputs(feed["image"])))
-          files = [(other, other["view"]) for other in table if other["patient"] == file["patient"]]
+          files = [(inputs(other), other["view"]) for other in table if other["patient"] == file["patient"]]
           differences["patients"].append(compare(rows[0], "patient_", *classify_patient(files)))
       print(json.dumps({name: [float(value) for value in values] for name, values in differences.items()}))
       """

@@ -26,8 +26,11 @@ extension WeightsFile {
   func declaredNormalization(for network: Network) throws -> InputNormalization? {
     guard isResolved else { return nil }
     let data = try contents()
-    if includesHead == true { return try exportedModel(in: data).network.inputNormalization ?? .inception }
     var normalization = InputNormalization(metadata: try metadata(in: data))
+    if path.hasSuffix(".\(Pipeline.fileExtension)") {
+      let model = try Pipeline(Safetensors(data: data, name: path), name: path).models[0]
+      normalization = model.branches[0].network.network.inputNormalization ?? .inception
+    }
     normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
     return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
   }
@@ -55,7 +58,7 @@ extension WeightsFile {
   func exportedModel(in data: Data) throws -> (network: Network, parameters: Parameters, classes: [String]) {
     let pipeline = try Pipeline(Safetensors(data: data, name: path), name: path)
     guard let (network, parameters) = try pipeline.meanNetwork() else {
-      throw HeatsweepError("\(path): a model that crops a predicted region is not one network; name it in `weights`")
+      throw HeatsweepError("\(path): a model with a predicted crop cannot be trained further; export another arm")
     }
     return (network, parameters, pipeline.classes)
   }

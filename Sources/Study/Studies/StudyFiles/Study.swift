@@ -24,7 +24,7 @@ package struct Study: Codable, Sendable, Equatable {
   /// The published results that the study replicates.
   package var published: [PublishedComparison] = []
 
-  /// Folders or tables of images on which all models are tested after the training.
+  /// Folders or tables of images on which the included models are tested after the training.
   package var external: [ExternalDataset] = []
 
   package var subset: StudySubset?

@@ -21,7 +21,9 @@ struct ONNXPreprocessing {
     let values = (files.areVolumes ? input : input("Unsqueeze", [0]))(
       "Transpose", with: ["perm": .integers([0, 3, 1, 2])])
     let (black, white) = Self.window(of: values, files.scaling)
-    var levels = ((values - black) / (white - black)("Max", ONNXValue.tiny))("Clip", 0, 1)
+    // The width is negative for files whose lowest value is white.
+    let width = white - black
+    var levels = ((values - black) / width("Equal", 0)("Where", ONNXValue.tiny, width))("Clip", 0, 1)
     if files.areVolumes, settings.slices == .middle {
       levels = levels("Gather", (levels.size(0) / 2).cast(to: .int64)("Reshape", [1]))
     }

@@ -32,7 +32,7 @@ extension Study {
     FieldDefinition(
       "external",
       """
-      A folder or table of images from another source, or a list of them. All models are [tested on \
+      A folder or table of images from another source, or a list of them. Included models are [tested on \
       them](testing.md#external-test-sets) after the training.
       """),
     FieldDefinition("subset", "The same as `--trials` and `--images`: `{trials_per_arm: 2, images_per_split: 400}`."),
