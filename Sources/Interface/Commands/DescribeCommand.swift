@@ -7,7 +7,7 @@ import Terminal
 /// `heatsweep describe`: prints a `StudyDescription` as JSON, for the Python package.
 struct DescribeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "describe", abstract: "Print the study file, and the trials with a result.", shouldDisplay: false)
+    commandName: "describe", abstract: "Print the columns, and the trials with a result.", shouldDisplay: false)
 
   @OptionGroup var results: ResultsArgument
 

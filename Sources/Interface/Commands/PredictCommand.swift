@@ -87,7 +87,7 @@ struct PredictCommand: ParsableCommand {
   @OptionGroup var selection: ModelSelectionOptions
   @OptionGroup var device: DeviceOptions
 
-  /// A JSON file with `images` and `mask`, from the Python package, whose lists may be too long for a command line.
+  /// A JSON file with Python's `images` and `mask`, which may exceed a command line. It is replaced by `rowCounts`.
   @Option(help: .hidden) var pathFile: String?
 
   mutating func validate() throws {
@@ -122,6 +122,7 @@ struct PredictCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     let table = try classify()
+    if let pathFile { try DurableFile.write(JSONEncoder().encode(table.rowCounts), to: pathFile) }
     if let output {
       try DurableFile.write(outputExtension == "json" ? table.json() : Data(table.csv.utf8), to: output)
       writeOutput("\(output): \(table.imageCount.counted("image"))")

@@ -1,7 +1,8 @@
+import DatasetSources
 import Search
 import Studies
 
-/// The text of a stored study and its trials that have a result, which the Python package needs beyond the tables.
+/// The `columns` of each experiment of a stored study, and its trials that have a result, for the Python package.
 package struct StudyDescription: Encodable {
   private struct TrialDescription: Encodable {
     let id: String
@@ -12,11 +13,11 @@ package struct StudyDescription: Encodable {
     let settings: SettingValues
   }
 
-  private let text: String
+  private let columns: [[String: String]]
   private let trials: [TrialDescription]
 
   package init(_ directory: StudyDirectory) {
-    text = directory.stored.header.studyText
+    columns = directory.study.experiments.map { $0.source.customDataset?.settings.source.layout?.table?.columns ?? [:] }
     trials = directory.records.map(\.trial).compactMap { trial in
       guard let digest = directory.stored.trials[trial.number].resultDigest else { return nil }
       let settings = SettingColumn.all.compactMap { column in column.valueInArm(trial.arm).map { (column.field, $0) } }

@@ -29,6 +29,7 @@ extension StudyDirectory {
     FieldDefinition(.splits, "The split or fold of each of your own images, for `split: {table: FILE}`."),
     FieldDefinition(.inputs, "The study files, tables and images of a study that was written in [Python](python.md)."),
     FieldDefinition("tracking-id", "The name by which Python finds the study's runs in MLflow and W&B."),
+    FieldDefinition("wandb-runs.json", "The runs that Python has sent to W&B."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
       .store,

@@ -123,6 +123,9 @@ package struct PredictionTable {
 
   package var imageCount: Int { rows.count }
 
+  /// The number of rows in `json()` for each row of the input.
+  package var rowCounts: [Int] { inputs.map { max($0.images.count, 1) } }
+
   private var hasLabels: Bool { rows.contains { $0.probability == nil } }
 
   /// - Parameter inputRows: for each new row, the indices of the `inputs` that list its image.

@@ -1,5 +1,6 @@
 import Datasets
 import Documents
+import Files
 import Foundation
 import Images
 import Kernels
@@ -15,14 +16,17 @@ package enum StudyCheck {
   /// - Parameter reportDirectory: `nil` for a directory that is named after the study.
   package static func run(on studyRun: StudyRun, reportDirectory: URL?, cache: CacheSettings) throws {
     let study = studyRun.study
+    let directory = reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)")
+    guard !StudyDirectory.containsStudy(directory) else {
+      throw HeatsweepError("\(directory.path): a check would replace files of this study; choose another --output")
+    }
     let trials = study.trials()
     let loaded = try study.experiments.compactMap { experiment in
       let trial = trials.first { $0.experiment.name == experiment.name }
       return try trial.map { (experiment: experiment, item: try loadImages(of: $0, from: studyRun.datasets)) }
     }
     let reportFile = try ProgressLine.showing("Writing the data report") {
-      try DataReport(study: study.name, items: loaded.map(\.item))
-        .write(to: reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)"))
+      try DataReport(study: study.name, items: loaded.map(\.item)).write(to: directory)
     }
     let account = try studyRun.accountLines(study.datasetRecords(from: studyRun.datasets))
     if !account.isEmpty { writeOutput(account.joined(separator: "\n") + "\n") }
