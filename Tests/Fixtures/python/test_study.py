@@ -24,6 +24,16 @@ class Terminal(io.StringIO):
         return True
 
 
+class ImpatientTerminal(Terminal):
+    """Interrupts Python once a bar shows that a trial is running."""
+
+    def write(self, text):
+        is_first = "1 running" in text and "1 running" not in self.getvalue()
+        super().write(text)
+        if is_first:
+            raise KeyboardInterrupt
+
+
 def setUpModule():
     global results, terminal
     external = TABLE.assign(image=list(IMAGES[:, ::-1]), patient=range(100, 100 + COUNT))
@@ -40,7 +50,14 @@ def files(folder):
 
 def stored_table(output):
     (file,) = pathlib.Path(output).glob("inputs/*/data/table.csv")
-    return file.parent, pd.read_csv(file, dtype=str, keep_default_na=False)
+    table = pd.read_csv(file, dtype=str, keep_default_na=False)
+    (image,) = pathlib.Path(output).glob(f"inputs/*/data/{table.image[0]}")
+    return image.parent, table
+
+
+def write_volume(path):
+    Image.fromarray(IMAGES[0]).save(path, save_all=True, append_images=[Image.fromarray(IMAGES[1])])
+    return path
 
 
 class StudyTests(unittest.TestCase):
@@ -61,7 +78,7 @@ class StudyTests(unittest.TestCase):
 
     def test_values_and_names_are_stored_as_they_are(self):
         images = [
-            IMAGES[0].astype(np.int16) - 1024, IMAGES[1].astype(np.uint16) * 257, IMAGES[2] / 7, MASKS[3],
+            IMAGES[0].astype(np.int16) - 1024, IMAGES[1].astype(np.uint32) * 257, IMAGES[2] / 7, MASKS[3],
             np.asfortranarray(np.stack([IMAGES[4]] * 3, axis=-1)),
         ]
         table = pd.DataFrame({"label": [1, 0, None, 1, 0], "patient": ["007", "a,b", 'c"', "NA", "7.0"]})
@@ -85,17 +102,78 @@ class StudyTests(unittest.TestCase):
         for data in forms:
             checked = heatsweep.check(study(data), "checked")
             self.assertEqual(len(checked.images), COUNT)
-            self.assertTrue(checked.page.exists())
+            self.assertIn("data:image/png", checked.html)
+
+    def test_check_keeps_its_findings_and_spares_a_study(self):
+        first = heatsweep.check(study(DATA))
+        self.assertEqual(first.directory, pathlib.Path("heatsweep-data-tiny").absolute())
+        page = first._repr_html_()
+        heatsweep.check(study({"table": TABLE[:40], "images": IMAGES[:40]}))
+        self.assertEqual((len(first.images), first._repr_html_()), (COUNT, page))
+        before = results.images
+        with self.assertRaisesRegex(heatsweep.Error, "results: a check would replace .* another `output`"):
+            heatsweep.check(study(DATA), "results")
+        pd.testing.assert_frame_equal(results.images, before)
+
+    def test_lists_have_an_item_per_row_unless_they_are_patterns(self):
+        paths = [f"files/{row}.png" for row in range(COUNT)]
+        forms = [
+            {"table": TABLE, "images": paths, "masks": MASKS}, {"table": TABLE, "images": np.array(paths)},
+            {"table": TABLE, "images": pd.Series(paths, TABLE.index)},
+            {"table": TABLE.assign(image=paths), "images": ["files/*.png"], "root": "."},
+        ]
+        for index, data in enumerate(forms):
+            with self.subTest(index):
+                self.assertCountEqual(heatsweep.check(study(data)).images.file.map(os.path.abspath),
+                                      map(os.path.abspath, paths))
+
+    def test_classes_are_named_as_cells_are(self):
+        for kind, name in (bool, "False"), (float, "0"):
+            data = DATA | {"table": TABLE.astype({"label": kind}), "classes": [kind(1), kind(0)], "positive": kind(0)}
+            with self.subTest(name):
+                checked = heatsweep.check(study(data, class_weights={kind(0): 2}))
+                self.assertEqual((len(checked.images), checked.images["class"].min()), (COUNT, name))
+
+    def test_only_columns_of_files_are_paths(self):
+        paths = [f"files/{row}.png" for row in range(COUNT)]
+        table = TABLE.assign(photo=paths, mask=list(MASKS), patient=paths)
+        other = heatsweep.run(study({"table": table, "columns": {"image": "photo"}}), "stated", workers=1)
+        self.assertLessEqual(set(other.images.patient), set(paths))
+        predicted = other.predict(table[:2])
+        self.assertEqual((list(predicted.file), list(predicted.patient)), (paths[:2], paths[:2]))
+
+    def test_16_bit_arrays_are_read_like_16_bit_files(self):
+        deep = IMAGES.astype(np.uint16) * 16
+        data = {"table": TABLE, "images": list(map(Image.fromarray, deep)), "intensities": "full"}
+        other = heatsweep.run(study(data), "deep", workers=1)
+        options = {"method": "input_gradient", "mask": MASKS[:4].astype(np.uint16)}
+        columns = ["probability_1", "input_gradient_inside"]
+        expected = other.predict(data["images"][:4], **options | {"mask": MASKS[:4]})[columns]
+        for images in deep[:4], np.stack([deep[:4]] * 3, axis=-1):
+            pd.testing.assert_frame_equal(other.predict(images, **options)[columns], expected)
+
+    def test_refused_call_leaves_the_files_of_another(self):
+        refused = heatsweep.start(study(DATA), "shared", wrkers=1)
+        accepted = heatsweep.start(study(DATA), "shared", workers=1)
+        before = files("shared/inputs")
+        self.assertRaises(heatsweep.Error, refused.wait)
+        self.assertEqual(files("shared/inputs"), before)
+        self.assertEqual(accepted.wait().state, "complete")
+
+    def test_other_table_shares_the_images(self):
+        for table in TABLE, TABLE.assign(age=50):
+            heatsweep.start(study(DATA | {"table": table}), "columns").stop()
+        self.assertEqual([len(list(pathlib.Path("columns").rglob(name))) for name in ("table.csv", "5.npy")], [2, 1])
 
     def test_equal_values_continue_the_study_and_others_are_refused(self):
         first = heatsweep.run(study(DATA), "grown", workers=1).results
         before = files("grown/inputs")
+        folder, _ = stored_table("grown")
         other = IMAGES.copy()
         other[5, 0, 0] += 1
         with self.assertRaisesRegex(heatsweep.Error, "can only grow.*another directory with `output`"):
             heatsweep.run(study(DATA | {"images": other}), "grown")
-        self.assertEqual(files("grown/inputs"), before)
-        folder, _ = stored_table("grown")
+        self.assertLessEqual(before.items(), files("grown/inputs").items())
         np.save(folder / "5.npy", other[5])
         copies = {"table": TABLE.copy(), "images": list(IMAGES), "masks": MASKS.copy()}
         second = heatsweep.run(study(copies, trials_per_arm=np.int64(2)), "grown").results
@@ -110,12 +188,15 @@ class StudyTests(unittest.TestCase):
         self.assertEqual(resumed.results.attempts[0], 2)
         pd.testing.assert_frame_equal(resumed.curves, results.curves)
 
-    def test_mistakes_name_the_value_and_leave_nothing(self):
+    def test_mistakes_name_the_value_and_leave_only_inputs(self):
         cases = [
             (study(DATA, epochs="many"), {}, r"^study: epochs: expected an integer"),
             (study(DATA), {"wrkers": 1}, r"^Unknown option `wrkers`. Did you mean `workers`\?$"),
             (study(DATA | {"images": IMAGES[1:]}), {}, r"data.images: expected one per row of the table, 48, found 47"),
             (study(DATA | {"images": np.zeros((COUNT, 3, 28, 32))}), {}, r"row 0, column `image`: expected the shape"),
+            (study(DATA | {"images": ["files/0.png"]}), {}, r"data.images: expected one per row of the table, 48, f"),
+            (study(DATA | {"masks": pd.Series(list(MASKS))}), {}, r"data.masks: the index differs from the table's"),
+            (study(DATA), {"sbatch": ["--partition=gpu"]}, r"^`sbatch` requires `slurm`$"),
             (study({"images": IMAGES}), {}, "need a data frame in `table`"),
             (study(DATA | {"table": TABLE.assign(split=["test"] * 7 + ["tset"] * 41)}), {},
              r"^experiments\[0\].data.table, row 7: "),
@@ -123,7 +204,7 @@ class StudyTests(unittest.TestCase):
         for mistaken, options, message in cases:
             with self.subTest(message), self.assertRaisesRegex((heatsweep.Error, ValueError), message):
                 heatsweep.run(mistaken, "mistaken", **options)
-            self.assertFalse(os.path.exists("mistaken"))
+            self.assertEqual(os.listdir("mistaken"), ["inputs"])
 
     def test_inputs_are_not_written_through_a_link(self):
         os.makedirs("foreign")
@@ -158,6 +239,20 @@ class StudyTests(unittest.TestCase):
         self.assertEqual(list(internal.patient), list(rows.patient))
         self.assertEqual(list(internal["class"]), list(rows.label.astype(str)))
 
+    def test_types_of_settings_do_not_depend_on_their_values(self):
+        os.mkdir("settings")
+        pathlib.Path("settings/results.csv").write_text(
+            "seed,batch_size,patience,weight_decay,refit,optimizer,state\n1,8,,0,true,sgd,done\n2,4,3,1,,adam,done\n")
+        types = heatsweep.load("settings").results.dtypes
+        self.assertEqual(list(types[1:-1]), ["Int64", "Int64", "float64", "boolean", types["state"]])
+
+    def test_bar_is_shown_while_a_trial_runs(self):
+        running = heatsweep.start(study(DATA, epochs=10_000), "endless", workers=1)
+        self.addCleanup(running.stop)
+        with contextlib.redirect_stderr(ImpatientTerminal()) as shown, self.assertRaises(KeyboardInterrupt):
+            running.wait(timeout=120)
+        self.assertRegex(shown.getvalue(), r"tiny: +\d\d?%\|.*0/1 trials, 1 running")
+
     def test_terminal_has_a_bar_and_a_notebook_the_first_screen(self):
         self.assertRegex(terminal.getvalue(), r"tiny: 100%\|.*1/1 trials")
         screen = results.summary["first_screen"]
@@ -181,6 +276,15 @@ class PredictionTests(unittest.TestCase):
         single = results.best.predict(IMAGES[0], mask=MASKS[0], method="input_gradient")
         self.assertEqual(single.input_gradient[0].shape, (28, 32))
         self.assertGreater(single.input_gradient_inside[0], 0)
+        self.assertNotIn("hirescam", results.predict(IMAGES[0], method=None))
+
+    def test_rows_have_the_index_of_their_source(self):
+        write_volume("volume.tif")
+        paths = pd.Series(["volume.tif", "files/0.png", "absent.png", "volume.tif"], index=list("dcba"))
+        for images in paths, paths.to_frame("image"):
+            predicted = results.predict(images, skip_damaged=True)
+            self.assertEqual("".join(predicted.index), "ddcbaa")
+            self.assertEqual(predicted.file["c"], "files/0.png")
 
     def test_paths_may_exceed_the_limit_of_a_command_line(self):
         # Linux has a limit of at most 6 MiB, whatever the size of the stack.
@@ -190,6 +294,11 @@ class PredictionTests(unittest.TestCase):
 
     def test_mistakes_name_the_argument(self):
         cases = [
+            (pd.DataFrame({"image": [IMAGES[0], None, IMAGES[1]]}), {}, r"^images, row 1, column `image`: is missing"),
+            (pd.Series(["files/0.png", None]), {}, r"^images, row 1, column `image`: is missing"),
+            (["files/0.png", None], {}, r"^images\[1\]: expected a path"),
+            (Image.open(write_volume("frames.tif")), {}, "found 2 frames; .*a row per slice"),
+            (IMAGES[0] * 1000.0, {}, r"^images\[0\]: (?!.*npy).* anyway, add `allow_mismatch=True`$"),
             (IMAGES[:3], {}, "is ambiguous"),
             (np.zeros((28, 32, 4)), {}, r"expected the shape .* found \(28, 32, 4\)"),
             ([IMAGES[0], 7], {}, r"^images\[1\]: expected a path"),

@@ -53,7 +53,8 @@ def placed(source, output):
 def shrunk(results):
     """The same study without its added trials, as if they had been the final trials of a search's former winner."""
     other = placed("first", f"{results.directory}-shrunk")
-    shutil.copy(results.directory / "tracking-id", other.directory)
+    for file in [results.directory / "tracking-id", *results.directory.glob("wandb-runs.json")]:
+        shutil.copy(file, other.directory)
     return other
 
 
@@ -142,16 +143,17 @@ def values(items):
 
 
 def offline_runs():
-    """What the offline files say of each run, by its ID."""
-    runs = collections.defaultdict(lambda: {"config": {}, "summary": {}, "history": [], "reports": []})
+    """What the offline files say of each run, by its ID. `histories` has the curves of each of its folders."""
+    runs = collections.defaultdict(lambda: {"config": {}, "summary": {}, "histories": [], "reports": []})
     for file in sorted(pathlib.Path("wandb").glob("offline-run-*/*.wandb")):
         run = runs[file.stem]
+        run["histories"].append([])
         for record in records(file):
             if record.HasField("run"):
                 run |= {"name": record.run.display_name, "group": record.run.run_group, "project": record.run.project}
             run["config"] |= values(record.config.update)
             run["summary"] |= values(record.summary.update)
-            run["history"] += [values(record.history.item)] if record.HasField("history") else []
+            run["histories"][-1] += [values(record.history.item)] if record.HasField("history") else []
             run["reports"] += [entry.local_path for entry in record.artifact.manifest.contents]
     return runs
 
@@ -166,6 +168,9 @@ class WandbTests(unittest.TestCase):
         self.assertEqual(sorted(placed("tested", "for-wandb").to_wandb()), sorted(FIRST + ADDED))
         folders = sorted(os.listdir("wandb"))
         self.assertEqual(results.to_wandb(), [])
+        self.assertEqual(results.to_wandb(dir="elsewhere"), [])
+        with self.assertRaisesRegex(ValueError, "^group: is set by heatsweep"):
+            results.to_wandb(group="x")
         self.assertEqual(sorted(os.listdir("wandb")), folders)
 
         runs = offline_runs().values()
@@ -179,12 +184,14 @@ class WandbTests(unittest.TestCase):
                 [row["batch_size"], "adamw", str(row["seed"])])
             for name in "auroc", "external_auroc", "included":
                 self.assertEqual(run["summary"][name], row[name])
-            history = [(point["_step"], point["curves/validation_loss"]) for point in run["history"]]
-            self.assertEqual(history, losses(results, row["trial_id"]))
+            self.assertEqual(len(run["histories"]), 2)
+            for history in run["histories"]:
+                curve = [(point["_step"], point["curves/validation_loss"]) for point in history]
+                self.assertEqual(curve, losses(results, row["trial_id"]))
         reports = [pathlib.Path(path).read_bytes() for run in runs for path in run["reports"]]
         states = ["first", "grown", "tested"]
         self.assertCountEqual(reports, [pathlib.Path(state, "report.html").read_bytes() for state in states])
 
         shrunk(results).to_wandb()
-        included = {run["name"]: run["summary"]["included"] for run in offline_runs().values() if run["history"]}
+        included = {run["name"]: run["summary"]["included"] for run in offline_runs().values() if run["group"]}
         self.assertEqual(included, {name: name in FIRST for name in FIRST + ADDED})

@@ -43,7 +43,7 @@ def status(directory: PathLike) -> dict[str, Any]:
 
 
 def description(directory: PathLike) -> dict[str, Any]:
-    """The `text` of the stored study file, and the `id`, `key` and `settings` of the `trials` that have a result."""
+    """The field `columns` of each experiment, and the `id`, `key` and `settings` of the `trials` with a result."""
     return dict(json.loads(command(Wording("describe"), {}, directory)))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pathlib
+import io
 import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
@@ -20,7 +20,7 @@ TEXT = re.compile(
 
 INTEGERS = re.compile(
     r"trial|replicate|fold|epoch|epochs|finished_epochs|tested_epoch|image|images|attempts|training_version"
-    r"|worker_threads|.*_empty_count")
+    r"|worker_threads|.*_empty_count|batch_size|patience|grace_period|mitigation_delay_epochs")
 
 BOOLEANS = re.compile(r"final|included|has_mask|out_of_distribution")
 
@@ -33,21 +33,24 @@ def dtype(column: str) -> Any:
     return next((kind for names, kind in types if names.fullmatch(column)), "float64")
 
 
-def read_frame(file: pathlib.Path) -> pandas.DataFrame:
-    """Reads a table of an output directory."""
+def read_frame(table: bytes) -> pandas.DataFrame:
+    """Reads the contents of a table of an output directory."""
     library = require("pandas", "read tables")
-    columns = list(library.read_csv(file, nrows=0).columns)
-    # The settings that vary in a study stand between these columns. They can be numbers or text.
+    columns = list(library.read_csv(io.BytesIO(table), nrows=0).columns)
+    # The settings that vary in a study stand between these columns. They can be numbers, booleans or text.
     has_settings = "seed" in columns and "state" in columns
     settings = columns[columns.index("seed") + 1 : columns.index("state")] if has_settings else []
-    types = {name: dtype(name) for name in columns if name not in settings}
+    types = {name: dtype(name) for name in columns if name not in settings or INTEGERS.fullmatch(name)}
     # By default, pandas would read the class "NA" as a missing value.
     frame = library.read_csv(
-        file, dtype={name: kind for name, kind in types.items() if kind != "float64"}, keep_default_na=False,
-        na_values={name: [""] if types.get(name) is str else ["", "nan", "-nan"] for name in columns},
-        low_memory=False)
+        io.BytesIO(table), dtype={name: kind for name, kind in types.items() if kind != "float64"},
+        keep_default_na=False, low_memory=False,
+        na_values={name: [""] if types.get(name) is str else ["", "nan", "-nan"] for name in columns})
+    for name in set(columns) - types.keys():
+        inferred = library.api.types.infer_dtype(frame[name])
+        types[name] = {"integer": "float64", "boolean": "boolean"}.get(inferred, frame[name].dtype)
     # A metric of single images, such as the pointing game, may be written as true or false.
-    typed: pandas.DataFrame = frame.astype({name: kind for name, kind in types.items() if kind == "float64"})
+    typed: pandas.DataFrame = frame.astype({name: kind for name, kind in types.items() if kind is not str})
     return typed
 
 

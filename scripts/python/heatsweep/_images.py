@@ -17,6 +17,8 @@ ARRAY_MODES = {"I", "F", "I;16L", "I;16N"}
 
 SHAPES = "(rows, columns), (rows, columns, 1) or (rows, columns, 3)"
 
+VOLUME_HINT = "pass a volume as a data frame with a row per slice and the columns `patient` and `slice`"
+
 
 def is_path(value: object) -> bool:
     return isinstance(value, (str, os.PathLike))
@@ -53,6 +55,9 @@ def write_image(image: Any, stem: pathlib.Path, name: str) -> pathlib.Path:
     if is_pillow_image(image):
         from PIL import ImageOps
 
+        if getattr(image, "n_frames", 1) > 1:
+            raise ValueError(
+                f"{name}: expected one image, found {image.n_frames} frames; take one with copy(), or {VOLUME_HINT}")
         # The program turns the image of a file upright too.
         image = ImageOps.exif_transpose(image)
         if image.mode in PNG_MODES:
@@ -65,7 +70,12 @@ def write_image(image: Any, stem: pathlib.Path, name: str) -> pathlib.Path:
         raise TypeError(f"{name}: expected booleans, integers or floats of up to 64 bits, found {array.dtype}")
     if array.ndim != 2 and array.shape[2:] not in [(1,), (3,)]:
         raise ValueError(
-            f"{name}: expected the shape {SHAPES}, found {array.shape}; put channels last, and pass a volume as a data "
-            "frame with a row per slice and the columns `patient` and `slice`")
-    numpy.save(stem.with_suffix(".npy"), numpy.ascontiguousarray(array[..., 0] if array.shape[2:] == (1,) else array))
+            f"{name}: expected the shape {SHAPES}, found {array.shape}; put channels last, and {VOLUME_HINT}")
+    array = array[..., 0] if array.shape[2:] == (1,) else array
+    if array.dtype.name == "uint16":
+        # The program gives the range of 16 bits only to image files. Unlike PNG, this format needs no encoder.
+        header = f"{'P5' if array.ndim == 2 else 'P6'} {array.shape[1]} {array.shape[0]} 65535\n"
+        stem.with_suffix(".pnm").write_bytes(header.encode() + array.astype(">u2").tobytes())
+        return stem.with_suffix(".pnm")
+    numpy.save(stem.with_suffix(".npy"), numpy.ascontiguousarray(array))
     return stem.with_suffix(".npy")

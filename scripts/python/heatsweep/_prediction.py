@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Union
 
-from ._commands import command
+from ._commands import command, description
 from ._frames import frame_of
 from ._images import is_image, is_path, listed, write_image
 from ._packages import is_data_frame, is_instance, require
@@ -32,12 +32,15 @@ def predict(model: PathLike, images: Images, heatmaps: bool, options: Mapping[st
     require("pandas", "read tables")
     if "output" in options or not isinstance(heatmaps, bool):
         raise TypeError("predict returns a data frame, and writes no files; to get heatmaps in it, pass heatmaps=True")
-    options = dict(options)
+    options = {name: value for name, value in options.items() if value is not None}
+    source: Any = images
+    source = source.to_frame("image") if is_instance(source, "pandas", "Series") else source
     wording = Wording("predict", options, {"--heatmaps": "heatmaps=True"})
     with tempfile.TemporaryDirectory() as temporary:
         folder = pathlib.Path(temporary).resolve()
         files = InputFiles(folder, wording)
-        paths = {"images": files.of_images(images), "mask": files.of_masks(options.pop("mask", None))}
+        listing = files.of_frame(source, model) if is_data_frame(source) else files.of_images(source)
+        paths = {"images": listing, "mask": files.of_masks(options.pop("mask", None))}
         (folder / "paths.json").write_text(json.dumps(paths), encoding="utf-8")
         maps = folder / "heatmaps" if heatmaps or "method" in options else None
         options |= {"path_file": folder / "paths.json", "output": folder / "predictions.json", "heatmaps": maps}
@@ -45,10 +48,9 @@ def predict(model: PathLike, images: Images, heatmaps: bool, options: Mapping[st
         rows = json.loads((folder / "predictions.json").read_text(encoding="utf-8"))
         arrays: list[str] = []
         table = frame_of([flattened(row, files.names, arrays) for row in rows], arrays=arrays)
-    # With the same index, a column can be assigned to the input. A file with a volume has a row per slice, though.
-    source: Any = images
-    if (is_data_frame(source) or is_instance(source, "pandas", "Series")) and len(source) == len(table):
-        table.index = source.index
+        if is_data_frame(source):
+            # The program has replaced the paths by the number of rows for each input. A volume has a row per slice.
+            table.index = source.index.repeat(json.loads((folder / "paths.json").read_bytes()))
     return table
 
 
@@ -63,11 +65,19 @@ class InputFiles:
         self._folder = folder
         self._wording = wording
 
+    def of_frame(self, frame: Any, model: PathLike) -> list[str]:
+        table = Table.of_frame(frame, "images")
+        for stated in description(model)["columns"]:
+            # The program falls back on the standard names if the table lacks the columns that the study states.
+            columns = {field: name for field, name in stated.items() if name.lower() in map(str.lower, table.columns)}
+            title = table.file_column("image", columns)
+            for position, cell in enumerate(table.columns[title] if title else []):
+                if cell is None or (isinstance(cell, str) and not cell.strip()):
+                    raise ValueError(f"{table.location(position, str(title))}: is missing; remove the row")
+            self.names = table.resolve_paths(os.getcwd(), columns) | self.names
+        return [self._written(table)]
+
     def of_images(self, images: Any) -> list[str]:
-        if is_data_frame(images):
-            table = Table.of_frame(images, "images")
-            self.names |= table.resolve_paths(os.getcwd())
-            return [self._written(table)]
         items = listed(images, "images")
         if not items:
             raise ValueError("images: the list is empty")
@@ -86,18 +96,19 @@ class InputFiles:
         for position, mask in enumerate([] if masks is None else listed(masks, "mask")):
             if not is_path(mask):
                 require_images([position], [mask], "mask")
-                mask = write_image(mask, self._folder / f"mask{position}", f"mask[{position}]")
+                mask = write_image(mask, self._folder / f"mask[{position}]", f"mask[{position}]")
             paths.append(os.fspath(mask))
-        self._wording.names[f"{self._folder}/mask"] = "mask "
+        self._wording.names[f"{self._folder}/mask"] = "mask"
         return paths
 
     def _written(self, table: Table) -> str:
         folder = self._folder / str(table.positions[0])
         folder.mkdir()
         path = os.fspath(folder / Table.FILE_NAME)
+        table.write_images(folder, "images[{}]".format)
+        self.names |= {os.fspath(file): file.stem.rstrip("m") for file in folder.iterdir()}
         self._wording.rows[path] = table.write(folder)
         self._wording.names |= {path: table.name, f"{folder}/": ""}
-        self.names |= {os.fspath(file): f"images[{file.stem.rstrip('m')}]" for file in folder.iterdir()}
         return path
 
 

@@ -13,7 +13,7 @@ import weakref
 from collections.abc import Mapping
 from typing import Any
 
-from ._commands import EXIT_CODES, Error, description, state_after, status
+from ._commands import EXIT_CODES, Error, state_after, status
 from ._inputs import Inputs
 from ._program import PathLike, option_arguments, program
 from ._progress import Progress
@@ -36,9 +36,9 @@ def start(study: StudySource, output: PathLike | None = None, **options: Any) ->
              image="...", the study is running until its results are in the output directory
 
     In a dictionary, paths are relative to the working directory, and `None` stands for `none`. The `table` of a dataset
-    may be a data frame. Its `images` and `masks` may then be arrays or lists with an image per row; or the cells of the
-    data frame are images. An image is a Pillow image, or an array (rows, columns) or (rows, columns, 3). All of this is
-    stored in the folder `inputs` of the output directory.
+    may be a data frame. Its `images` and `masks` may then have a path or an image per row; or the cells of the data
+    frame are images. An image is a Pillow image, or an array (rows, columns) or (rows, columns, 3). All of this is
+    stored in the folder `inputs` of the output directory, and stays there even if the study is refused.
     """
     return Run(study, output, options)
 
@@ -72,8 +72,7 @@ class Run:
         self.directory = pathlib.Path(directory).absolute()
         executable = program()
         self._wording = Wording("run", options)
-        self._inputs = Inputs(self.directory)
-        path = study_path(study, self._inputs, self._wording)
+        path = study_path(study, Inputs(self.directory), self._wording)
         arguments = [executable, "run", f"./{path}" if path.startswith("-") else path]
         arguments += option_arguments({**options, "output": output})
         self._slurm_answer: tuple[float, dict[str, Any]] | None = None
@@ -129,8 +128,6 @@ class Run:
         if on_slurm and on_slurm["state"] != "complete":
             message = on_slurm.get("error") or f"{self.directory}: {on_slurm['state']}"
             raise Error(self._wording(message), EXIT_CODES[on_slurm["state"]])
-        if self._process.returncode in (EXIT_CODES["failed"], os.EX_USAGE):
-            self._discard_refused_inputs()
         if self._process.returncode != 0:
             raise Error(self._failure(), self._process.returncode)
         progress.fold()
@@ -185,13 +182,6 @@ class Run:
         is_on_cluster = any((self.directory / name).exists() for name in ("slurm-jobs", "kubernetes-jobs"))
         # The bar takes at most a tenth of a core from the training.
         return begin + max(CLUSTER_INTERVAL if is_on_cluster else 1, 10 * duration)
-
-    def _discard_refused_inputs(self) -> None:
-        """Removes the files that this call has written, unless the program has accepted their study."""
-        # If the store cannot be read, it is unknown which files it needs.
-        with contextlib.suppress(Error):
-            has_store = (self.directory / "study.sqlite").exists()
-            self._inputs.discard(description(self.directory)["text"] if has_store else "")
 
     def _failure(self) -> str:
         """The program's error, or else its last messages, which count the failed and cancelled trials."""

@@ -105,24 +105,24 @@ class Study:
     @property
     def results(self) -> pandas.DataFrame:
         """results.csv: a row per model, with its settings and metrics."""
-        return read_frame(self._file("results.csv"))
+        return read_frame(self._file("results.csv").read_bytes())
 
     @property
     def curves(self) -> pandas.DataFrame:
         """curves.csv: a row per model and epoch, including the finished epochs of running trials."""
         if not (self.directory / "curves.csv").exists() and self.state in ("running", "queued"):
             return frame_of([], columns=["trial_id", "experiment", "arm", "epoch"])
-        return read_frame(self._file("curves.csv"))
+        return read_frame(self._file("curves.csv").read_bytes())
 
     @property
     def classes(self) -> pandas.DataFrame:
         """classes.csv: a row per model and class."""
-        return read_frame(self._file("classes.csv"))
+        return read_frame(self._file("classes.csv").read_bytes())
 
     @property
     def images(self) -> pandas.DataFrame:
         """images.csv: a row per model and test image. The `file` of the array in row 12 of a table is `12.npy`."""
-        return read_frame(self._file("images.csv"))
+        return read_frame(self._file("images.csv").read_bytes())
 
     @property
     def labels(self) -> pandas.DataFrame:
@@ -141,7 +141,8 @@ class Study:
 
         images    the path of an image, a folder or a CSV table; a Pillow image; an array (rows, columns) or (rows,
                   columns, 3); a list of any of these; or an array with an image per index of its first axis. Or a data
-                  frame with the column `image` and, if needed, `mask`, `patient`, `view` and `slice`
+                  frame with the column `image` and, if needed, `mask`, `patient`, `view` and `slice`; a Series is
+                  `image`. Each row of the result then has the index label of its source
         heatmaps  whether to add a column per attribution method, such as "hirescam". Each cell is an array from 0 to
                   1 with the size of the network's input, or `None` if the heatmap has no positive value
         options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam".
@@ -173,7 +174,7 @@ class Study:
         A later call sends only what is new. Returns the IDs of the trials whose runs were added or updated.
         """
         study = TrackedStudy.of(self)
-        return WandbStudy(study, project or study.name, options).send()
+        return WandbStudy(study, self, project or study.name, options).send()
 
     def _file(self, name: str) -> pathlib.Path:
         """The path of a file of the report. Raises `Error` if the directory is from a newer version."""

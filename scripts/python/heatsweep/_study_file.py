@@ -12,7 +12,7 @@ from ._images import is_image, is_path
 from ._inputs import Inputs
 from ._packages import is_data_frame, is_instance
 from ._program import PathLike
-from ._table import Table
+from ._table import Table, cell_text
 from ._wording import Wording
 from ._yaml import yaml_text
 
@@ -21,6 +21,9 @@ StudySource = Union[PathLike, Mapping[str, Any]]
 # The fields of a dataset whose texts are always paths.
 PATH_FIELDS = {"acdc", "annotations", "counterexamples", "folder", "mask_table", "npy", "npz", "root", "split", "table"}
 
+# The fields whose values are classes. They are written as the cells of a table are, and so are all keys.
+CLASS_FIELDS = {"classes", "positive", "stamp"}
+
 
 def study_path(study: StudySource, inputs: Inputs, wording: Wording) -> str:
     """The path by which the program finds a study. A dictionary is written to `inputs`, and named in `wording`."""
@@ -28,11 +31,7 @@ def study_path(study: StudySource, inputs: Inputs, wording: Wording) -> str:
         return os.fspath(study)
     if not isinstance(study, Mapping):
         raise TypeError(f"study: expected a path or a dictionary, found {type(study).__name__}")
-    try:
-        return StudyFile(inputs, wording).write(study)
-    except BaseException:
-        inputs.discard()
-        raise
+    return StudyFile(inputs, wording).write(study)
 
 
 class StudyFile:
@@ -62,7 +61,8 @@ class StudyFile:
                 # The report names an external test set after its folder, such as `external1`.
                 return self._dataset(value, name, re.sub(r"\W", "", name) if field == "external" else field)
             return {
-                str(key): self._value(item, f"{name}.{key}".lstrip("."), field if key == "choice" else str(key))
+                cell_text(key, name): self._value(
+                    item, f"{name}.{key}".lstrip("."), field if key == "choice" else str(key))
                 for key, item in value.items()
             }
         if is_data_frame(value) or is_image(value):
@@ -72,6 +72,8 @@ class StudyFile:
         value = value.tolist() if hasattr(value, "tolist") else value
         if isinstance(value, (list, tuple, range)):
             return [self._value(item, f"{name}[{index}]", field) for index, item in enumerate(value)]
+        if field in CLASS_FIELDS and isinstance(value, (int, float)):
+            return cell_text(value, name)
         if value is None or isinstance(value, (str, int, float)):
             return value
         raise TypeError(f"study: {name}: expected text, a number, a list or a dictionary, found {type(value).__name__}")
@@ -79,7 +81,7 @@ class StudyFile:
     def _dataset(self, data: Mapping[str, Any], name: str, kind: str) -> dict[str, Any]:
         fields = {field: list(value) if isinstance(value, Iterator) else value for field, value in data.items()}
         stored = {}
-        in_memory = {field: fields.pop(field) for field in ("images", "masks") if has_images(fields.get(field))}
+        in_memory = {field: fields.pop(field) for field in ("images", "masks") if has_rows(field, fields)}
         if is_data_frame(fields.get("table")):
             stored = self._table_with_images(fields, in_memory, name, kind)
         elif in_memory:
@@ -100,18 +102,23 @@ class StudyFile:
     ) -> dict[str, Any]:
         """Stores the data frame in `table`, and returns the fields that locate it and its images."""
         table = Table.of_frame(fields["table"], f"{name}.table")
+        columns = fields.get("columns", {})
         for field, images in in_memory.items():
+            if is_instance(images, "pandas", "Series") and not images.index.equals(fields["table"].index):
+                raise ValueError(
+                    f"study: {name}.{field}: the index differs from the table's; pair the rows by label with "
+                    f"{field}.loc[table.index], or by position with list({field})")
             column = field.removesuffix("s")
-            table.add(str(fields.get("columns", {}).get(column, column)), images, f"study: {name}.{field}")
+            table.add(str(columns.get(column, column)), images, f"study: {name}.{field}")
         root = absolute(fields.get("root", os.getcwd()))
         if not table.has_images:
             return {"table": self._stored(table, kind)} | ({} if "images" in fields else {"root": root})
         if "images" in fields:
             raise ValueError(f"study: {name}.images: a pattern cannot be combined with images or masks in memory")
-        # The written images are named relative to the table, so that they can move with the output directory.
-        has_paths = bool(table.resolve_paths(root))
-        path = self._stored(table, kind)
-        return {"table": path} | ({"root": os.path.dirname(path)} if has_paths or "root" in fields else {})
+        table.resolve_paths(root, columns)
+        # The images have a folder of their own, which other tables share. Its relative path survives a move.
+        folder, _ = self._inputs.add(kind, table.write_images)
+        return {"table": self._stored(table, kind), "root": self._relative(folder)}
 
     def _paths(self, value: Any, name: str, field: str) -> Any:
         """Converts the value of a field that names files. Data frames and arrays are written to such files."""
@@ -146,20 +153,30 @@ class StudyFile:
         return self._named(folder / Table.FILE_NAME, table.name)
 
     def _named(self, file: pathlib.Path, name: str) -> str:
-        """Returns the path of a stored file relative to the study file, which lies at the same depth."""
         self._wording.names[os.fspath(file)] = name
-        return f"../../{file.relative_to(self._inputs.folder)}"
+        return self._relative(file)
+
+    def _relative(self, path: pathlib.Path) -> str:
+        """A stored path relative to the study file, which lies in `inputs/DIGEST/study`."""
+        return f"../../{path.relative_to(self._inputs.folder)}"
 
 
 def absolute(path: PathLike) -> str:
     return os.path.join(os.getcwd(), os.path.expanduser(path))
 
 
-def has_images(value: Any) -> bool:
-    """Whether the value of `images` or `masks` has an item per row of a table, instead of a folder or patterns."""
+def has_rows(field: str, data: Mapping[str, Any]) -> bool:
+    """Whether `images` or `masks` has an item per row of a table. Beside a data frame, all lists but of patterns do."""
+    value: Any = data.get(field)
     if is_image(value) or is_instance(value, "pandas", "Series"):
         return True
-    return isinstance(value, Iterable) and not is_path(value) and any(map(is_image, value))
+    if is_path(value) or not isinstance(value, Iterable):
+        return False
+    return not all(map(is_pattern, value)) if is_data_frame(data.get("table")) else any(map(is_image, value))
+
+
+def is_pattern(value: Any) -> bool:
+    return is_path(value) and bool(set("{*") & set(os.fspath(value)))
 
 
 def has_paths(field: str, data: Mapping[str, Any]) -> bool:

@@ -5,14 +5,13 @@ from __future__ import annotations
 import csv
 import os
 import pathlib
-import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ._images import is_image, is_path, write_image
 
-# The standard columns whose cells are files.
-FILE_COLUMNS = {"image", "file_name", "mask"}
+# The columns that have the files of each field, unless the `columns` of a dataset state others.
+DEFAULT_COLUMNS = {"image": ["image", "file_name"], "mask": ["mask"]}
 
 
 class Table:
@@ -20,7 +19,7 @@ class Table:
 
     name       the name of the value in errors
     columns    the cells of each column; `None` is a missing value
-    positions  the number of each row, after which its images are named
+    positions  the number of each row
     """
 
     FILE_NAME = "table.csv"
@@ -58,25 +57,43 @@ class Table:
             raise ValueError(f"{name}: the table has a column `{title}` already; remove or rename it")
         self.columns[title] = cells
 
-    def resolve_paths(self, base: str) -> dict[str, str]:
-        """Makes the paths in the cells absolute, and returns what they were before."""
+    def file_column(self, field: str, stated: Mapping[str, Any]) -> str | None:
+        """The column that the program reads as `image` or `mask`, given a dataset's `columns`; `None` for none."""
+        numbers = {str(number): title for number, title in enumerate(self.columns, 1)}
+        lowercase = {title.lower(): title for title in reversed(self.columns)}
+        for name in [str(stated[field])] if field in stated else DEFAULT_COLUMNS[field]:
+            title = name if name in self.columns else lowercase.get(name.lower(), numbers.get(name))
+            if title is not None:
+                return title
+        return None
+
+    def resolve_paths(self, base: str, stated: Mapping[str, Any]) -> dict[str, str]:
+        """Makes the paths of images and masks absolute, and returns what they were before."""
         originals = {}
-        for title, cells in self.columns.items():
-            paths = {index: os.fspath(cell) for index, cell in enumerate(cells) if is_path(cell) and cell != ""}
-            # A model may know the column of its images by any name, which only the program can look up.
-            candidates = (os.path.join(base, path) for path in paths.values() if re.search(r"\w[./]\w", path))
-            if title.lower() in FILE_COLUMNS or any(map(os.path.exists, candidates)):
-                for index, path in paths.items():
-                    cells[index] = os.path.join(base, path)
-                    originals[cells[index]] = path
+        for title in filter(None, (self.file_column(field, stated) for field in DEFAULT_COLUMNS)):
+            cells = self.columns[title]
+            for index, cell in enumerate(cells):
+                if is_path(cell) and cell != "":
+                    cells[index] = os.path.join(base, cell)
+                    originals[cells[index]] = os.fspath(cell)
         return originals
 
-    def write(self, folder: pathlib.Path) -> dict[int, int]:
-        """Writes the table and its images into a folder. Returns the position of the row that begins in each line."""
-        with_images = [title for title, cells in self.columns.items() if any(map(is_image, cells))]
-        with_images.sort(key=lambda title: title.lower() == "mask")
+    def write_images(self, folder: pathlib.Path, stem: Callable[[int], str] = str) -> None:
+        """Replaces the images by the names of files in a folder. `stem` gives the name for the position of a row."""
+        titles = [title for title, cells in self.columns.items() if any(map(is_image, cells))]
         # The files have no folders and no separators, in which a model's pattern of paths would find patients.
-        suffixes = {title: "m" * index for index, title in enumerate(with_images)}
+        for number, title in enumerate(sorted(titles, key=lambda title: title.lower() == "mask")):
+            cells = self.columns[title]
+            for index, position in enumerate(self.positions):
+                if is_image(cells[index]):
+                    path = folder / (stem(position) + "m" * number)
+                    cells[index] = write_image(cells[index], path, self.location(position, title)).name
+
+    def location(self, position: int, title: str) -> str:
+        return f"{self.name}, row {position}, column `{title}`"
+
+    def write(self, folder: pathlib.Path) -> dict[int, int]:
+        """Writes a table without images into a folder. Returns the position of the row that begins in each line."""
         rows = {}
         line = 2
         with open(folder / self.FILE_NAME, "w", encoding="utf-8", newline="") as file:
@@ -84,13 +101,7 @@ class Table:
             writer = csv.writer(file, quoting=csv.QUOTE_ALL, lineterminator="\n")
             writer.writerow(self.columns)
             for position, cells in zip(self.positions, zip(*self.columns.values())):
-                texts = []
-                for title, cell in zip(self.columns, cells):
-                    name = f"{self.name}, row {position}, column `{title}`"
-                    if is_image(cell):
-                        texts.append(write_image(cell, folder / f"{position}{suffixes[title]}", name).name)
-                    else:
-                        texts.append(cell_text(cell, name))
+                texts = [cell_text(cell, self.location(position, title)) for title, cell in zip(self.columns, cells)]
                 writer.writerow(texts)
                 rows[line] = position
                 line += 1 + sum(text.count("\n") for text in texts)

@@ -8,16 +8,22 @@ import os
 import pathlib
 import shutil
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ._packages import require
 from ._tracking import TrackedStudy, TrackedTrial, digest
+
+if TYPE_CHECKING:
+    from ._study import Study
 
 # By default, W&B would add the console, code, packages and load of this process, which has not trained the models.
 SETTINGS = {
     "console": "off", "disable_git": True, "save_code": False, "silent": True, "x_disable_meta": True,
     "x_disable_stats": True, "x_save_requirements": False,
 }
+
+# The arguments of `wandb.init` that `WandbStudy` sets.
+OWN_OPTIONS = {"group", "id", "job_type", "name", "notes", "reinit", "resume", "settings"}
 
 # The revision of a trial that the study no longer has.
 REMOVED = "removed"
@@ -26,20 +32,24 @@ REMOVED = "removed"
 class WandbStudy:
     """The runs of a study in a project: one per trial, grouped by arm, and one with the report.
 
-    Since W&B cannot be asked in offline mode, a file in its folder `wandb` lists what was sent. Without that file, a
-    server still gets no second run, since the ID of a run follows from its trial.
+    Since W&B cannot be asked in offline mode, a file in the output directory lists what was sent to each destination.
+    Without that file, a server still gets no second run, since the ID of a run follows from its trial.
     """
 
-    def __init__(self, study: TrackedStudy, project: str, options: Mapping[str, Any]) -> None:
+    def __init__(self, study: TrackedStudy, output: Study, project: str, options: Mapping[str, Any]) -> None:
+        if reserved := sorted(OWN_OPTIONS & options.keys()):
+            raise ValueError(f"{reserved[0]}: is set by heatsweep for each run; remove the option")
         self._wandb = require("wandb", "send a study to W&B")
         self._study = study
         self._options = {"project": project, **options}
         settings = self._wandb.setup().settings
-        destination = [project, options.get("entity") or settings.entity, options.get("mode") or settings.mode]
+        entity = options.get("entity") or settings.entity
+        destination = [settings.base_url, project, entity, options.get("mode") or settings.mode]
         self._folder = pathlib.Path(options.get("dir") or settings.root_dir, "wandb").absolute()
-        self._file = self._folder / f"heatsweep-{study.id}-{digest(settings.base_url, *destination)}.json"
+        self._file = output.directory / "wandb-runs.json"
+        self._record = json.loads(output._file(self._file.name).read_bytes()) if self._file.exists() else {}
         # For each run, the `revision` that was sent last, its `identity`, and any `unfinished` folder of offline files.
-        self._sent: dict[str, dict[str, Any]] = json.loads(self._file.read_bytes()) if self._file.exists() else {}
+        self._sent: dict[str, dict[str, Any]] = self._record.setdefault(digest(study.id, *destination), {})
 
     def send(self) -> list[str]:
         """Sends what is new, and returns the IDs of the trials whose runs were added or updated."""
@@ -61,15 +71,14 @@ class WandbStudy:
         return [trial.name for trial in new]
 
     def _send_trial(self, trial: TrackedTrial) -> None:
-        has_curves = self._revision(trial.key) is not None
         group = f"{self._study.id}/{trial.labels['experiment']}-{trial.labels['arm']}"
         with self._run(trial.key, trial.revision, {"name": trial.name, "group": group, "job_type": "trial"}) as run:
             names = {"study": self._study.id, "experiment": trial.labels["experiment"], "arm": trial.labels["arm"]}
             run.config.update(names | trial.settings, allow_val_change=True)
-            # A run that the server resumes begins after the last epoch that it has.
+            # A run that the server resumes begins after the last epoch that it has. An offline run gets all again.
             first = run.step
             for epoch, values in trial.curves.items():
-                if not has_curves and epoch >= first:
+                if epoch >= first:
                     run.log(values, step=epoch, commit=True)
             run.summary.update(trial.metrics | trial.labels)
 
@@ -100,7 +109,8 @@ class WandbStudy:
         self._save()
 
     def _save(self) -> None:
-        self._folder.mkdir(parents=True, exist_ok=True)
         draft = self._file.with_suffix(".new")
-        draft.write_text(json.dumps(self._sent), encoding="utf-8")
+        # The directory may come from another person, whose links must not lead to the user's files.
+        draft.unlink(missing_ok=True)
+        draft.write_text(json.dumps(self._record), encoding="utf-8")
         os.replace(draft, self._file)

@@ -24,6 +24,15 @@ COMMAND_OR_OPTION = re.compile(
 # The lines with which the program answers a wrong command line, after the error.
 USAGE = re.compile(r"^(?:Help:  --|Usage: heatsweep ).*?--help' for more information\.\n?", re.MULTILINE | re.DOTALL)
 
+# The phrases about the syntax of the shell, and about commands that Python lacks.
+PHRASES = {
+    "the arguments after -- are for sbatch, and require": "`sbatch` requires",
+    "give `predict` or `test` --allow-mismatch": "add `allow_mismatch=True`",
+}
+
+# The file to which `predict` has written an image. A row's further image, which is its mask, ends with `m`.
+IMAGE_FILE = re.compile(r"\b((?:images|mask)\[\d+\])(m*)\.(?:npy|png|pnm)")
+
 # The commands that Python has too. The first field is their first argument.
 CALLS = {
     "run": "heatsweep.run({}, {})",
@@ -54,13 +63,15 @@ class Wording:
         self._arguments = arguments
 
     def __call__(self, text: str) -> str:
+        for shell, python in PHRASES.items():
+            text = text.replace(shell, python)
         return self.with_names(COMMAND_OR_OPTION.sub(self._replacement, USAGE.sub("", text)))
 
     def with_names(self, text: str) -> str:
         """Replaces the paths of the written files, and their lines, by the names of their values."""
         for path, name in self.names.items():
             text = re.sub(re.escape(path) + r"(?:(?::| line )(\d+))?", functools.partial(self._name, path, name), text)
-        return text
+        return IMAGE_FILE.sub(lambda match: f"the mask of {match[1]}" if match[2] else match[1], text)
 
     def _name(self, path: str, name: str, match: re.Match[str]) -> str:
         row = self.rows.get(path, {}).get(int(match[1] or 0))
