@@ -64,6 +64,12 @@ package struct DataReport: Sendable {
     return DataTable(columns: columns, rows: rows).csv
   }
 
+  /// Returns whether a directory has a file with the name of the table, but no page to which it could belong.
+  package static func wouldReplaceForeignFile(in directory: URL) -> Bool {
+    directory.appending(path: "images.csv").fileStatus != nil
+      && directory.appending(path: "data.html").fileStatus == nil
+  }
+
   /// Writes the page and the table into a directory, which is created if necessary. Returns the page's path.
   package func write(to directory: URL) throws -> URL {
     try directory.makeDirectory()

@@ -104,6 +104,17 @@ class StudyTests(unittest.TestCase):
             self.assertEqual(len(checked.images), COUNT)
             self.assertIn("data:image/png", checked.html)
 
+    def test_exported_model_is_found_in_the_working_directory(self):
+        results.best.export("first.heatsweep")
+        self.assertEqual(len(heatsweep.check(study(DATA, model="first.heatsweep")).images), COUNT)
+
+    def test_check_spares_a_table(self):
+        os.mkdir("labels")
+        pathlib.Path("labels/images.csv").write_text("mine")
+        with self.assertRaisesRegex(heatsweep.Error, "labels: a check would replace"):
+            heatsweep.check(study(DATA), "labels")
+        self.assertEqual(pathlib.Path("labels/images.csv").read_text(), "mine")
+
     def test_check_keeps_its_findings_and_spares_a_study(self):
         first = heatsweep.check(study(DATA))
         self.assertEqual(first.directory, pathlib.Path("heatsweep-data-tiny").absolute())
@@ -120,6 +131,7 @@ class StudyTests(unittest.TestCase):
         forms = [
             {"table": TABLE, "images": paths, "masks": MASKS}, {"table": TABLE, "images": np.array(paths)},
             {"table": TABLE, "images": pd.Series(paths, TABLE.index)},
+            {"table": TABLE, "images": paths, "masks": [np.nan, *MASKS[1:]]},
             {"table": TABLE.assign(image=paths), "images": ["files/*.png"], "root": "."},
         ]
         for index, data in enumerate(forms):
@@ -273,6 +285,8 @@ class PredictionTests(unittest.TestCase):
             np.testing.assert_allclose(results.predict(images).probability_1, expected, rtol=1e-5)
         self.assertEqual(list(results.predict(mixed).file), ["images[0]", paths[1], "images[2]", "images[3]"])
         self.assertEqual(results.predict(frame).file.to_dict(), frame.image.to_dict())
+        Image.open(paths[0]).save("camera.jpg", "MPO", save_all=True, append_images=[Image.open(paths[1])])
+        self.assertEqual(len(results.predict(Image.open("camera.jpg"))), 1)
         single = results.best.predict(IMAGES[0], mask=MASKS[0], method="input_gradient")
         self.assertEqual(single.input_gradient[0].shape, (28, 32))
         self.assertGreater(single.input_gradient_inside[0], 0)

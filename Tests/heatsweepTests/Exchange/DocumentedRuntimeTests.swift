@@ -146,6 +146,8 @@ extension EndToEndTests {
       ("dicom", "dicom", "", ""),
       ("repeated", "gray", "", "model: mobilenet_v2, epochs: 1"),
       ("regions", "gray", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen)"),
+      ("pooled", "gray", "", "mitigation: cam_variance, \(frozen)"),
+      ("tuned", "gray", "", "mitigation: recommended, weights: start.safetensors, trainable_layers: all"),
       ("views", "views", "", "trials_per_arm: 2, model: {layers: [conv 3x3x4, pool 4, dense 2]}"),
       ("volumes", "volumes", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen)"),
       ("masked", "volumes", "spacing: 1.5, crop: {size: [40, 44], center: mask}", ""),

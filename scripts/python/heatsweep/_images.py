@@ -55,7 +55,8 @@ def write_image(image: Any, stem: pathlib.Path, name: str) -> pathlib.Path:
     if is_pillow_image(image):
         from PIL import ImageOps
 
-        if getattr(image, "n_frames", 1) > 1:
+        # The further pictures in a camera's JPEG file are previews, which the program ignores too.
+        if getattr(image, "n_frames", 1) > 1 and image.format != "MPO":
             raise ValueError(
                 f"{name}: expected one image, found {image.n_frames} frames; take one with copy(), or {VOLUME_HINT}")
         # The program turns the image of a file upright too.

@@ -189,4 +189,5 @@ def has_paths(field: str, data: Mapping[str, Any]) -> bool:
 def is_model_file(text: str, field: str) -> bool:
     """Whether a text is the path of a model or of weights, instead of a name that is built in or on the Hub."""
     may_be_path = "/" in text if field == "model" else field == "weights" and text not in ("auto", "none")
-    return field == "onnx" or (may_be_path and os.path.exists(text))
+    is_file = field == "onnx" or (field == "model" and text.endswith(".heatsweep"))
+    return is_file or (may_be_path and os.path.exists(text))

@@ -50,7 +50,9 @@ class Table:
 
     def add(self, title: str, images: Iterable[Any], name: str) -> None:
         """Adds a column with an image per row."""
-        cells = list(images)
+        import pandas
+
+        cells = [None if pandas.api.types.is_scalar(cell) and pandas.isna(cell) else cell for cell in images]
         if len(cells) != len(self.positions):
             raise ValueError(f"{name}: expected one per row of the table, {len(self.positions)}, found {len(cells)}")
         if title.lower() in map(str.lower, self.columns):

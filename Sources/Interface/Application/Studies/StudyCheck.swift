@@ -17,8 +17,8 @@ package enum StudyCheck {
   package static func run(on studyRun: StudyRun, reportDirectory: URL?, cache: CacheSettings) throws {
     let study = studyRun.study
     let directory = reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)")
-    guard !StudyDirectory.containsStudy(directory) else {
-      throw HeatsweepError("\(directory.path): a check would replace files of this study; choose another --output")
+    guard !StudyDirectory.containsStudy(directory), !DataReport.wouldReplaceForeignFile(in: directory) else {
+      throw HeatsweepError("\(directory.path): a check would replace other files here; choose another --output")
     }
     let trials = study.trials()
     let loaded = try study.experiments.compactMap { experiment in
