@@ -83,6 +83,7 @@ package final class ONNXGraph {
     var value = Onnx_AttributeProto()
     value.name = "value"
     value.type = .tensor
+    // ONNX stores raw little-endian bytes, which `Data` copies before the pointer expires.
     value.t = Onnx_TensorProto(sizes: sizes, type: .float, bytes: values.withUnsafeBytes { Data($0) })
     return add("Constant", [], [value])
   }

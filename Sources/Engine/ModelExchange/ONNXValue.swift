@@ -84,6 +84,7 @@ extension Int: ONNXOperand {
 
 extension [Int]: ONNXOperand {
   package func value(in graph: ONNXGraph) -> ONNXValue {
+    // ONNX stores raw little-endian bytes, which `Data` copies before the pointer expires.
     let bytes = map { Int64($0) }.withUnsafeBytes { Data($0) }
     return graph.add(initializer: Onnx_TensorProto(name: "integers", sizes: [count], type: .int64, bytes: bytes))
   }
