@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Images
 import Networks
@@ -64,7 +65,7 @@ extension EndToEndTests {
           let small = block.text.replacing(/images: \{.*\}/, with: "images: {training: 16, validation: 8, test: 8}")
           try sandbox.write(small.replacing(/trials_per_arm: \d+/, with: "trials_per_arm: 2"), to: "tutorial.yaml")
         } else if block.language == "sh" {
-          for line in block.lines where line.hasPrefix("heatsweep ") {
+          for line in block.lines {
             messages += try run(line)
           }
         }
@@ -79,11 +80,19 @@ extension EndToEndTests {
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `guide to fine-tuning tunes both arms on two hosts, and ends with a model`() throws {
       try installHosts()
-      try GeneratedScans().write(0..<30, to: sandbox.root.appending(path: "lesions"))
-      try GeneratedScans().write(30..<34, to: sandbox.root.appending(path: "other-hospital"), hasMasks: false)
-      try FileManager.default.removeItem(at: sandbox.root.appending(path: "other-hospital/images.csv"))
-      try FileManager.default.copyItem(
-        at: sandbox.root.appending(path: "other-hospital/benign"), to: sandbox.root.appending(path: "new"))
+      // Each patient has two images. The tables have only the columns that the guide names.
+      var scans = GeneratedScans(hasViews: true)
+      let rows = try scans.write(0..<20, to: sandbox.root.appending(path: "lesions"))
+      for (folder, patients) in [("other-hospital", 20..<24), ("new", 24..<26)] {
+        for row in try scans.write(patients, to: sandbox.root.appending(path: "unsorted"), hasMasks: false) {
+          let path = "\(folder)/\(folder == "new" ? "" : row[1])/\(row[2])_\(row[3]).png"
+          let file = sandbox.root.appending(path: path)
+          try file.deletingLastPathComponent().makeDirectory()
+          try FileManager.default.moveItem(at: sandbox.root.appending(path: "unsorted/\(row[0])"), to: file)
+        }
+      }
+      scans.hasViews = false
+      try scans.writeTable(rows, to: sandbox.root.appending(path: "lesions/images.csv"), hasMasks: true)
       let guide = try DocumentationPage(named: "fine-tuning")
       let small = try #require(guide.code(in: "yaml").first).text
         .replacing(/size: \[.*\]/, with: "size: [42, 42]")
@@ -104,8 +113,12 @@ extension EndToEndTests {
       #expect(trials.count == 8 && trials.allSatisfy { $0["state"] == "done" })
       #expect(finalArms.sorted() == ["baseline", "second_pass-cam_variance"].flatMap { [$0, $0] })
       #expect(Set(trials.compactMap { $0["mitigation_weight"] }.filter { !$0.isEmpty }).count == 2)
-      #expect(try sandbox.rows("predictions.csv").count == 2 && exists("maps"))
-      #expect(messages.contains("patient30.png"), "the exported file classifies the new images")
+      let predictions = try sandbox.rows("predictions.csv")
+      #expect(predictions.map { $0["patient"] } == ["patient24", "patient24", "patient25", "patient25"])
+      #expect(Set(predictions.compactMap { $0["patient_probability_malignant"] }).count == 2 && exists("maps"))
+      let tested = try sandbox.rows("results/images.csv").filter { $0["test_set"] == "other-hospital" }
+      #expect(Set(tested.map { $0["patient"] }) == Set((20..<24).map { "patient\($0)" }))
+      #expect(messages.contains("patient24_side.png"), "the exported file classifies the new images")
     }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
