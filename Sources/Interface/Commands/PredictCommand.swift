@@ -15,17 +15,10 @@ struct PredictCommand: ParsableCommand {
     commandName: "predict", abstract: "Classify images with a trained model, and show its heatmaps.",
     discussion: """
       Uses the ensemble of an arm's models: by default, of the arm that the report recommends. Also reads an exported \
-      .heatsweep file, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON \
-      file. That file has a row for each row of the input, in its order, and for a volume one per slice. Without \
-      images, uses the first test images of one of the study's models.
-      Probabilities are calibrated on held-out images: of similar images with a probability of 0.9, about nine of ten \
-      should be of that class. The predicted class is the one that exceeds its decision threshold, which for a \
-      rare class is far below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
-      'out_of_distribution' marks images that are unlike the training images, with a false positive rate of about 1 %.
-      The slices of a volume are classified together, and so are the images of a patient. Patient IDs come from a \
-      table's column `patient`, from paths that match the pattern of the training paths, or from --patients. It is an \
-      error if the model needs patient IDs or imaging views (such as frontal) and there are none. For models with a \
-      localizer (segmentation head), the table has the area of the predicted region, and --heatmaps draws it.
+      .heatsweep file, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON file, with a row for \
+      each row of the input, and for a volume one per slice. Without images, uses the first test images of the study.
+      Probabilities are calibrated. The predicted class is the one that exceeds its threshold, which for a rare class \
+      is far below 0.5. The manual's exporting.md explains the other columns, and how patients are classified.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
                 heatsweep predict results slices.csv --arm baseline --sensitivity 0.95

@@ -87,8 +87,7 @@ struct DeviceOptions: ParsableArguments {
     help: .value(
       "device",
       """
-      Device to run on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
-      PyTorch on the CPU, for tests. On hosts and clusters, this applies to all workers.
+      Device to compute on (default: auto, a GPU if PyTorch finds one). torch-cpu is PyTorch on the CPU, for tests.
       """))
   var setting: DeviceSetting?
 
