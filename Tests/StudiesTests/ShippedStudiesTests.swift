@@ -101,7 +101,7 @@ import TrialTestKit
     for experiment in study.experiments {
       var expected = [
         Arm(
-          name: "baseline", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
+          name: "baseline", classificationLoss: .normalizedSigmoidCrossEntropy, trainableLayers: .head,
           optimizer: .adam,
           learningRate: 0, epochs: 6, batchSize: 1
         ).sampling(learningRates: 5e-6...1e-3, by: .bayesian),

@@ -14,6 +14,12 @@ import TrialTestKit
     try trials(StudySamples.valid(replacing: old, by: new))
   }
 
+  @Test func `renamed loss is stored as in version 3`() throws {
+    let stored = Data(#"["cross_entropy","sigmoid_cross_entropy","mse"]"#.utf8)
+    #expect(try JSONEncoder().encode(ClassificationLossKind.allCases) == stored)
+    #expect(try JSONDecoder().decode([ClassificationLossKind].self, from: stored) == ClassificationLossKind.allCases)
+  }
+
   @Test(
     arguments: [
       "{low: 1e-4, high: 1e-2}", "{low: 1e-4, high: 1e-2}\nsampler: sobol",

@@ -28,7 +28,7 @@ arms:
     epochs: 2
     learning_rate: [1.58e-6, 5e-6, 1.58e-5]
   - name: baseline
-    classification_loss: sigmoid_cross_entropy
+    classification_loss: normalized_sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
     learning_rate: [1.88e-5, 7.07e-5, 2.66e-4]

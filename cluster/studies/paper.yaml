@@ -15,7 +15,7 @@
 # - The pretrained weights are those of torchvision instead of Keras.
 # - The last layer is initialized near zero instead of with Glorot's method, which leaves many maps outside the heart
 #   with the heatmap loss.
-# - Keras clips the probabilities in the cross-entropy; `sigmoid_cross_entropy` does not.
+# - Keras clips the probabilities in the cross-entropy; `normalized_sigmoid_cross_entropy` does not.
 # - The paper omits models that diverged or had an empty map without counting them. Here, they are listed.
 # - The heatmap loss avoids a division by 0, and masks are averaged over the area of each map cell.
 name: paper
@@ -37,7 +37,7 @@ evaluation: {methods: [hirescam], robustness: false, variants: false}
 
 arms:
   - name: baseline
-    classification_loss: sigmoid_cross_entropy
+    classification_loss: normalized_sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
     sampler: bayesian

@@ -23,7 +23,7 @@ evaluation: {methods: [hirescam], robustness: false, variants: false}
 
 arms:
   - name: baseline
-    classification_loss: sigmoid_cross_entropy
+    classification_loss: normalized_sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
     sampler: bayesian

@@ -61,7 +61,7 @@ package struct CrossEntropy: ClassificationLoss {
 }
 
 /// The cross-entropy of sigmoid outputs that are divided by their sum, as in Keras, which also clips probabilities.
-package struct SigmoidCrossEntropy: ClassificationLoss {
+package struct NormalizedSigmoidCrossEntropy: ClassificationLoss {
   private let crossEntropy: CrossEntropy
 
   /// - Parameter offsets: batch x classes, which are added to the logarithms of the sigmoids; empty for none.

@@ -13,7 +13,7 @@ extension ClassificationLossKind {
     let weights = classWeights?.map { Float($0) }
     return switch self {
     case .crossEntropy: CrossEntropy(classWeights: weights, labelSmoothing: labelSmoothing, offsets: offsets)
-    case .sigmoidCrossEntropy: SigmoidCrossEntropy(classWeights: weights, offsets: offsets)
+    case .normalizedSigmoidCrossEntropy: NormalizedSigmoidCrossEntropy(classWeights: weights, offsets: offsets)
     case .meanSquaredError: SigmoidMeanSquaredError(classWeights: weights)
     }
   }

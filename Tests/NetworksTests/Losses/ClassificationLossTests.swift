@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.onAllDevices) struct ClassificationLossTests {
   private let losses: [any ClassificationLoss] = [
-    CrossEntropy(), SigmoidCrossEntropy(), SigmoidMeanSquaredError(),
+    CrossEntropy(), NormalizedSigmoidCrossEntropy(), SigmoidMeanSquaredError(),
   ]
 
   @Test func `known values`() {
@@ -25,7 +25,7 @@ import Testing
       return -Foundation.log(sigmoids[own] / sigmoids.reduce(0, +))
     }
     let logits = Tensor([3, 4], rows.joined().map { Float($0) }).asVariable
-    let value = SigmoidCrossEntropy()(logits: logits, classes: classes)
+    let value = NormalizedSigmoidCrossEntropy()(logits: logits, classes: classes)
     #expect(abs(Double(value.scalar) - expected.reduce(0, +) / 3) < 1e-5)
     // At zero, where the largest term changes, the gradient of each logit is (1 - sigmoid) (fraction - label), over
     // three samples.
@@ -41,7 +41,7 @@ import Testing
     let offsets = Array(repeatElement([0, Foundation.log(Float(9))], count: 10).joined())
     let adjusted: [any ClassificationLoss] = [
       CrossEntropy(offsets: offsets), CrossEntropy(labelSmoothing: 0.2, offsets: offsets),
-      SigmoidCrossEntropy(offsets: offsets),
+      NormalizedSigmoidCrossEntropy(offsets: offsets),
     ]
     for loss in adjusted {
       let logits = Tensor([10, 2], [Float](repeating: 0.5, count: 20)).asVariable
@@ -53,7 +53,7 @@ import Testing
   private static let weights: [Float] = [0.5, 2, 1, 4]
 
   private let weightedLosses: [any ClassificationLoss] = [
-    CrossEntropy(classWeights: weights), SigmoidCrossEntropy(classWeights: weights),
+    CrossEntropy(classWeights: weights), NormalizedSigmoidCrossEntropy(classWeights: weights),
     SigmoidMeanSquaredError(classWeights: weights),
   ]
 

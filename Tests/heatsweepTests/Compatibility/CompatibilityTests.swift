@@ -170,7 +170,7 @@ extension EndToEndTests {
       try #require(names.count > 10)
       let withRemovedFeatures = ["decoy.yaml", "default-weights.yaml", "pretraining.yaml", "stamps.yaml"]
       for name in names where !withRemovedFeatures.contains(name) {
-        let text = sandbox.text("studies/\(name)")
+        let text = sandbox.text("studies/\(name)").replacing(": sigmoid_cross", with: ": normalized_sigmoid_cross")
         _ = try StudyFile(text: text, name: name).unresolved
       }
       #expect(try HostFile.parse(text: sandbox.text("hosts.yaml"), name: "hosts.yaml").count == 6)

@@ -172,7 +172,7 @@ extension EndToEndTests {
       try writePhotos(["dark", "light"]) { classIndex, _, _ in Array(repeating: 40 + 100 * classIndex, count: 3) }
       let study = """
         {name: mine, model: {onnx: mine.onnx}, trials_per_arm: 1,
-         arms: [{name: stated, classification_loss: sigmoid_cross_entropy}, {name: guessed}],
+         arms: [{name: stated, classification_loss: normalized_sigmoid_cross_entropy}, {name: guessed}],
          experiments: [{name: photos, data: {folder: photos}}]}
         """
       try sandbox.write(study, to: "study.yaml")

@@ -128,7 +128,7 @@ struct RandomStudyFile {
     arm["batch_size"] = draw.one(of: format.classCount > 10 ? ["32"] : ["2", "7", "8", "12"])
     draw.some(of: ["keep": ["best", "best", "last"], "ema_decay": ["0.5", "0.99"]], 0.25, into: &arm)
     let values: KeyValuePairs = [
-      "classification_loss": ["cross_entropy", "sigmoid_cross_entropy", "mse"],
+      "classification_loss": ["cross_entropy", "normalized_sigmoid_cross_entropy", "mse"],
       "trainable_layers": ["all", "head", "conv2"],
       "last_layer_init": ["near_zero", "uniform"],
       "batch_norm": ["batch", "frozen"],
@@ -171,7 +171,7 @@ struct RandomStudyFile {
       "augmentation": ["{shift: {low: 0, high: 0.2}}", "{choice: [none, {flip: horizontal}]}"],
       "lr_schedule": ["{decay: cosine, warmup_ratio: {low: 0, high: 0.5}}", "{choice: [constant, {decay: linear}]}"],
       "optimizer": ["{choice: [adam, adamw, sgd]}"], "trainable_layers": ["{choice: [all, head]}"],
-      "classification_loss": ["{choice: [cross_entropy, sigmoid_cross_entropy]}"],
+      "classification_loss": ["{choice: [cross_entropy, normalized_sigmoid_cross_entropy]}"],
     ]
     draw.some(of: values, 0.18, into: &arm)
     if arm["optimizer"]?.hasPrefix("{") == true { arm["weight_decay"] = "{low: 1e-3, high: 0.1}" }

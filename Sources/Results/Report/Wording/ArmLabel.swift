@@ -93,7 +93,7 @@ extension ClassificationLossKind {
   var title: String {
     switch self {
     case .crossEntropy: "cross-entropy"
-    case .sigmoidCrossEntropy: "sigmoid cross-entropy"
+    case .normalizedSigmoidCrossEntropy: "cross-entropy of normalized sigmoids"
     case .meanSquaredError: "mean squared error"
     }
   }

@@ -106,7 +106,11 @@ extension ArmSetting {
 
   private static let lossSettings: [ArmSetting] = [
     .choice(
-      "classification_loss", \.classificationLoss, "`cross_entropy` (default), `sigmoid_cross_entropy` or `mse`."),
+      "classification_loss", \.classificationLoss,
+      """
+      `cross_entropy` (default), `mse` of the sigmoids of the logits, or `normalized_sigmoid_cross_entropy`, which \
+      takes the sigmoids divided by their sum as the probabilities.
+      """),
     ArmSetting(
       "class_weights", \.classWeights,
       """

@@ -4,11 +4,27 @@ package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
 
   /// Cross-entropy of sigmoid(logits) divided by their sum, as in the baseline of the paper that heatsweep replicates.
-  case sigmoidCrossEntropy = "sigmoid_cross_entropy"
+  /// It is not PyTorch's binary cross-entropy.
+  case normalizedSigmoidCrossEntropy = "normalized_sigmoid_cross_entropy"
 
   /// Mean squared error between sigmoid(logits) and the one-hot label. The paper that heatsweep replicates combines
   /// this loss with its heatmap loss.
   case meanSquaredError = "mse"
+
+  /// The name in stored trials, which is that of version 3.0, so that they keep their `identity`.
+  private var storedName: String { self == .normalizedSigmoidCrossEntropy ? "sigmoid_cross_entropy" : rawValue }
+
+  package init(from decoder: any Decoder) throws {
+    let name = try String(from: decoder)
+    guard let loss = Self.allCases.first(where: { $0.storedName == name }) else {
+      throw DecodingError.dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: "unknown loss"))
+    }
+    self = loss
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    try storedName.encode(to: encoder)
+  }
 }
 
 /// The initialization of the layer that computes the logits. Both cases scale the same random numbers differently.
