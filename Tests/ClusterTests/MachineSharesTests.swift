@@ -1,17 +1,22 @@
 import Cluster
+import Foundation
+import Processes
+import TestKit
 import Testing
 
 struct MachineSharesTests {
   private var shares = MachineShares()
   private var now = Duration.zero
   private var cores = 8
+  private var gpus = 0
 
   private mutating func ask(
     _ study: String, running: Int, ready: Int, threads: Int = 1, isPending: Bool = true, isRequired: Bool = true,
-    maxWorkers: Int = .max
+    maxWorkers: Int = .max, workersPerGPU: Int = 1
   ) -> MachineShares.Grant {
     now += .seconds(1)
-    let reservation = ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: threads, isRequired: isRequired)
+    let reservation = ResourceReservation(
+      cores: cores, threads: threads, gpus: gpus, workersPerGPU: workersPerGPU, isRequired: isRequired)
     let demand = MachineShares.Demand(
       runningCount: running, readyCount: ready, hasPendingTrials: isPending, maxWorkers: maxWorkers)
     return shares.update(demand, of: study, for: reservation.naming(study), at: now)
@@ -61,6 +66,48 @@ struct MachineSharesTests {
     #expect(ask("a", running: 5, ready: 3).startCount == 0)
     #expect(ask("a", running: 4, ready: 4).startCount == 0)
     #expect(ask("b", running: 0, ready: 2, threads: 4).startCount == 1)
+  }
+
+  @Test mutating func `study that may use fewer cores gets the one that another yields`() {
+    _ = ask("a", running: 0, ready: 8)
+    cores = 2
+    #expect(ask("b", running: 0, ready: 2).startCount == 0)
+    cores = 8
+    #expect(ask("a", running: 8, ready: 0).mustYield)
+    #expect(ask("a", running: 7, ready: 1).startCount == 0)
+    cores = 2
+    #expect(ask("b", running: 0, ready: 2).startCount == 1)
+  }
+
+  @Test mutating func `workers that share a GPU yield it to one that needs all of it`() {
+    gpus = 1
+    #expect(ask("a", running: 0, ready: 4, workersPerGPU: 4).startCount == 4)
+    for running in (1...4).reversed() {
+      #expect(ask("b", running: 0, ready: 1).startCount == 0)
+      #expect(ask("a", running: running, ready: 4 - running, workersPerGPU: 4).mustYield)
+    }
+    #expect(ask("a", running: 0, ready: 4, workersPerGPU: 4).startCount == 0)
+    #expect(ask("b", running: 0, ready: 1).startCount == 1)
+  }
+
+  @Test(arguments: [1, 64]) func `parts of GPUs add up to the chosen number of workers`(gpus: Int) {
+    let counts = (1...32).map {
+      ResourceReservation(cores: 1, threads: 1, gpus: gpus, workersPerGPU: $0, isRequired: true).workerCount
+    }
+    #expect(counts == (1...32).map { gpus * $0 })
+  }
+
+  @Test func `lock of a suspended process holds a study back no longer than a claim`() throws {
+    try inTemporaryDirectory { folder in
+      let reservation = ResourceReservation(cores: 2, threads: 1, isRequired: true)
+      var file = MachineSharesFile(id: "a", reservation: reservation, in: folder)
+      file.release()
+      let path = try #require(FileManager.default.subpaths(atPath: folder.path)?.first { $0.hasSuffix(".lock") })
+      let lock = try #require(try FileLock.acquire(folder.appending(path: path).path))
+      let demand = MachineShares.Demand(runningCount: 0, readyCount: 2, hasPendingTrials: true)
+      let counts = withExtendedLifetime(lock) { [0, 15, 16].map { file.update(demand, at: .seconds($0))?.startCount } }
+      #expect(counts == [nil, nil, 2])
+    }
   }
 
   @Test mutating func `chosen number of workers starts at once`() {

@@ -21,7 +21,10 @@ package final class FileLock: Sendable {
   /// lock.
   package static func acquire(_ path: String) throws -> FileLock? {
     let file = try FileLock(path)
-    guard tryLock(file.descriptor) else { return nil }
+    guard tryLock(file.descriptor) else {
+      if errno == EAGAIN || errno == EACCES { return nil }
+      throw HeatsweepError("\(path): cannot be locked: \(String(cString: strerror(errno)))")
+    }
     ftruncate(file.descriptor, 0)
     let text = "\(getpid())\n\(ProcessInfo.processInfo.hostName)\n"
     // If this fails, `holder` returns 0.
@@ -60,7 +63,7 @@ package final class FileLock: Sendable {
     return try withExtendedLifetime(file, body)
   }
 
-  /// Locks a file until it is closed. Returns `false` if it is locked already.
+  /// Locks a file until it is closed. Returns `false`, and sets `errno`, if it is locked already or cannot be.
   package static func tryLock(_ descriptor: Int32) -> Bool {
     var range = wholeFile
     return fcntl(descriptor, setLock, &range) == 0

@@ -48,7 +48,7 @@ final class SimulatedHost {
   }
 
   private var reservation: ResourceReservation {
-    ResourceReservation(of: .cores, capacity: workerNames.count, unitsPerWorker: 1, isRequired: true)
+    ResourceReservation(cores: workerNames.count, threads: 1, isRequired: true)
   }
 
   var isTraining: Bool { processes.values.contains { $0.training != nil } }

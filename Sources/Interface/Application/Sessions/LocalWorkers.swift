@@ -41,17 +41,13 @@ struct LocalWorkers {
     // Without local workers, this machine's GPUs do not matter.
     let device = try Self.findDevice(count == 0 ? .cpu : requested, python: python)
     deviceDescription = "training on \(device.description)"
-    let usesGPU = device.setting == .gpu
-    let capacity = usesGPU ? device.gpuCount * launch.options.workersPerGPU : max(1, AvailableCores.count / threads)
-    let fitting = memory.fitting(capacity, usingGPU: usesGPU, into: AvailableMemory().total)
+    reservation = ResourceReservation(
+      cores: AvailableCores.count, threads: threads, gpus: device.gpuCount,
+      workersPerGPU: launch.options.workersPerGPU, isRequired: count == nil)
+    let fitting = memory.fitting(
+      reservation.workerCount, usingGPU: device.setting == .gpu, into: AvailableMemory().total)
     self.count = count ?? fitting.count
     memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets the number of workers" } : nil
-    if usesGPU {
-      reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
-    } else {
-      reservation = ResourceReservation(
-        of: .cores, capacity: AvailableCores.count, unitsPerWorker: threads, isRequired: count == nil)
-    }
     command =
       [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", device.setting.rawValue]
       + ["--python", python] + launch.options.cache.arguments

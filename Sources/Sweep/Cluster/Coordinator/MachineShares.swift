@@ -45,6 +45,7 @@ package struct MachineShares: Codable, Sendable {
     let study: String
     var units: Int
     let unitsPerWorker: Int
+    let capacity: Int
 
     /// The units of all studies for which other users leave room, as this study sees it.
     let limit: Int
@@ -57,7 +58,7 @@ package struct MachineShares: Codable, Sendable {
   }
 
   /// The time after which a claim lapses unless it is renewed, since its process may have been killed.
-  private static let lifetime = Duration.seconds(15)
+  static let lifetime = Duration.seconds(15)
 
   private var claims: [String: Claim] = [:]
 
@@ -74,9 +75,13 @@ package struct MachineShares: Codable, Sendable {
     let previous = claims.removeValue(forKey: id)
     let others = claims.sorted { $0.key < $1.key }.map(\.value)
     let size = reservation.unitsPerWorker
+    // Studies may have different quotas of cores. They have to agree on when the machine is full, or else one would
+    // yield a part that the other does not take.
+    let capacity = others.map(\.capacity).reduce(reservation.capacity, max)
     let limit = min(demand.maxWorkers, .max / size) * size
     var own = Claim(
-      study: reservation.study, units: demand.runningCount * size, unitsPerWorker: size, limit: limit, time: now)
+      study: reservation.study, units: demand.runningCount * size, unitsPerWorker: size, capacity: reservation.capacity,
+      limit: limit, time: now)
     var total = others.reduce(own.units) { $0 + $1.units }
     // A study that is held back by a stricter limit of its own could not use what this one gives up.
     let waiting = others.filter {
@@ -90,8 +95,7 @@ package struct MachineShares: Codable, Sendable {
       let isFirst = waiting.allSatisfy {
         demand.hasPendingTrials && (own.rank, since) < ($0.rank, $0.waitingSince ?? now)
       }
-      let mayStart =
-        reservation.isRequired ? isFirst && total + size <= reservation.capacity : isFirst || previous == nil
+      let mayStart = reservation.isRequired ? isFirst && total + size <= capacity : isFirst || previous == nil
       guard mayStart else { break }
       grant.startCount += 1
       own.units += size
@@ -100,9 +104,9 @@ package struct MachineShares: Codable, Sendable {
     let lacksWorkers = grant.startCount < demand.readyCount
     if lacksWorkers, demand.hasPendingTrials { own.waitingSince = grant.startCount > 0 ? now : since }
     grant.mustYield = waiting.contains {
-      total + $0.unitsPerWorker > min(limit, reservation.capacity) && ($0.rank < own.units || !demand.hasPendingTrials)
+      total + $0.unitsPerWorker > min(limit, capacity) && ($0.rank < own.units || !demand.hasPendingTrials)
     }
-    if lacksWorkers || total > reservation.capacity, let largest = others.max(by: { $0.units < $1.units }) {
+    if lacksWorkers || total > capacity, let largest = others.max(by: { $0.units < $1.units }) {
       grant.competition = "\(largest.study) is using its \(reservation.resource.rawValue)"
     }
     if own.units > 0 || own.waitingSince != nil { claims[id] = own }

@@ -8,13 +8,17 @@ package struct MachineSharesFile {
 
   private let id: String
   private let reservation: ResourceReservation
-  private let directory = URL.temporaryDirectory.appending(path: "heatsweep-machine-\(getuid())")
+  private let directory: URL
   private let path: String
   private var latest: (demand: MachineShares.Demand, time: Duration)?
 
+  /// The time since which another process has held the lock at every attempt.
+  private var lockedSince: Duration?
+
   /// - Parameter id: identifies the launcher on this machine, also after a restart.
-  package init(id: String, reservation: ResourceReservation) {
+  package init(id: String, reservation: ResourceReservation, in folder: URL = .temporaryDirectory) {
     self.id = id
+    directory = folder.appending(path: "heatsweep-machine-\(getuid())")
     self.reservation = reservation
     // Jobs of a batch system on one machine have different cores or GPUs, and so do not compete. Foundation's other
     // functions would stop after the first part that the kernel returns.
@@ -26,20 +30,23 @@ package struct MachineSharesFile {
   }
 
   /// Renews the demand if it has changed or is due, and never blocks. Without a usable file, nothing is shared.
+  /// That includes a file whose lock is held for longer than a claim lasts, such as by a suspended process.
   /// - Returns: `nil` if there is nothing new, or another process is using the file.
-  package mutating func update(_ demand: MachineShares.Demand) -> MachineShares.Grant? {
-    if let latest, latest.demand == demand, Self.uptime < latest.time + Self.renewalInterval { return nil }
+  package mutating func update(_ demand: MachineShares.Demand, at now: Duration = uptime) -> MachineShares.Grant? {
+    if let latest, latest.demand == demand, now < latest.time + Self.renewalInterval { return nil }
     var lock: FileLock?
     do {
       try SecretFile.prepareDirectory(directory)
       lock = try FileLock.acquire(path + ".lock")
-      guard lock != nil else { return nil }
+      lockedSince = lock == nil ? lockedSince ?? now : nil
+      if let lockedSince, now - lockedSince <= MachineShares.lifetime { return nil }
     } catch {}
     let stored = lock == nil ? nil : FileManager.default.contents(atPath: path)
     var shares = stored.flatMap { try? JSONDecoder().decode(MachineShares.self, from: $0) } ?? MachineShares()
+    // Claims from the future lapse, so the time must not be earlier than the lock.
     let grant = shares.update(demand, of: id, for: reservation, at: Self.uptime)
     if lock != nil { try? JSONEncoder().encode(shares).write(to: URL(filePath: path)) }
-    latest = (demand, Self.uptime)
+    latest = (demand, now)
     return withExtendedLifetime(lock) { grant }
   }
 

@@ -48,7 +48,7 @@ struct AgentConfiguration: Codable {
   var share: ResourceReservation
 
   /// A `share` that stands for any.
-  static let noShare = ResourceReservation(of: .cores, capacity: 1, unitsPerWorker: 1, isRequired: false)
+  static let noShare = ResourceReservation(cores: 1, threads: 1, isRequired: false)
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }

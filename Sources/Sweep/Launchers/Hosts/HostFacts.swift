@@ -74,21 +74,16 @@ package struct HostFacts {
   /// Returns the number of workers and, if the memory has lowered the default, a clause that says so.
   package func workers(for host: HostSettings) -> (count: Int, note: String?) {
     if let count = host.workers { return (count, nil) }
-    return host.workerMemory.fitting(capacity(for: host), usingGPU: host.mayUseGPU && gpus > 0, into: memory)
-  }
-
-  /// Returns the number of workers that keep all GPUs or cores busy.
-  private func capacity(for host: HostSettings) -> Int {
-    host.mayUseGPU && gpus > 0 ? gpus * host.workersPerGPU : max(1, cores / host.threads)
+    return host.workerMemory.fitting(
+      reservation(for: host).workerCount, usingGPU: host.mayUseGPU && gpus > 0, into: memory)
   }
 
   /// Returns the cores or the part of a GPU that each worker reserves.
   func reservation(for host: HostSettings) -> ResourceReservation {
     // Workers wait for free cores or GPUs, unless the user has chosen their number.
-    let mustWait = host.workers == nil
-    return host.mayUseGPU && gpus > 0
-      ? ResourceReservation(of: .gpus, capacity: capacity(for: host), unitsPerWorker: 1, isRequired: mustWait)
-      : ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: mustWait)
+    ResourceReservation(
+      cores: cores, threads: host.threads, gpus: host.mayUseGPU ? gpus : 0, workersPerGPU: host.workersPerGPU,
+      isRequired: host.workers == nil)
   }
 
   /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.
