@@ -185,9 +185,9 @@ private func expectEqual(
 @Suite struct DatasetDownloadTests {
   /// Sends a file in parts of 1000 bytes.
   private func remote(_ file: Data, count: @escaping () -> Void = {}) -> RemoteData {
-    RemoteData(digest: blake2b(file), size: file.count) { received, receive in
+    RemoteData(digest: blake2b(file), size: file.count) { offset, receive in
       count()
-      for start in stride(from: received.count, to: file.count, by: 1000) {
+      for start in stride(from: offset, to: file.count, by: 1000) {
         receive(file.subdata(in: start..<min(start + 1000, file.count)))
       }
     }
@@ -233,10 +233,9 @@ private func expectEqual(
         #expect(throws: Interruption.self) {
           try store.dataset(
             digest: dataset.digest, progress: { _ in },
-            remote: RemoteData(digest: blake2b(dataset.file), size: dataset.file.count) { received, receive in
-              #expect(received == dataset.file.prefix(received.count))
-              start = received.count
-              receive(dataset.file.subdata(in: received.count..<end))
+            remote: RemoteData(digest: blake2b(dataset.file), size: dataset.file.count) { offset, receive in
+              start = offset
+              receive(dataset.file.subdata(in: offset..<end))
               throw Interruption()
             })
         }

@@ -133,6 +133,32 @@ import Testing
     #expect(try datasets.entry("x") != nil)
   }
 
+  @Test func `entry that cannot fit on the disk evicts nothing`() throws {
+    let cache = cache()
+    try write("a", [1, 2], in: cache)
+    #expect(throws: FileError.self) { try cache.makeRoom(for: 1 << 62) }
+    #expect(try cache.entry("a") != nil)
+  }
+
+  @Test func `download into memory is verified`() {
+    let remote = RemoteData(digest: blake2b(Data([1])), size: 1) { _, receive in receive(Data([2])) }
+    #expect(throws: WorkerFault.self) { try remote.contents() }
+  }
+
+  @Test func `download starts anew if its kept part is damaged`() throws {
+    let cache = cache()
+    try FileManager.default.createDirectory(at: cache.url, withIntermediateDirectories: true)
+    try Data([9]).write(to: cache.url.appending(path: "a.partial"))
+    let data = Data([1, 2, 3])
+    var offsets: [Int] = []
+    let remote = RemoteData(digest: blake2b(data), size: data.count) { offset, receive in
+      offsets.append(offset)
+      receive(data.dropFirst(offset))
+    }
+    #expect(try remote.entry("a", in: cache) { _ in }.contents() == data)
+    #expect(offsets == [1, 0])
+  }
+
   @Test(arguments: [1, 2]) func `download that is damaged on the disk is repeated once`(damageCount: Int) throws {
     let cache = cache()
     let data = Data([1, 2, 3])

@@ -162,7 +162,7 @@ package struct CacheDirectory: Sendable {
   /// Removes abandoned drafts, and the least recently used entries until a new one fits into the limit and onto the
   /// disk. An entry that exceeds the limit by itself may be written nevertheless. Datasets may be far larger than the
   /// limit, so they have their own: the unused ones may take a fifth of the space that remains free.
-  /// - Throws: `FileError` if the disk is too small.
+  /// - Throws: `FileError` if the disk is too small. No entry is removed for one that could not fit anyway.
   package func makeRoom(for size: Int) throws {
     let files = Set(otherFolders + [url]).flatMap { folder in
       ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).map { folder.appending(path: $0) }
@@ -172,6 +172,8 @@ package struct CacheDirectory: Sendable {
       _ = try? DraftFile.acquire(path: file.path)
     }
     let unused = files.compactMap(UnusedFile.init).sorted { ($0.lastUse, $0.path) < ($1.lastUse, $1.path) }
+    let diskFull = FileError(path: url.path, action: "write", code: ENOSPC)
+    guard freeBytes > unused.reduce(size, { $0 - $1.size }) else { throw diskFull }
     let limit = kind == .images ? size + max(freeBytes - size, 0) / 5 : maxBytes
     let sharesLimit = { (file: UnusedFile) in file.isDataset == (kind == .images) }
     var total = unused.filter(sharesLimit).reduce(size) { $0 + $1.size }
@@ -181,14 +183,11 @@ package struct CacheDirectory: Sendable {
     for file in files where Self.isObsoleteKey(file) {
       unlink(file.path)
     }
-    guard freeBytes > size else { throw FileError(path: url.path, action: "write", code: ENOSPC) }
+    guard freeBytes > size else { throw diskFull }
   }
 
-  private var freeBytes: Int {
-    let attributes = try? FileManager.default.attributesOfFileSystem(forPath: url.path)
-    // If the free space is unknown, a full disk is noticed when the file is written.
-    return (attributes?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
-  }
+  /// If the free space is unknown, a full disk is noticed when the file is written.
+  private var freeBytes: Int { url.freeBytes ?? .max }
 
   /// Whether a file is a key whose entry neither exists nor is being written. Version 3.0 had links as keys.
   private static func isObsoleteKey(_ file: URL) -> Bool {

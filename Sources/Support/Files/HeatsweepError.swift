@@ -73,6 +73,11 @@ extension URL {
 
   package var inode: UInt64 { UInt64(fileStatus?.st_ino ?? 0) }
 
+  /// The bytes that this user can still write to the disk of an existing file; `nil` if that is unknown.
+  package var freeBytes: Int? {
+    ((try? FileManager.default.attributesOfFileSystem(forPath: path))?[.systemFreeSize] as? NSNumber)?.intValue
+  }
+
   /// Creates the directory and its missing parents.
   /// - Throws: `HeatsweepError` with the path.
   package func makeDirectory(mode: mode_t = 0o755) throws {

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 
 /// The space on the disk of a directory, which need not exist yet.
@@ -17,10 +18,7 @@ package struct DiskSpace {
   }
 
   /// The number of bytes that are available to this user; `nil` if it is unknown.
-  var freeBytes: Double? {
-    let values = try? FileManager.default.attributesOfFileSystem(forPath: nearestExistingDirectory.path)
-    return (values?[.systemFreeSize] as? NSNumber)?.doubleValue
-  }
+  var freeBytes: Double? { nearestExistingDirectory.freeBytes.map(Double.init) }
 
   private var usedBytes: Double {
     let paths = (try? FileManager.default.subpathsOfDirectory(atPath: directory.path)) ?? []

@@ -27,12 +27,3 @@ package struct TrialOutcome: Sendable {
     self.outputFiles = outputFiles
   }
 }
-
-/// A problem of the worker's machine, not of the trial. The worker returns the trial and exits.
-package struct WorkerFault: Error, CustomStringConvertible {
-  package let description: String
-
-  package init(_ description: String) {
-    self.description = description
-  }
-}

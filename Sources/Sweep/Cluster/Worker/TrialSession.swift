@@ -149,13 +149,10 @@ package final class TrialSession: Sendable {
     guard case .dataInfo(let info) = try nextResponse(), let digest = info.digest, let size = info.size else {
       throw WorkerFault("the coordinator has no data named '\(name)'; install the same build of heatsweep on both")
     }
-    var data = RemoteData(digest: digest, size: size) { [self] received, receive in
-      logger.info("downloading \(size - received.count) bytes of \(name)")
-      var hash = BLAKE2b()
-      hash.update(received)
-      var position = received.count
-      try fetch(digest, size: size, from: position) { part in
-        hash.update(part)
+    var data = RemoteData(digest: digest, size: size) { [self] offset, receive in
+      logger.info("downloading \(size - offset) bytes of \(name)")
+      var position = offset
+      try fetch(digest, size: size, from: offset) { part in
         receive(part)
         // Without progress, the trial would count as failed after a while.
         let previousPercent = 100 * position / size
@@ -163,9 +160,6 @@ package final class TrialSession: Sendable {
         let percent = 100 * position / size
         guard percent > previousPercent else { return }
         report(fraction: 0, description: "Receiving data: \(percent) %", setupFraction: Double(percent) / 100)
-      }
-      guard hash.hexDigest == digest else {
-        throw WorkerFault("data '\(name)' were damaged during the transfer")
       }
     }
     data.cache = cache

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 
 /// Observes the `HostConditions` of this machine, without blocking.
@@ -23,8 +24,7 @@ struct HostMonitor {
   mutating func poll(at now: Duration) -> HostConditions? {
     guard now >= nextPoll, var conditions = ownersConditions(at: now) else { return nil }
     nextPoll = now + Self.interval
-    let disk = try? FileManager.default.attributesOfFileSystem(forPath: directory.path)
-    conditions.freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
+    conditions.freeBytes = directory.freeBytes ?? .max
     return conditions
   }
 
