@@ -213,6 +213,14 @@ import ZeroMQ
     #expect(machine.reason.hasPrefix("no answer within 60 s; check that `ssh lab1 true` ") && machine.cannotStart)
   }
 
+  @Test func `an agent that never answers is killed, and its own time limit is named`() throws {
+    var machine = try starting()
+    #expect(machine.tick(at: .seconds(180)).isEmpty)
+    #expect(machine.tick(at: .seconds(181)) == [.kill])
+    _ = machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(181))
+    #expect(machine.reason.hasPrefix("no answer within 181 s; "))
+  }
+
   @Test(arguments: [
     ("Welcome!\nConnection closed by UNKNOWN port 65535", "the connection was closed during the login", 3),
     (

@@ -175,7 +175,8 @@ package struct HostStateMachine {
     case .checking(let deadline), .starting(let deadline):
       guard now >= deadline else { return [] }
       useUpStartAttempts()
-      return disconnect("no answer within \(Self.checkTimeout.components.seconds) s; \(SSHFailure.advice(for: host))")
+      let timeout = if case .checking = phase { Self.checkTimeout } else { Self.agentTimeout }
+      return disconnect("no answer within \(timeout.components.seconds) s; \(SSHFailure.advice(for: host))")
     // The exit of the killed process schedules the next attempt.
     case .ending(let deadline, _): return now >= deadline ? [.kill] : []
     case .waiting, .copying, .running, .stopped, .failed: return []
