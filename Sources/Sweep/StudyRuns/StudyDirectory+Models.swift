@@ -102,15 +102,19 @@ extension StudyDirectory {
   }
 
   /// Loads the model of a trained trial.
-  /// - Throws: `HeatsweepError` if the model's file is missing, and `WeightsError` if it is damaged.
+  /// - Throws: `HeatsweepError` if the model's file is missing, or is not the one that the trial's result names by its
+  ///   digest, and `WeightsError` if it cannot be read.
   package func model(of record: TrialRecord) throws -> TrainedModel {
     let file = weightsFile(of: record.trial)
+    let retry = "to train it again, run: heatsweep run \(url.relativePath.shellWord) --retry \(record.trial.id)"
     guard FileManager.default.fileExists(atPath: file.path) else {
       let fix =
         record.trial.isTested
-        ? "to train it again, run: heatsweep run \(url.relativePath.shellWord) --retry \(record.trial.id)"
-        : "a search keeps only the weights of its best configuration so far, so use its final trials"
+        ? retry : "a search keeps only the weights of its best configuration so far, so use its final trials"
       throw HeatsweepError("\(file.path): the model's file is missing; \(fix)")
+    }
+    if let digest = record.result?.modelDigest, try blake2b(Data(mappingFileAt: file.path)) != digest {
+      throw HeatsweepError("\(file.path): the file is damaged, or is that of another model; \(retry)")
     }
     return try record.trial.model(contentsOf: file)
   }

@@ -115,10 +115,16 @@ extension EndToEndTests {
         try start("--trial", key, "--format", "onnx", "--output", "nowhere/model.onnx"),
         ["nowhere/model.onnx: cannot create the file: No such file or directory"])
       let weights = sandbox.file("models/\(key)/weights.safetensors")
-      try Data(try Data(contentsOf: weights).prefix(100)).write(to: weights)
-      try expectSingleLineError(
-        try start("--trial", key, "--format", "safetensors"),
-        ["models/\(key)/weights.safetensors: invalid safetensors file"])
+      var flipped = try Data(contentsOf: weights)
+      flipped[flipped.count - 4] ^= 1
+      let otherKey = try #require(TinyStudy.keys.first { $0 != key })
+      let other = try Data(contentsOf: sandbox.file("models/\(otherKey)/weights.safetensors"))
+      for damaged in [flipped, other, other.prefix(100)] {
+        try damaged.write(to: weights)
+        try expectSingleLineError(
+          try start("--trial", key, "--format", "safetensors"),
+          ["models/\(key)/weights.safetensors: the file is damaged", "--retry \(key)"])
+      }
       try FileManager.default.removeItem(at: weights)
       try expectSingleLineError(
         try start("--trial", key, "--format", "safetensors"),

@@ -61,7 +61,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// of each patient's images.
   package var hasPatientClassifier = false
 
-  /// The BLAKE2b digest of the model's file. It identifies the model that results on external test sets belong to.
+  /// The BLAKE2b digest of the model's file. It reveals damage, and ties results on external test sets to the model.
   package var modelDigest: String?
 
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
