@@ -77,9 +77,9 @@ package enum HyperparameterValue: Sendable, Hashable {
   }
 }
 
-/// TensorBoard's HParams dashboard, a table of runs with hyperparameters and metrics.
+/// TensorBoard's HParams dashboard, a table of runs with hyperparameters and metrics. No experiment is written, since
+/// TensorBoard would keep its columns and their values when a study grows. Without one, it infers them from the runs.
 extension SummaryWriter {
-  private static let experimentTag = "_hparams_/experiment"
   private static let startTag = "_hparams_/session_start_info"
   private static let endTag = "_hparams_/session_end_info"
 
@@ -90,38 +90,6 @@ extension SummaryWriter {
   package var hasHyperparameters: Bool { lastSteps[Self.startTag] != nil }
 
   package var hasEnded: Bool { lastSteps[Self.endTag] != nil }
-
-  /// Writes the columns of the HParams table, if they do not exist yet, to the directory that contains the runs.
-  /// - Parameters:
-  ///   - hyperparameters: each with its values in all runs.
-  ///   - metrics: tags of scalars.
-  package func addExperiment(
-    name: String, hyperparameters: [(name: String, values: [HyperparameterValue])], metrics: [String], wallTime: Date
-  ) throws {
-    guard lastSteps[Self.experimentTag] == nil else { return }
-    var experiment = Tensorboard_Hparams_Experiment()
-    experiment.name = name
-    experiment.timeCreatedSecs = wallTime.timeIntervalSince1970
-    experiment.hparamInfos = hyperparameters.map { Self.column(named: $0.name, values: $0.values) }
-    experiment.metricInfos = metrics.map { tag in .with { $0.name.tag = tag } }
-    try append(.experiment(experiment), tag: Self.experimentTag, wallTime: wallTime)
-  }
-
-  private static func column(named name: String, values: [HyperparameterValue]) -> Tensorboard_Hparams_HParamInfo {
-    var info = Tensorboard_Hparams_HParamInfo()
-    info.name = name
-    switch values.first {
-    case .text:
-      info.type = .string
-      // TensorBoard shows a checkbox for each listed value, and a search field without a list.
-      if values.count <= 20 { info.domainDiscrete.values = values.map(\.message) }
-    case .number:
-      info.type = .float64
-    case nil:
-      break
-    }
-    return info
-  }
 
   package func addHyperparameters(_ values: [String: HyperparameterValue], wallTime: Date) throws {
     var start = Tensorboard_Hparams_SessionStartInfo()

@@ -1,5 +1,7 @@
 """Reads a folder of runs with TensorBoard's own readers, and prints what it found as JSON, by run.
 
+The folder itself, `.`, has the experiment that TensorBoard's HParams dashboard infers from the runs.
+
     read_events.py DIRECTORY
 """
 
@@ -11,9 +13,13 @@ import sys
 
 from google.protobuf import json_format
 from PIL import Image
+from tensorboard.backend.event_processing.data_provider import MultiplexerDataProvider
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
 from tensorboard.backend.event_processing.event_file_loader import EventFileLoader
-from tensorboard.plugins.hparams import plugin_data_pb2
+from tensorboard.backend.event_processing.plugin_event_multiplexer import EventMultiplexer
+from tensorboard.context import RequestContext
+from tensorboard.plugins.base_plugin import TBContext
+from tensorboard.plugins.hparams import backend_context, plugin_data_pb2
 
 
 def run(directory):
@@ -51,6 +57,18 @@ def count(directory):
     return sum(len(list(EventFileLoader(name).Load())) for name in names)
 
 
+def dashboard(directory):
+    events = EventMultiplexer().AddRunsFromDirectory(directory).Reload()
+    backend = backend_context.Context(TBContext(data_provider=MultiplexerDataProvider(events, directory)))
+    request = RequestContext()
+    experiment = backend.experiment_from_metadata(
+        request, "", True, backend.hparams_metadata(request, ""), backend.hparams_from_data_provider(request, "", None)
+    )
+    fields = json_format.MessageToDict(experiment, always_print_fields_with_no_presence=True)
+    hparams = {"_hparams_/experiment": {"experiment": fields}}
+    return {"scalars": {}, "images": {}, "hparams": hparams, "events": 0}
+
+
 root = sys.argv[1]
 runs = [path for path, _, names in os.walk(root) if any("tfevents" in name for name in names)]
-print(json.dumps({os.path.relpath(path, root): run(path) for path in sorted(runs)}))
+print(json.dumps({os.path.relpath(path, root): run(path) for path in sorted(runs)} | {".": dashboard(root)}))

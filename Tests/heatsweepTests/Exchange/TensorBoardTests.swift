@@ -130,7 +130,7 @@ extension EndToEndTests {
       }
 
       let first = try bytes()
-      #expect(first.count == TinyStudy.keys.count + 1)
+      #expect(first.count == TinyStudy.keys.count)
       #expect(try sandbox.run("export", "output", "--format", "tensorboard").waitForExit() == 0)
       #expect(try bytes() == first)
     }

@@ -34,19 +34,6 @@ extension Metric {
   fileprivate var tensorBoardTag: String { "test/" + (self == .testAccuracy ? "accuracy" : name) }
 }
 
-extension Study {
-  /// The tags of all metrics that are defined for at least one experiment.
-  var tensorBoardMetricTags: [String] {
-    Metric.all(regions: experiments.flatMap(\.source.format.regionNames).uniqued()).filter { metric in
-      experiments.contains { experiment in
-        guard metric.isDefined(for: experiment.source) else { return false }
-        guard let attributionMethod = metric.method else { return true }
-        return experiment.evaluation.methods.contains(attributionMethod)
-      }
-    }.map(\.tensorBoardTag)
-  }
-}
-
 extension Trial {
   /// Returns the hyperparameters that are always logged, followed by those of `settings` that are not among them.
   func tensorBoardHyperparameters(

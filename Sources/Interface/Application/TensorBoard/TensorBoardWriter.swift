@@ -1,6 +1,6 @@
 import Cluster
 import Coordination
-import Documents
+import Files
 import Foundation
 import Report
 import Studies
@@ -8,8 +8,7 @@ import StudyRuns
 import TensorBoard
 import TrialResults
 
-/// Writes TensorBoard event files: a subdirectory per trial, and the hyperparameter table in the directory itself. Only
-/// adds events that the files do not contain yet.
+/// Writes TensorBoard event files: a subdirectory per trial. Only adds events that the files do not contain yet.
 package struct TensorBoardWriter {
   package let url: URL
   private let directory: StudyDirectory
@@ -34,22 +33,14 @@ package struct TensorBoardWriter {
     }
   }
 
-  /// Creates the writer, and writes the names and values of all hyperparameters, which TensorBoard needs for its table.
+  /// Creates the writer and its directory.
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
   package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
     self.warn = warn
     self.url = url ?? OutputEntry.tensorboard.url(in: results.url)
     directory = results
-    // All trials have hyperparameters with the same names, in the same order.
-    let settings = SettingColumn.varying(among: results.records.map(\.trial))
-    varyingSettings = settings
-    let hyperparameters = results.records.map { $0.trial.tensorBoardHyperparameters(adding: settings) }
-    let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in
-      (name: hyperparameter.name, values: hyperparameters.map { $0[column].value }.uniqued())
-    }
-    try SummaryWriter(directory: self.url, startTime: .now).addExperiment(
-      name: results.study.name, hyperparameters: columns,
-      metrics: ["accuracy/validation"] + results.study.tensorBoardMetricTags, wallTime: .now)
+    varyingSettings = SettingColumn.varying(among: results.records.map(\.trial))
+    try self.url.makeDirectory()
   }
 
   /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.
