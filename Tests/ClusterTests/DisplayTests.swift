@@ -187,15 +187,18 @@ struct DisplayTests {
       return status.workers[0].trialsPerHour
     }
 
-    #expect(throughput(at: 30) == 60)
+    // Half of a trial took ten seconds.
+    #expect(throughput(at: 30) == 180)
     status.apply(finished(0, 100), at: 100)
     status.apply(assigned(1, to: 0), at: 100)
     #expect(throughput(at: 150) == 36)
     // A single progress report has no effect.
     status.apply(progressed(1, 0), at: 110)
     #expect(throughput(at: 150) == 36)
-    status.apply(progressed(1, 0.5), at: 150)
-    #expect(throughput(at: 150) == 36)
+    status.apply(progressed(1, 0.5), at: 160)
+    #expect(throughput(at: 160) == 36)
+    status.apply(progressed(1, 0.8), at: 170)
+    #expect(throughput(at: 170) == 40.5)
   }
 
   @Test func `plain display prints a line per event`() {

@@ -30,8 +30,10 @@ extension StudyStatus {
   package mutating func advance(to newTime: Double) {
     time = max(time, newTime.rounded(places: 3))
     elapsedSeconds = max(0, time - startTime).rounded(places: 1)
-    for index in workers.indices {
-      workers[index].advance(to: time)
+    let rates = durations.trialsPerHour
+    for (index, worker) in workers.enumerated() {
+      workers[index].secondsSinceLastSeen = worker.isSilent ? max(0, time - worker.lastSeen).rounded(places: 1) : 0
+      workers[index].trialsPerHour = worker.identity.flatMap { rates[$0] }?.rounded(places: 1)
     }
     let forecast = durations.forecast(unfinishedCounts: unfinishedCounts, at: time)
     trialsPerHour = forecast.flatMap { $0.seconds > 0 ? ($0.trials / $0.seconds * 3600).rounded(places: 1) : nil }
@@ -79,32 +81,28 @@ extension StudyStatus {
       }
     case .recovered(let worker):
       update(worker) { $0.isSilent = false }
-    case .assigned(let attempt, let worker, _):
+    case .assigned(let attempt, let worker, _), .reattached(let attempt, let worker):
       updateTrial(of: attempt, to: .leased)
-      update(worker) { $0.begin(attempt, at: time) }
-      showLatestEpoch(of: attempt)
-    case .reattached(let attempt, let worker):
-      updateTrial(of: attempt, to: .leased)
-      // The progress is unknown. With a start fraction of 1, none counts until the next report.
-      update(worker) { $0.begin(attempt, at: time, startFraction: 1) }
+      update(worker) { $0.begin(attempt) }
       showLatestEpoch(of: attempt)
     case .epochFinished(let attempt, _, let epoch):
       latestEpochs[attempt.trialNumber] = epoch.description
       showLatestEpoch(of: attempt)
     case .stopped(let attempt, let worker), .resultMismatch(let attempt, let worker, _):
       update(worker) { $0.end(attempt) }
-    case .progressed(let attempt, let worker, let fraction, let description, _):
+    case .progressed(_, let worker, let fraction, let description, _):
       let setup = durations.attempts[worker.identity]?.setup ?? TrialSetup()
       update(worker) {
-        $0.recordProgress(fraction.rounded(places: 3), description: description, isResumed: attempt.number > 1)
+        $0.fraction = fraction.rounded(places: 3)
+        $0.description = description
         $0.setup = setup
       }
       // This event is too frequent to update the rest of the status each time.
       return
     case .requeued(let attempt, _, _):
       updateTrial(of: attempt, to: .pending)
-    case .finished(let attempt, let worker, let seconds, let kind):
-      recordResult(of: attempt, from: worker, seconds: seconds.rounded(places: 3))
+    case .finished(let attempt, let worker, _, let kind):
+      update(worker) { $0.finished += 1 }
       updateTrial(of: attempt, to: .done) { $0.resultKind = kind }
     case .failed(let attempt, let worker, let reason, let willRetry):
       update(worker) { $0.end(attempt) }
@@ -171,16 +169,6 @@ extension StudyStatus {
     }
   }
 
-  private mutating func recordResult(of attempt: Event.Attempt, from worker: Event.Worker, seconds: Double) {
-    // The worker that delivers the result need not hold the trial.
-    let holder = workers.first { $0.trial == attempt.trialID }
-    let completedFraction = 1 - (holder?.startFraction ?? 0)
-    update(worker) { worker in
-      worker.completed.add(trials: completedFraction, seconds: seconds)
-      worker.finished += 1
-    }
-  }
-
   /// Another worker may still be training the trial of a failed attempt.
   private func stateBeforeRetry(of attempt: Event.Attempt) -> TrialState {
     workers.contains { $0.trial == attempt.trialID } ? .leased : .backoff
@@ -232,20 +220,11 @@ extension StudyStatus {
 }
 
 extension StudyStatus.Worker {
-  fileprivate mutating func begin(_ attempt: Event.Attempt, at time: Double, startFraction: Double = 0) {
+  fileprivate mutating func begin(_ attempt: Event.Attempt) {
     trial = attempt.trialID
     fraction = nil
     description = nil
-    assignedAt = time
     setup = TrialSetup()
-    self.startFraction = startFraction
-  }
-
-  fileprivate mutating func recordProgress(_ fraction: Double, description: String, isResumed: Bool) {
-    // The first report shows where a trial has resumed or was reattached. A new trial always starts at 0.
-    if self.fraction == nil, isResumed || startFraction > 0 { startFraction = fraction }
-    self.fraction = fraction
-    self.description = description
   }
 
   /// Records the end of an attempt. Does nothing if the worker has another trial.
@@ -255,30 +234,6 @@ extension StudyStatus.Worker {
     latestEpoch = nil
     fraction = nil
     description = nil
-  }
-
-  fileprivate mutating func advance(to time: Double) {
-    secondsSinceLastSeen = isSilent ? max(0, time - lastSeen).rounded(places: 1) : 0
-    // A trial with a single progress report has no measurable speed yet.
-    var throughput = completed
-    if let fraction, fraction > startFraction {
-      throughput.add(trials: fraction - startFraction, seconds: time - assignedAt)
-    }
-    trialsPerHour = throughput.trials > 0 ? (throughput.trials / throughput.seconds * 3600).rounded(places: 1) : nil
-  }
-}
-
-/// Finished trials and their seconds. Of a trial that resumed from a checkpoint, only the training since then counts.
-struct Throughput: Sendable, Equatable {
-  private(set) var trials = 0.0
-  private(set) var seconds = 0.0
-
-  mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
-    // If a result was finished before the coordinator started, its duration is unknown and 0 here.
-    if newTrials > 0, newSeconds > 0 {
-      trials += newTrials
-      seconds += newSeconds
-    }
   }
 }
 

@@ -23,6 +23,7 @@ extension StudyStatus {
     /// The number of trials that the worker has finished since it registered or the coordinator started.
     package var finished = 0
 
+    /// The speed of the workers of its host that have the same device and threads, in full trials without setup.
     package var trialsPerHour: Double?
 
     /// The duration of the worker's silence, which is 0 while heartbeats arrive on time.
@@ -37,12 +38,6 @@ extension StudyStatus {
     /// The time at which the worker was last seen, in seconds since 1970. It is valid only while the worker is silent.
     var lastSeen = 0.0
 
-    /// The time at which the current trial was assigned, and its progress at that time: more than 0 if it resumed from
-    /// a checkpoint.
-    var assignedAt = 0.0
-
-    var startFraction = 0.0
-    var completed = Throughput()
     package var setup = TrialSetup()
 
     private enum CodingKeys: CodingKey {

@@ -27,11 +27,20 @@ package struct DurationEstimator: Sendable, Equatable {
     String(trialID[..<(trialID.lastIndex(of: "-") ?? trialID.startIndex)])
   }
 
+  /// The samples of all attempts so far. The order is fixed, so that rounding is the same in every simulation.
+  private var allSamples: [DurationModel.Sample] {
+    samples + attempts.sorted { $0.key < $1.key }.compactMap(\.value.sample)
+  }
+
   /// The model of all attempts so far; `nil` until one has finished or made progress.
-  var model: DurationModel? {
-    // The order is fixed, so that rounding is the same in every simulation.
-    let running = attempts.sorted { $0.key < $1.key }.compactMap(\.value.sample)
-    return DurationModel(samples + running, plannedWork: plannedWork)
+  var model: DurationModel? { DurationModel(allSamples, plannedWork: plannedWork) }
+
+  /// By worker, the speed of all attempts of its `speedClass`, once one has finished or made progress.
+  package var trialsPerHour: [PeerIdentity: Double] {
+    let rates = Dictionary(grouping: allSamples, by: \.host).mapValues { samples in
+      3600 * samples.map(\.trials).reduce(0, +) / samples.map(\.seconds).reduce(0, +)
+    }
+    return hosts.compactMapValues { rates[$0] }
   }
 
   /// The model of the attempts that have ended, which a running one cannot influence.
