@@ -1,7 +1,6 @@
 import Cluster
 import Foundation
 import Processes
-import TestKit
 import Testing
 
 struct MachineSharesTests {
@@ -98,16 +97,16 @@ struct MachineSharesTests {
   }
 
   @Test func `lock of a suspended process holds a study back no longer than a claim`() throws {
-    try inTemporaryDirectory { folder in
-      let reservation = ResourceReservation(cores: 2, threads: 1, isRequired: true)
-      var file = MachineSharesFile(id: "a", reservation: reservation, in: folder)
-      file.release()
-      let path = try #require(FileManager.default.subpaths(atPath: folder.path)?.first { $0.hasSuffix(".lock") })
-      let lock = try #require(try FileLock.acquire(folder.appending(path: path).path))
-      let demand = MachineShares.Demand(runningCount: 0, readyCount: 2, hasPendingTrials: true)
-      let counts = withExtendedLifetime(lock) { [0, 15, 16].map { file.update(demand, at: .seconds($0))?.startCount } }
-      #expect(counts == [nil, nil, 2])
-    }
+    let folder = URL.temporaryDirectory.appending(path: UUID().uuidString)
+    defer { try? FileManager.default.removeItem(at: folder) }
+    let reservation = ResourceReservation(cores: 2, threads: 1, isRequired: true)
+    var file = MachineSharesFile(id: "a", reservation: reservation, in: folder)
+    file.release()
+    let path = try #require(FileManager.default.subpaths(atPath: folder.path)?.first { $0.hasSuffix(".lock") })
+    let lock = try #require(try FileLock.acquire(folder.appending(path: path).path))
+    let demand = MachineShares.Demand(runningCount: 0, readyCount: 2, hasPendingTrials: true)
+    let counts = withExtendedLifetime(lock) { [0, 15, 16].map { file.update(demand, at: .seconds($0))?.startCount } }
+    #expect(counts == [nil, nil, 2])
   }
 
   @Test mutating func `chosen number of workers starts at once`() {

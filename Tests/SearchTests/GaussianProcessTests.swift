@@ -15,12 +15,31 @@ import Testing
     var logLikelihood: Double
   }
 
+  /// The log marginal likelihood with the best signal variance, by Gaussian elimination.
+  private func logLikelihood(points: [[Double]], values: [Double], kernel: MaternKernel) -> Double {
+    var rows = zip(points, values).map { point, value in points.map { kernel.correlation(point, $0) } + [value] }
+    var logDeterminant = 0.0
+    var variance = 0.0
+    let count = Double(points.count)
+    for pivot in rows.indices {
+      rows[pivot][pivot] += kernel.noise
+      logDeterminant += log(rows[pivot][pivot])
+      variance += pow(rows[pivot][points.count], 2) / rows[pivot][pivot] / count
+      for row in rows.indices.dropFirst(pivot + 1) {
+        let factor = rows[row][pivot] / rows[pivot][pivot]
+        rows[row] = zip(rows[row], rows[pivot]).map { $0 - factor * $1 }
+      }
+    }
+    return -(count * (log(2 * Double.pi * variance) + 1) + logDeterminant) / 2
+  }
+
   @Test func `results match scikit-learn`() throws {
     for golden in try GoldenFile<Case>.load("gaussian_process") {
       let kernel = MaternKernel(
         lengthScales: golden.lengthScales, noise: golden.noise, areOrdered: golden.lengthScales.map { _ in true })
       let process = GaussianProcess(points: golden.points, values: golden.values, kernel: kernel)
-      #expect(isClose(process.logLikelihood, golden.logLikelihood), "\(golden.name)")
+      let likelihood = logLikelihood(points: golden.points, values: golden.values, kernel: kernel)
+      #expect(isClose(likelihood, golden.logLikelihood), "\(golden.name)")
       for (query, expected) in zip(golden.queries, zip(golden.means, golden.variances)) {
         #expect(isClose(process.prediction(at: query).mean, expected.0, unit: 1), "\(golden.name)")
         #expect(isClose(process.prediction(at: query).variance, expected.1, unit: 1), "\(golden.name)")
@@ -32,17 +51,19 @@ import Testing
     let points = (0..<12).map(RandomSampler(dimensions: 3, seed: 2).point).map {
       [$0[0], $0[1], (3 * $0[2]).rounded()]
     }
+    let values = points.map { sin(5 * $0[0]) + $0[1] * $0[2] - 1 }
 
-    func process(_ logarithms: [Double]) -> GaussianProcess {
-      let kernel = MaternKernel(
+    func kernel(_ logarithms: [Double]) -> MaternKernel {
+      MaternKernel(
         lengthScales: logarithms.dropLast().map(exp), noise: exp(logarithms[3]), areOrdered: [true, true, false])
-      return GaussianProcess(points: points, values: points.map { sin(5 * $0[0]) + $0[1] * $0[2] - 1 }, kernel: kernel)
     }
 
     let logarithms = [-1, -0.5, 0.3, -3]
-    for (index, slope) in process(logarithms).logLikelihoodGradient.enumerated() {
+    let process = GaussianProcess(points: points, values: values, kernel: kernel(logarithms))
+    for (index, slope) in process.logLikelihoodGradient.enumerated() {
       let ends = [1e-5, -1e-5].map { step in
-        process(logarithms.enumerated().map { $1 + ($0 == index ? step : 0) }).logLikelihood
+        let shifted = logarithms.enumerated().map { $1 + ($0 == index ? step : 0) }
+        return logLikelihood(points: points, values: values, kernel: kernel(shifted))
       }
       #expect(isClose(slope, (ends[0] - ends[1]) / 2e-5, unit: 1, within: 1e-7), "\(index)")
     }
@@ -59,7 +80,7 @@ import Testing
     let without = GaussianProcess(points: [[0.1], [0.6]], values: [1, -1], kernel: kernel)
     let with = GaussianProcess(points: [[0.1], [0.6], [0.8]], values: [1, -1], kernel: kernel)
     #expect(with.prediction(at: [0.85]).mean == without.prediction(at: [0.85]).mean)
-    #expect(with.logLikelihood == without.logLikelihood)
+    #expect(with.logLikelihoodGradient == without.logLikelihoodGradient)
     #expect(with.prediction(at: [0.85]).variance < 0.5 * without.prediction(at: [0.85]).variance)
     #expect(with.prediction(at: [0.1]).variance > 0.99 * without.prediction(at: [0.1]).variance)
   }

@@ -40,14 +40,8 @@ package struct GaussianProcess {
     return (dot(whitenedValues, row), functionVariance * (1 - dot(row, row)))
   }
 
-  /// The log marginal likelihood of the objective values under the kernel.
-  package var logLikelihood: Double {
-    let logDeterminant = whitenedValues.indices.reduce(0) { $0 + 2 * log(factor[$1][$1]) }
-    return -(Double(whitenedValues.count) * (log(2 * Double.pi * functionVariance) + 1) + logDeterminant) / 2
-  }
-
-  /// The gradient of `logLikelihood` with respect to `[log(lengthScales[0]), ..., log(noise)]` (Rasmussen and Williams,
-  /// equation 5.9).
+  /// The gradient of the log marginal likelihood with respect to `[log(lengthScales[0]), ..., log(noise)]` (Rasmussen
+  /// and Williams, equation 5.9).
   package var logLikelihoodGradient: [Double] {
     let trials = whitenedValues.indices
     // The columns of L^-1. Their dot products are the elements of the inverse covariance.

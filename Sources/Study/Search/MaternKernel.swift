@@ -27,7 +27,7 @@ package struct MaternKernel {
   }
 
   /// Returns the correlation of two points: (1 + s + s^2 / 3) exp(-s), with s = sqrt(5 * squaredDistance(a, b)).
-  func correlation(_ a: [Double], _ b: [Double]) -> Double {
+  package func correlation(_ a: [Double], _ b: [Double]) -> Double {
     let s = (5 * squaredDistance(a, b)).squareRoot()
     return (1 + s + s * s / 3) * exp(-s)
   }

@@ -119,7 +119,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
   func snapped(_ point: [Double]) -> [Double] {
     let point = point.map { min(max($0, 0), 1) }
     var snapped = inactivePositions
-    for index in subspaces[subspaceIndex(containing: point)].dimensions {
+    for index in subspaces[sample(at: point, given: [:]).subspace].dimensions {
       snapped[index] = dimensions[index].distribution.snapped(point[index])
     }
     return snapped
@@ -127,16 +127,6 @@ package struct SearchSpace: Codable, Sendable, Equatable {
 
   private func position(of values: SettingValues, inDimension index: Int) -> Double? {
     values[dimensions[index].name].flatMap(dimensions[index].distribution.position)
-  }
-
-  private func subspaceIndex(containing point: [Double]) -> Int {
-    let containing = subspaces.dropLast().firstIndex { subspace in
-      subspace.dimensions.allSatisfy { index in
-        guard let choice = subspace.choices[dimensions[index].name] else { return true }
-        return dimensions[index].distribution.value(at: point[index]) == choice
-      }
-    }
-    return containing ?? subspaces.count - 1
   }
 }
 

@@ -148,11 +148,6 @@ package struct DocumentError: Error, Equatable, Sendable, CustomStringConvertibl
     self.problem = problem
   }
 
-  /// Returns whether the path of the field has these names in a row, such as `data` and `labels`.
-  package func concerns(_ names: [String]) -> Bool {
-    field?.split { ".[]".contains($0) }.map(String.init).contains(names) == true
-  }
-
   package var description: String {
     let location = line.map { "\(file):\($0)" } ?? file
     return ([location] + [field, problem].compactMap { $0 }).joined(separator: ": ")

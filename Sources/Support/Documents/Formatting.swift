@@ -1,3 +1,5 @@
+import Glibc
+
 extension Double {
   /// `0.4 s`, `42 s`, `3 min 05 s` or `2 h 07 min`; `unknown` if they are negative, NaN, or at least a billion.
   package var formattedDuration: String {
@@ -28,8 +30,7 @@ extension Int {
 extension Sequence where Element: Hashable {
   /// The elements without duplicates, in the same order.
   package func uniqued() -> [Element] {
-    var seen: Set<Element> = []
-    return filter { seen.insert($0).inserted }
+    uniqued { $0 }
   }
 }
 
@@ -39,4 +40,13 @@ extension Sequence {
     var seen: Set<Key> = []
     return try first { try !seen.insert(key($0)).inserted }
   }
+}
+
+/// Formats seconds since 1970 in the time zone of this machine, like `strftime`.
+package func localTime(_ seconds: Int, format: String) -> String {
+  var parts = tm()
+  localtime_r([seconds], &parts)
+  var text = [UInt8](repeating: 0, count: 64)
+  let count = strftime(&text, text.count, format, &parts)
+  return String(decoding: text[..<count], as: UTF8.self)
 }

@@ -94,9 +94,6 @@ package final class Mailbox<Item: Sendable>: Sendable {
   package func receiveAll() -> [Item] {
     var bytes = [UInt8](repeating: 0, count: 256)
     while read(readEnd, &bytes, bytes.count) == bytes.count {}
-    return items.withLock { items in
-      defer { items = [] }
-      return items
-    }
+    return items.withLock { exchange(&$0, with: []) }
   }
 }

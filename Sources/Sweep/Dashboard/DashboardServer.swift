@@ -54,10 +54,7 @@ package final class DashboardServer: Sendable {
 
   /// Sends the final state within a few seconds, then stops the server.
   package func close() {
-    let wasClosed = isClosed.withLock { isClosed in
-      defer { isClosed = true }
-      return isClosed
-    }
+    let wasClosed = isClosed.withLock { exchange(&$0, with: true) }
     guard !wasClosed else { return }
     jobs.post { $0.finish() }
     stopped.wait()

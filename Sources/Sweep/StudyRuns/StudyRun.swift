@@ -127,9 +127,7 @@ package struct StudyRun: Sendable {
 
   /// Throws unless the images of custom datasets are available, and those at new paths are the same as before.
   private func checkImages(movedFrom storedTrials: [Trial]) throws {
-    var checkedExperiments: Set<String> = []
-    for (trial, stored) in zip(trials, storedTrials) {
-      guard checkedExperiments.insert(trial.experiment.name).inserted else { continue }
+    for (trial, stored) in zip(trials, storedTrials).uniqued(by: \.0.experiment.name) {
       guard let dataset = trial.experiment.source.customDataset else { continue }
       if let path = FileRelocation.missingPath(in: dataset.settings) {
         // The cache of preprocessed images can stand in for missing files.

@@ -34,9 +34,6 @@ package final class ThreadedStudyObserver: StudyObserver, Sendable {
   }
 
   package func dequeueNotices() -> [String] {
-    notices.withLock { notices in
-      defer { notices = [] }
-      return notices
-    }
+    notices.withLock { exchange(&$0, with: []) }
   }
 }

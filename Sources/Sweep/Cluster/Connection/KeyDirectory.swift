@@ -180,8 +180,7 @@ package struct FileVersion: Equatable, Sendable {
   private let values: [Int]
 
   package init?(path: String) {
-    var status = stat()
-    guard stat(path, &status) == 0 else { return nil }
+    guard let status = URL(filePath: path).fileStatus else { return nil }
     values = [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
   }
 }

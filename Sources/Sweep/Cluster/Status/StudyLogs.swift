@@ -70,12 +70,6 @@ package struct StudyLogs: Sendable {
 
   /// Returns the line with the date and time in the local time zone.
   private static func timestamped(_ line: String) -> Data {
-    var now = time(nil)
-    var parts = tm()
-    localtime_r(&now, &parts)
-    let timestamp = String(
-      format: "%04d-%02d-%02d %02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
-      parts.tm_min, parts.tm_sec)
-    return Data("\(timestamp) \(line.safeForTerminal)\n".utf8)
+    Data("\(localTime(time(nil), format: "%F %T")) \(line.safeForTerminal)\n".utf8)
   }
 }

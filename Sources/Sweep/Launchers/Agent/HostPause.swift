@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Foundation
 
@@ -27,12 +28,5 @@ package struct HostPause {
   }
 
   /// The end in the time zone of this machine, such as `2027-01-04 18:30`.
-  var endText: String {
-    var time = end
-    var parts = tm()
-    localtime_r(&time, &parts)
-    return String(
-      format: "%04ld-%02d-%02d %02d:%02d", Int(parts.tm_year) + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
-      parts.tm_min)
-  }
+  var endText: String { localTime(end, format: "%F %R") }
 }

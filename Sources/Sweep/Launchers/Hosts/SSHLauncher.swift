@@ -154,9 +154,8 @@ package final class SSHLauncher: Launcher {
   }
 
   private func writeActiveHosts() throws {
-    var names: Set<String> = []
     let all = listedHosts + hosts.filter { $0.isRemoved && $0.state.mayHaveWorkers }.map(\.settings)
-    try ActiveHostsFile(directory: directory).write(all.filter { names.insert($0.name.lowercased()).inserted })
+    try ActiveHostsFile(directory: directory).write(all.uniqued { $0.name.lowercased() })
   }
 
   private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {

@@ -94,8 +94,7 @@ package struct Kubectl: CustomStringConvertible {
   package func user() throws -> String {
     let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
     guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
-    let login = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? "\(geteuid())"
-    return "\(login) as \(name)"
+    return "\(userName(of: geteuid())) as \(name)"
   }
 
   /// Throws `HeatsweepError` with all permissions that the user lacks. Without the permission to delete, a study would

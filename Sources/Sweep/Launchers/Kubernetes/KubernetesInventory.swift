@@ -1,4 +1,5 @@
 import Coordination
+import Documents
 import Files
 import Foundation
 import Logging
@@ -78,8 +79,7 @@ package struct KubernetesInventory {
       entries += (try? Self.entries(in: current)) ?? []
     }
     // Two contexts may lead to the same namespace.
-    var names: Set<String> = []
-    return entries.filter { names.insert($0.submission.name).inserted }
+    return entries.uniqued(by: \.submission.name)
   }
 
   private static func entries(in kubectl: Kubectl) throws -> [Entry] {

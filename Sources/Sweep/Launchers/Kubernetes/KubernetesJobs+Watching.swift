@@ -75,7 +75,7 @@ extension KubernetesJobs {
   package func fetchStatusAndLog(trial: String? = nil) throws -> PodProgress {
     let logs = StudyLogs(of: directory)
     let path = trial.map(logs.path(ofTrial:)) ?? logs.studyPath
-    let offset = (try? FileHandle(forReadingAtPath: path)?.seekToEnd()) ?? 0
+    let offset = LogTail.size(of: path)
     let output = try execute(["pod", "progress", "--offset=\(offset)"] + (trial.map { ["--trial=\($0)"] } ?? []))
     let progress = try PodProgress(json: Data(output.utf8))
     if progress.status.isRunning { try? DurableFile.write(progress.status.json(), to: statusFile.path) }
