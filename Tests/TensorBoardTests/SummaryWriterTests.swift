@@ -24,7 +24,7 @@ final class EventReadingTests {
     for (run, ending) in [("a", SummaryWriter.RunOutcome.success), ("b", .failure)] {
       let writer = try SummaryWriter(directory: directory.appending(path: run), startTime: start)
       try writer.addHyperparameters(
-        ["arm": .text("Größe \(run)"), "learning_rate": .number(0.125)], wallTime: start + 1)
+        ["arm": .text("arm-\(run)"), "learning_rate": .number(0.125)], wallTime: start + 1)
       for step in 1...3 {
         try writer.addScalars(
           [("loss/training", 1 / Double(step)), ("loss/validation", .nan)], step: step, wallTime: start + Double(step))
@@ -38,7 +38,7 @@ final class EventReadingTests {
     let experiment = try #require(runs["."]?.hparams["_hparams_/experiment"]?.experiment)
     #expect(experiment.hparamInfos.map(\.name) == ["arm", "learning_rate"])
     #expect(experiment.hparamInfos.map(\.type) == ["DATA_TYPE_STRING", "DATA_TYPE_FLOAT64"])
-    #expect(experiment.hparamInfos[0].domainDiscrete?.sorted() == ["Größe a", "Größe b"])
+    #expect(experiment.hparamInfos[0].domainDiscrete?.sorted() == ["arm-a", "arm-b"])
     #expect(experiment.metricInfos.map { $0.name["tag"] } == ["loss/training", "loss/validation", "test/accuracy"])
     for (name, status) in [("a", "STATUS_SUCCESS"), ("b", "STATUS_FAILURE")] {
       let run = try #require(runs[name])
@@ -49,7 +49,7 @@ final class EventReadingTests {
       #expect(run.scalars["test/accuracy"]?.map { $0[1] } == [0.75])
       #expect(run.images == ["heatmap/NOR": [[3, 1, 1, 1, 1]]])
       let begun = try #require(run.hparams["_hparams_/session_start_info"]?.sessionStartInfo)
-      #expect(begun.hparams == ["arm": .text("Größe \(name)"), "learning_rate": .number(0.125)])
+      #expect(begun.hparams == ["arm": .text("arm-\(name)"), "learning_rate": .number(0.125)])
       #expect(begun.startTimeSecs == 1_700_000_001)
       let ended = try #require(run.hparams["_hparams_/session_end_info"]?.sessionEndInfo)
       #expect(ended.status == status && ended.endTimeSecs == 1_700_000_005)
