@@ -27,7 +27,8 @@ import Testing
       #expect(try folder.conventionalSettings() == nil)
       let expected = """
         metadata.csv: missing columns `image` and `label`; the table has `img_id`, `img_filename`, `y`, `split`, \
-        `place`, `place_filename`. Set `columns: {image: NAME, label: NAME}`, or `labels: [NAME, ...]` if each label \
+        `place`, `place_filename`. Use these names in its header, or in a study file set \
+        `columns: {image: NAME, label: NAME}`, or `labels: [NAME, ...]` if each label \
         has a column
         """
       #expect(folder.message("table: metadata.csv") == expected)

@@ -117,6 +117,20 @@ import Testing
     }
   }
 
+  @Test func `new slices stay a volume if their patients are stated, and are noted if they form none`() throws {
+    try withVolumes { folder in
+      let paths = Self.numbers.map { folder.url.appending(path: "files/0/p0_\($0).npy").path }
+      let middle = try ModelOfFiles(Self.files + "slices: middle", in: folder).preprocessing
+      let stated = try ImageList(paths: paths, patients: PatientRule("{patient}_*"), for: middle)
+      #expect(try middle.read(stated).images.names == [paths[2]])
+
+      let unnamed = try ModelOfFiles("root: .\nimages: 'files/{label}/{id}_{slice}.npy'", in: folder).preprocessing
+      let notes = try ImageList(paths: paths, for: unnamed).omissions.map(\.text)
+      #expect(notes.count == 1 && notes[0].contains("one by one: 5"), "\(notes)")
+      #expect(try ImageList(paths: paths, patients: PatientRule("{patient}_{slice}.*"), for: unnamed).omissions == [])
+    }
+  }
+
   @Test func `new files are one volume only for a model of volumes`() throws {
     try withVolumes { folder in
       try writeTable(in: folder) { patient, _ in patient % 2 }

@@ -62,12 +62,13 @@ private struct TableFolder {
         (Self.header, "images.csv: the table has no rows"),
         (
           "image,mask\na,b\n",
-          "images.csv: missing column `label`; the table has `image`, `mask`. Set `columns: {label: NAME}`"
-            + ", or `labels: [NAME, ...]` if each label has a column"
+          "images.csv: missing column `label`; the table has `image`, `mask`. Use these names in its header, or in a "
+            + "study file set `columns: {label: NAME}`, or `labels: [NAME, ...]` if each label has a column"
         ),
         (
           "picture,label\na,b\n",
-          "images.csv: missing column `image`; the table has `picture`, `label`. Set `columns: {image: NAME}`"
+          "images.csv: missing column `image`; the table has `picture`, `label`. Use these names in its header, or in "
+            + "a study file set `columns: {image: NAME}`"
         ),
         (Self.header + "a,b\n", "images.csv line 2: expected 3 cells, found 2"),
         (

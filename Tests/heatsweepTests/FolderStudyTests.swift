@@ -61,7 +61,7 @@ extension EndToEndTests {
       try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
       try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1")
       let errors = try sandbox.run("test", "output", "more").errors
-      #expect(errors.contains("more is read with folder: more; patients: not named; positive: night"), "\(errors)")
+      #expect(errors.contains("more is read with folder: more; patients: one per file; positive: night"), "\(errors)")
     }
 
     @Test(arguments: [false, true])

@@ -68,6 +68,19 @@ extension EndToEndTests {
       #expect(peaks.count == 12 && peaks.indices.filter { peaks[$0] > 0.3 } == [1, 2], "\(peaks)")
     }
 
+    @Test func `patients get no class if that of a training patient differs between images`() throws {
+      let scans = GeneratedScans(hasViews: true)
+      let rows = try scans.write(0..<16, to: url("scans")).map { row in
+        [row[0], row[3] == "side" ? row[1] : "benign"] + row[2...]
+      }
+      try scans.writeTable(rows, to: url("scans/images.csv"), hasMasks: false)
+      try sandbox.runStudy(data: "table: scans/images.csv", arms: "{name: plain}", settings: Self.frozen)
+      try sandbox.succeed("predict", "output", "scans/images.csv", "--output", "p.csv")
+      let first = try #require(try sandbox.rows("p.csv").first)
+      #expect(first["patient"] == "patient0" && first["patient_predicted"] == nil)
+      #expect(try !sandbox.succeed("predict", "output", "scans/images.csv").output.contains("\npatient "))
+    }
+
     @Test func `views are pooled in the same way whatever the other arms are`() throws {
       let probabilities = try ["", ", {name: guided, mitigation: energy}"].map { other in
         try? FileManager.default.removeItem(at: sandbox.output)

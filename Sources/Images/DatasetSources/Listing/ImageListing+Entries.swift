@@ -18,7 +18,7 @@ extension ImageListing {
     var finder = finder
     var entries = try entries(of: recordsWithPatients(by: patients, or: defaultPatterns), finder: &finder)
     let patientNotes = entries.mergePatients()
-    setPositions(of: &entries, patterns: patients == .unstated ? defaultPatterns : patients.patterns)
+    setPositions(of: &entries, patterns: patients == .eachFile ? [] : patients.patterns + defaultPatterns)
     var manifest = DatasetManifest(
       entries: entries, missingFiles: found.missingFiles, unusableFiles: found.unusableFiles)
     manifest.notes = found.notes + finder.takeDICOMSeriesNotes() + patientNotes

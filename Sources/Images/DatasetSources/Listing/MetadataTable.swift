@@ -159,7 +159,8 @@ struct MetadataTable {
       throw DatasetError(csv.file, "the first row is not a header. \(advice)")
     }
     let names = "\(missing.count > 1 ? "columns" : "column") \(missing.map(quoted).list("and"))"
-    let fix = "Set `columns: {\(missing.map { "\($0): NAME" }.joined(separator: ", "))}`"
+    let entries = missing.map { "\($0): NAME" }.joined(separator: ", ")
+    let fix = "Use these names in its header, or in a study file set `columns: {\(entries)}`"
     let other = missing.contains(FieldName.label) ? ", or `labels: [NAME, ...]` if each label has a column" : ""
     throw DatasetError(csv.file, "missing \(names); the table has \(csv.columns.quotedList()). \(fix)\(other)")
   }

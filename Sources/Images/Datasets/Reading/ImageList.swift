@@ -217,9 +217,10 @@ package struct ImageList {
       throw DatasetError(location, problem)
     }
     let unnamed = entries.filter { !$0.patient.isNamed }.uniqued(by: \.pixels)
+    let hasLooseSlices = model.format.hasVolumes && unnamed.contains { !$0.pixels.isVolume && $0.position == nil }
     // A single file has nothing to be combined with.
     guard let example = unnamed.first, Set(entries.map(\.pixels)).count > 1,
-      needs.isRequired || entries.contains(where: \.patient.isNamed)
+      needs.isRequired || hasLooseSlices || entries.contains(where: \.patient.isNamed)
     else { return }
     let advice = ". To classify patients by all their files, state them with --patients, or in a column `patient`."
     omissions.append(

@@ -149,7 +149,8 @@ package struct Predictor {
     // The predictions for patients are known only after all images of a patient have been classified.
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
       rows[image].patient = name
-      if outputs.count == 1 { rows[image].setPatient(predictions.patients[image], classes: pipeline.classes) }
+      guard outputs.count == 1, pipeline.classifiesPatients else { continue }
+      rows[image].setPatient(predictions.patients[image], classes: pipeline.classes)
     }
     for (image, level) in predictions.oodLevels.enumerated() {
       rows[image].isOutOfDistribution = level == .outOfDistribution
@@ -199,7 +200,7 @@ extension Pipeline {
     let ofImages = sentence(operatingPoint)
     let ofPatients = sentence(patientOperatingPoint)
     // The table of several labels has no predictions for patients.
-    guard ofPatients != ofImages, preprocessing.label == nil else { return [ofImages] }
+    guard ofPatients != ofImages, classifiesPatients, preprocessing.label == nil else { return [ofImages] }
     return [ofImages, "for a patient, \(ofPatients)"]
   }
 }

@@ -26,8 +26,9 @@ extension NextStep {
     case .addCounterexamples:
       // `--counterexamples` takes a folder per class, which cannot represent several labels. Multi-label datasets get
       // their counterexamples added to the dataset itself.
-      let command = task.experiments[0].source.label == nil ? "heatsweep run FOLDER --counterexamples IMAGES" : runAgain
-      return ("train with some images from that source, ten or more per class", command)
+      let purpose = "train with ten or more images per class from that source"
+      guard task.experiments[0].source.label == nil else { return (purpose, runAgain) }
+      return ("\(purpose) (`counterexamples` in a study file)", "heatsweep run FOLDER --counterexamples IMAGES")
     case .trainMoreModels(let field, let count):
       guard study.subset?.trialsPerArm == nil else {
         return (
@@ -40,7 +41,7 @@ extension NextStep {
     case .predict(let arm):
       let experiment = study.experimentsByBaseName.count > 1 ? " --experiment \(task.name.shellWord)" : ""
       return (
-        "classify new images",
+        "if this is good enough for your purpose, classify new images",
         "heatsweep predict DIRECTORY IMAGES\(experiment)\(arm.map { " --arm \($0.shellWord)" } ?? "")"
       )
     }

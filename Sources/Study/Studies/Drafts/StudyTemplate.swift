@@ -40,10 +40,7 @@ package struct StudyTemplate {
     if let folder = options.counterexamples { data.append(.field("counterexamples", .text(folder))) }
     data.append(.field("split", ["folds": 5], comment: "a cross-validation; remove it if the dataset has splits"))
     data.append(.field("size", [side, side], comment: "rows and columns to which images are resized"))
-    let arms: [YAMLEntry] = [
-      .item(["name": "baseline"]), .comment("If the images have masks, remove the `#` before this arm:"),
-      .disabled(.item(["name": "recommended", "mitigation": "recommended"])),
-    ]
+    let arms: [YAMLEntry] = [.item(["name": "baseline"]), .item(["name": "recommended", "mitigation": "recommended"])]
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(data)), .field("arms", .block(arms)),
     ]

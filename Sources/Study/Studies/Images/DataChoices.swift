@@ -13,7 +13,7 @@ package struct DataChoices: Codable, Sendable, Equatable {
   ///   - patients: the path patterns that extract patient IDs, in addition to any patterns in `layout`.
   package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, format: ImageFormat) {
     let source = patients.isEmpty ? "named by the layout or the files" : patients.map(\.text).joined(separator: ", ")
-    lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "not named")"]
+    lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "one per file")"]
     if layout?.labelRule.policy == nil, format.classes.count == 2 {
       lines.append("positive: \(format.classes[format.positiveClass])")
     }

@@ -5,7 +5,7 @@ import Statistics
 /// The models of a pipeline as a single network, for safetensors files and for further training.
 extension Pipeline {
   /// Returns a network whose outputs are the mean of the calibrated logits; `nil` if a model has several branches, or
-  /// another step than the crop to a `centerBox`, which the network leaves to its caller. Layers that the models share
+  /// another step than the crop to a `centerBox`, which the network lacks. Layers that the models share
   /// occur once. If these are all but a linear head, the network has the same layers as each model's.
   package func meanNetwork() throws -> (network: Network, parameters: Parameters)? {
     let centerBox = models[0].centerBox
