@@ -16,6 +16,14 @@ import Testing
     try PlainONNXFile(sample.network, sample.parameters, classNames: sample.classes).encoded()
   }
 
+  /// Studies store the digest of a file whose external weights were inserted, which encodes it again.
+  @Test func `fields that are not generated keep their bytes`() throws {
+    // From the package onnx: a model with a local function, and metadata of the graph and of the model.
+    let text = "CA46GgoMCgF4EgF5IgFGOgFkEgFnggEGCgFhEgFiQgIQHXIGCgFrEgF2ygEaCgFGIgF4KgF5OgwKAXgSAXkiBFJlbHVSAWQ="
+    let file = try #require(Data(base64Encoded: text))
+    #expect(try Onnx_ModelProto(serializedBytes: file).serializedData() == file)
+  }
+
   /// Runs some training steps with a heatmap loss.
   private func train(_ network: Network, _ start: Parameters, steps: Int = 2) -> (losses: [Float], Parameters) {
     var parameters = start

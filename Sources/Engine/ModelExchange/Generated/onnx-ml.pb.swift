@@ -111,15 +111,6 @@ package nonisolated struct Onnx_AttributeProto: @unchecked Sendable {
   /// Clears the value of `g`. Subsequent reads from it will return its default value.
   package mutating func clearG() {_uniqueStorage()._g = nil}
 
-  package var sparseTensor: Onnx_SparseTensorProto {
-    get {_storage._sparseTensor ?? Onnx_SparseTensorProto()}
-    set {_uniqueStorage()._sparseTensor = newValue}
-  }
-  /// Returns true if `sparseTensor` has been explicitly set.
-  package var hasSparseTensor: Bool {_storage._sparseTensor != nil}
-  /// Clears the value of `sparseTensor`. Subsequent reads from it will return its default value.
-  package mutating func clearSparseTensor() {_uniqueStorage()._sparseTensor = nil}
-
   package var tp: Onnx_TypeProto {
     get {_storage._tp ?? Onnx_TypeProto()}
     set {_uniqueStorage()._tp = newValue}
@@ -152,11 +143,6 @@ package nonisolated struct Onnx_AttributeProto: @unchecked Sendable {
   package var graphs: [Onnx_GraphProto] {
     get {_storage._graphs}
     set {_uniqueStorage()._graphs = newValue}
-  }
-
-  package var sparseTensors: [Onnx_SparseTensorProto] {
-    get {_storage._sparseTensors}
-    set {_uniqueStorage()._sparseTensors = newValue}
   }
 
   package var typeProtos: [Onnx_TypeProto] {
@@ -295,8 +281,6 @@ package nonisolated struct Onnx_NodeProto: Sendable {
 
   package var metadataProps: [Onnx_StringStringEntryProto] = []
 
-  package var deviceConfigurations: [Onnx_NodeDeviceConfigurationProto] = []
-
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -308,328 +292,89 @@ package nonisolated struct Onnx_NodeProto: Sendable {
   fileprivate var _docString: String? = nil
 }
 
-package nonisolated struct Onnx_IntIntListEntryProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var key: Int64 {
-    get {_key ?? 0}
-    set {_key = newValue}
-  }
-  /// Returns true if `key` has been explicitly set.
-  package var hasKey: Bool {self._key != nil}
-  /// Clears the value of `key`. Subsequent reads from it will return its default value.
-  package mutating func clearKey() {self._key = nil}
-
-  package var value: [Int64] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _key: Int64? = nil
-}
-
-package nonisolated struct Onnx_NodeDeviceConfigurationProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var configurationID: String {
-    get {_configurationID ?? String()}
-    set {_configurationID = newValue}
-  }
-  /// Returns true if `configurationID` has been explicitly set.
-  package var hasConfigurationID: Bool {self._configurationID != nil}
-  /// Clears the value of `configurationID`. Subsequent reads from it will return its default value.
-  package mutating func clearConfigurationID() {self._configurationID = nil}
-
-  package var shardingSpec: [Onnx_ShardingSpecProto] = []
-
-  package var pipelineStage: Int32 {
-    get {_pipelineStage ?? 0}
-    set {_pipelineStage = newValue}
-  }
-  /// Returns true if `pipelineStage` has been explicitly set.
-  package var hasPipelineStage: Bool {self._pipelineStage != nil}
-  /// Clears the value of `pipelineStage`. Subsequent reads from it will return its default value.
-  package mutating func clearPipelineStage() {self._pipelineStage = nil}
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _configurationID: String? = nil
-  fileprivate var _pipelineStage: Int32? = nil
-}
-
-package nonisolated struct Onnx_ShardingSpecProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var tensorName: String {
-    get {_tensorName ?? String()}
-    set {_tensorName = newValue}
-  }
-  /// Returns true if `tensorName` has been explicitly set.
-  package var hasTensorName: Bool {self._tensorName != nil}
-  /// Clears the value of `tensorName`. Subsequent reads from it will return its default value.
-  package mutating func clearTensorName() {self._tensorName = nil}
-
-  package var device: [Int64] = []
-
-  package var indexToDeviceGroupMap: [Onnx_IntIntListEntryProto] = []
-
-  package var shardedDim: [Onnx_ShardedDimProto] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _tensorName: String? = nil
-}
-
-package nonisolated struct Onnx_ShardedDimProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var axis: Int64 {
-    get {_axis ?? 0}
-    set {_axis = newValue}
-  }
-  /// Returns true if `axis` has been explicitly set.
-  package var hasAxis: Bool {self._axis != nil}
-  /// Clears the value of `axis`. Subsequent reads from it will return its default value.
-  package mutating func clearAxis() {self._axis = nil}
-
-  package var simpleSharding: [Onnx_SimpleShardedDimProto] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _axis: Int64? = nil
-}
-
-package nonisolated struct Onnx_SimpleShardedDimProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var dim: Onnx_SimpleShardedDimProto.OneOf_Dim? = nil
-
-  package var dimValue: Int64 {
-    get {
-      if case .dimValue(let v)? = dim {return v}
-      return 0
-    }
-    set {dim = .dimValue(newValue)}
-  }
-
-  package var dimParam: String {
-    get {
-      if case .dimParam(let v)? = dim {return v}
-      return String()
-    }
-    set {dim = .dimParam(newValue)}
-  }
-
-  package var numShards: Int64 {
-    get {_numShards ?? 0}
-    set {_numShards = newValue}
-  }
-  /// Returns true if `numShards` has been explicitly set.
-  package var hasNumShards: Bool {self._numShards != nil}
-  /// Clears the value of `numShards`. Subsequent reads from it will return its default value.
-  package mutating func clearNumShards() {self._numShards = nil}
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package nonisolated enum OneOf_Dim: Equatable, Sendable {
-    case dimValue(Int64)
-    case dimParam(String)
-
-  }
-
-  package init() {}
-
-  fileprivate var _numShards: Int64? = nil
-}
-
-package nonisolated struct Onnx_TrainingInfoProto: @unchecked Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var initialization: Onnx_GraphProto {
-    get {_storage._initialization ?? Onnx_GraphProto()}
-    set {_uniqueStorage()._initialization = newValue}
-  }
-  /// Returns true if `initialization` has been explicitly set.
-  package var hasInitialization: Bool {_storage._initialization != nil}
-  /// Clears the value of `initialization`. Subsequent reads from it will return its default value.
-  package mutating func clearInitialization() {_uniqueStorage()._initialization = nil}
-
-  package var algorithm: Onnx_GraphProto {
-    get {_storage._algorithm ?? Onnx_GraphProto()}
-    set {_uniqueStorage()._algorithm = newValue}
-  }
-  /// Returns true if `algorithm` has been explicitly set.
-  package var hasAlgorithm: Bool {_storage._algorithm != nil}
-  /// Clears the value of `algorithm`. Subsequent reads from it will return its default value.
-  package mutating func clearAlgorithm() {_uniqueStorage()._algorithm = nil}
-
-  package var initializationBinding: [Onnx_StringStringEntryProto] {
-    get {_storage._initializationBinding}
-    set {_uniqueStorage()._initializationBinding = newValue}
-  }
-
-  package var updateBinding: [Onnx_StringStringEntryProto] {
-    get {_storage._updateBinding}
-    set {_uniqueStorage()._updateBinding = newValue}
-  }
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
-}
-
-package nonisolated struct Onnx_ModelProto: @unchecked Sendable {
+package nonisolated struct Onnx_ModelProto: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var irVersion: Int64 {
-    get {_storage._irVersion ?? 0}
-    set {_uniqueStorage()._irVersion = newValue}
+    get {_irVersion ?? 0}
+    set {_irVersion = newValue}
   }
   /// Returns true if `irVersion` has been explicitly set.
-  package var hasIrVersion: Bool {_storage._irVersion != nil}
+  package var hasIrVersion: Bool {self._irVersion != nil}
   /// Clears the value of `irVersion`. Subsequent reads from it will return its default value.
-  package mutating func clearIrVersion() {_uniqueStorage()._irVersion = nil}
+  package mutating func clearIrVersion() {self._irVersion = nil}
 
-  package var opsetImport: [Onnx_OperatorSetIdProto] {
-    get {_storage._opsetImport}
-    set {_uniqueStorage()._opsetImport = newValue}
-  }
+  package var opsetImport: [Onnx_OperatorSetIdProto] = []
 
   package var producerName: String {
-    get {_storage._producerName ?? String()}
-    set {_uniqueStorage()._producerName = newValue}
+    get {_producerName ?? String()}
+    set {_producerName = newValue}
   }
   /// Returns true if `producerName` has been explicitly set.
-  package var hasProducerName: Bool {_storage._producerName != nil}
+  package var hasProducerName: Bool {self._producerName != nil}
   /// Clears the value of `producerName`. Subsequent reads from it will return its default value.
-  package mutating func clearProducerName() {_uniqueStorage()._producerName = nil}
+  package mutating func clearProducerName() {self._producerName = nil}
 
   package var producerVersion: String {
-    get {_storage._producerVersion ?? String()}
-    set {_uniqueStorage()._producerVersion = newValue}
+    get {_producerVersion ?? String()}
+    set {_producerVersion = newValue}
   }
   /// Returns true if `producerVersion` has been explicitly set.
-  package var hasProducerVersion: Bool {_storage._producerVersion != nil}
+  package var hasProducerVersion: Bool {self._producerVersion != nil}
   /// Clears the value of `producerVersion`. Subsequent reads from it will return its default value.
-  package mutating func clearProducerVersion() {_uniqueStorage()._producerVersion = nil}
+  package mutating func clearProducerVersion() {self._producerVersion = nil}
 
   package var domain: String {
-    get {_storage._domain ?? String()}
-    set {_uniqueStorage()._domain = newValue}
+    get {_domain ?? String()}
+    set {_domain = newValue}
   }
   /// Returns true if `domain` has been explicitly set.
-  package var hasDomain: Bool {_storage._domain != nil}
+  package var hasDomain: Bool {self._domain != nil}
   /// Clears the value of `domain`. Subsequent reads from it will return its default value.
-  package mutating func clearDomain() {_uniqueStorage()._domain = nil}
+  package mutating func clearDomain() {self._domain = nil}
 
   package var modelVersion: Int64 {
-    get {_storage._modelVersion ?? 0}
-    set {_uniqueStorage()._modelVersion = newValue}
+    get {_modelVersion ?? 0}
+    set {_modelVersion = newValue}
   }
   /// Returns true if `modelVersion` has been explicitly set.
-  package var hasModelVersion: Bool {_storage._modelVersion != nil}
+  package var hasModelVersion: Bool {self._modelVersion != nil}
   /// Clears the value of `modelVersion`. Subsequent reads from it will return its default value.
-  package mutating func clearModelVersion() {_uniqueStorage()._modelVersion = nil}
+  package mutating func clearModelVersion() {self._modelVersion = nil}
 
   package var docString: String {
-    get {_storage._docString ?? String()}
-    set {_uniqueStorage()._docString = newValue}
+    get {_docString ?? String()}
+    set {_docString = newValue}
   }
   /// Returns true if `docString` has been explicitly set.
-  package var hasDocString: Bool {_storage._docString != nil}
+  package var hasDocString: Bool {self._docString != nil}
   /// Clears the value of `docString`. Subsequent reads from it will return its default value.
-  package mutating func clearDocString() {_uniqueStorage()._docString = nil}
+  package mutating func clearDocString() {self._docString = nil}
 
   package var graph: Onnx_GraphProto {
-    get {_storage._graph ?? Onnx_GraphProto()}
-    set {_uniqueStorage()._graph = newValue}
+    get {_graph ?? Onnx_GraphProto()}
+    set {_graph = newValue}
   }
   /// Returns true if `graph` has been explicitly set.
-  package var hasGraph: Bool {_storage._graph != nil}
+  package var hasGraph: Bool {self._graph != nil}
   /// Clears the value of `graph`. Subsequent reads from it will return its default value.
-  package mutating func clearGraph() {_uniqueStorage()._graph = nil}
+  package mutating func clearGraph() {self._graph = nil}
 
-  package var metadataProps: [Onnx_StringStringEntryProto] {
-    get {_storage._metadataProps}
-    set {_uniqueStorage()._metadataProps = newValue}
-  }
-
-  package var trainingInfo: [Onnx_TrainingInfoProto] {
-    get {_storage._trainingInfo}
-    set {_uniqueStorage()._trainingInfo = newValue}
-  }
-
-  package var functions: [Onnx_FunctionProto] {
-    get {_storage._functions}
-    set {_uniqueStorage()._functions = newValue}
-  }
-
-  package var configuration: [Onnx_DeviceConfigurationProto] {
-    get {_storage._configuration}
-    set {_uniqueStorage()._configuration = newValue}
-  }
+  package var metadataProps: [Onnx_StringStringEntryProto] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
-}
-
-package nonisolated struct Onnx_DeviceConfigurationProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var name: String {
-    get {_name ?? String()}
-    set {_name = newValue}
-  }
-  /// Returns true if `name` has been explicitly set.
-  package var hasName: Bool {self._name != nil}
-  /// Clears the value of `name`. Subsequent reads from it will return its default value.
-  package mutating func clearName() {self._name = nil}
-
-  package var numDevices: Int32 {
-    get {_numDevices ?? 0}
-    set {_numDevices = newValue}
-  }
-  /// Returns true if `numDevices` has been explicitly set.
-  package var hasNumDevices: Bool {self._numDevices != nil}
-  /// Clears the value of `numDevices`. Subsequent reads from it will return its default value.
-  package mutating func clearNumDevices() {self._numDevices = nil}
-
-  package var device: [String] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _name: String? = nil
-  fileprivate var _numDevices: Int32? = nil
+  fileprivate var _irVersion: Int64? = nil
+  fileprivate var _producerName: String? = nil
+  fileprivate var _producerVersion: String? = nil
+  fileprivate var _domain: String? = nil
+  fileprivate var _modelVersion: Int64? = nil
+  fileprivate var _docString: String? = nil
+  fileprivate var _graph: Onnx_GraphProto? = nil
 }
 
 package nonisolated struct Onnx_StringStringEntryProto: Sendable {
@@ -663,29 +408,6 @@ package nonisolated struct Onnx_StringStringEntryProto: Sendable {
   fileprivate var _value: String? = nil
 }
 
-package nonisolated struct Onnx_TensorAnnotation: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var tensorName: String {
-    get {_tensorName ?? String()}
-    set {_tensorName = newValue}
-  }
-  /// Returns true if `tensorName` has been explicitly set.
-  package var hasTensorName: Bool {self._tensorName != nil}
-  /// Clears the value of `tensorName`. Subsequent reads from it will return its default value.
-  package mutating func clearTensorName() {self._tensorName = nil}
-
-  package var quantParameterTensorNames: [Onnx_StringStringEntryProto] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _tensorName: String? = nil
-}
-
 package nonisolated struct Onnx_GraphProto: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -704,8 +426,6 @@ package nonisolated struct Onnx_GraphProto: Sendable {
 
   package var initializer: [Onnx_TensorProto] = []
 
-  package var sparseInitializer: [Onnx_SparseTensorProto] = []
-
   package var docString: String {
     get {_docString ?? String()}
     set {_docString = newValue}
@@ -720,10 +440,6 @@ package nonisolated struct Onnx_GraphProto: Sendable {
   package var output: [Onnx_ValueInfoProto] = []
 
   package var valueInfo: [Onnx_ValueInfoProto] = []
-
-  package var quantizationAnnotation: [Onnx_TensorAnnotation] = []
-
-  package var metadataProps: [Onnx_StringStringEntryProto] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -898,41 +614,6 @@ package nonisolated struct Onnx_TensorProto: Sendable {
   fileprivate var _docString: String? = nil
   fileprivate var _rawData: Data? = nil
   fileprivate var _dataLocation: Onnx_TensorProto.DataLocation? = nil
-}
-
-package nonisolated struct Onnx_SparseTensorProto: @unchecked Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var values: Onnx_TensorProto {
-    get {_storage._values ?? Onnx_TensorProto()}
-    set {_uniqueStorage()._values = newValue}
-  }
-  /// Returns true if `values` has been explicitly set.
-  package var hasValues: Bool {_storage._values != nil}
-  /// Clears the value of `values`. Subsequent reads from it will return its default value.
-  package mutating func clearValues() {_uniqueStorage()._values = nil}
-
-  package var indices: Onnx_TensorProto {
-    get {_storage._indices ?? Onnx_TensorProto()}
-    set {_uniqueStorage()._indices = newValue}
-  }
-  /// Returns true if `indices` has been explicitly set.
-  package var hasIndices: Bool {_storage._indices != nil}
-  /// Clears the value of `indices`. Subsequent reads from it will return its default value.
-  package mutating func clearIndices() {_uniqueStorage()._indices = nil}
-
-  package var dims: [Int64] {
-    get {_storage._dims}
-    set {_uniqueStorage()._dims = newValue}
-  }
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct Onnx_TensorShapeProto: Sendable {
@@ -1272,80 +953,13 @@ package nonisolated struct Onnx_OperatorSetIdProto: Sendable {
   fileprivate var _version: Int64? = nil
 }
 
-package nonisolated struct Onnx_FunctionProto: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var name: String {
-    get {_name ?? String()}
-    set {_name = newValue}
-  }
-  /// Returns true if `name` has been explicitly set.
-  package var hasName: Bool {self._name != nil}
-  /// Clears the value of `name`. Subsequent reads from it will return its default value.
-  package mutating func clearName() {self._name = nil}
-
-  package var input: [String] = []
-
-  package var output: [String] = []
-
-  package var attribute: [String] = []
-
-  package var attributeProto: [Onnx_AttributeProto] = []
-
-  package var node: [Onnx_NodeProto] = []
-
-  package var docString: String {
-    get {_docString ?? String()}
-    set {_docString = newValue}
-  }
-  /// Returns true if `docString` has been explicitly set.
-  package var hasDocString: Bool {self._docString != nil}
-  /// Clears the value of `docString`. Subsequent reads from it will return its default value.
-  package mutating func clearDocString() {self._docString = nil}
-
-  package var opsetImport: [Onnx_OperatorSetIdProto] = []
-
-  package var domain: String {
-    get {_domain ?? String()}
-    set {_domain = newValue}
-  }
-  /// Returns true if `domain` has been explicitly set.
-  package var hasDomain: Bool {self._domain != nil}
-  /// Clears the value of `domain`. Subsequent reads from it will return its default value.
-  package mutating func clearDomain() {self._domain = nil}
-
-  package var overload: String {
-    get {_overload ?? String()}
-    set {_overload = newValue}
-  }
-  /// Returns true if `overload` has been explicitly set.
-  package var hasOverload: Bool {self._overload != nil}
-  /// Clears the value of `overload`. Subsequent reads from it will return its default value.
-  package mutating func clearOverload() {self._overload = nil}
-
-  package var valueInfo: [Onnx_ValueInfoProto] = []
-
-  package var metadataProps: [Onnx_StringStringEntryProto] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _name: String? = nil
-  fileprivate var _docString: String? = nil
-  fileprivate var _domain: String? = nil
-  fileprivate var _overload: String? = nil
-}
-
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "onnx"
 
 nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AttributeProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}f\0\u{1}i\0\u{1}s\0\u{1}t\0\u{1}g\0\u{1}floats\0\u{1}ints\0\u{1}strings\0\u{1}tensors\0\u{1}graphs\0\u{4}\u{2}doc_string\0\u{1}tp\0\u{3}type_protos\0\u{2}\u{5}type\0\u{3}ref_attr_name\0\u{3}sparse_tensor\0\u{3}sparse_tensors\0\u{b}v\0\u{c}\u{c}\u{1}\u{c}\u{10}\u{4}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}f\0\u{1}i\0\u{1}s\0\u{1}t\0\u{1}g\0\u{1}floats\0\u{1}ints\0\u{1}strings\0\u{1}tensors\0\u{1}graphs\0\u{4}\u{2}doc_string\0\u{1}tp\0\u{3}type_protos\0\u{2}\u{5}type\0\u{3}ref_attr_name\0\u{b}v\0\u{c}\u{c}\u{1}\u{c}\u{10}\u{4}")
 
   fileprivate class _StorageClass {
     var _name: String? = nil
@@ -1357,14 +971,12 @@ nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf.
     var _s: Data? = nil
     var _t: Onnx_TensorProto? = nil
     var _g: Onnx_GraphProto? = nil
-    var _sparseTensor: Onnx_SparseTensorProto? = nil
     var _tp: Onnx_TypeProto? = nil
     var _floats: [Float] = []
     var _ints: [Int64] = []
     var _strings: [Data] = []
     var _tensors: [Onnx_TensorProto] = []
     var _graphs: [Onnx_GraphProto] = []
-    var _sparseTensors: [Onnx_SparseTensorProto] = []
     var _typeProtos: [Onnx_TypeProto] = []
 
       // This property is used as the initial default value for new instances of the type.
@@ -1385,14 +997,12 @@ nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf.
       _s = source._s
       _t = source._t
       _g = source._g
-      _sparseTensor = source._sparseTensor
       _tp = source._tp
       _floats = source._floats
       _ints = source._ints
       _strings = source._strings
       _tensors = source._tensors
       _graphs = source._graphs
-      _sparseTensors = source._sparseTensors
       _typeProtos = source._typeProtos
     }
   }
@@ -1428,8 +1038,6 @@ nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf.
         case 15: try { try decoder.decodeRepeatedMessageField(value: &_storage._typeProtos) }()
         case 20: try { try decoder.decodeSingularEnumField(value: &_storage._type) }()
         case 21: try { try decoder.decodeSingularStringField(value: &_storage._refAttrName) }()
-        case 22: try { try decoder.decodeSingularMessageField(value: &_storage._sparseTensor) }()
-        case 23: try { try decoder.decodeRepeatedMessageField(value: &_storage._sparseTensors) }()
         default: break
         }
       }
@@ -1490,12 +1098,6 @@ nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf.
       try { if let v = _storage._refAttrName {
         try visitor.visitSingularStringField(value: v, fieldNumber: 21)
       } }()
-      try { if let v = _storage._sparseTensor {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-      } }()
-      if !_storage._sparseTensors.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._sparseTensors, fieldNumber: 23)
-      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1514,14 +1116,12 @@ nonisolated extension Onnx_AttributeProto: SwiftProtobuf.Message, SwiftProtobuf.
         if _storage._s != rhs_storage._s {return false}
         if _storage._t != rhs_storage._t {return false}
         if _storage._g != rhs_storage._g {return false}
-        if _storage._sparseTensor != rhs_storage._sparseTensor {return false}
         if _storage._tp != rhs_storage._tp {return false}
         if _storage._floats != rhs_storage._floats {return false}
         if _storage._ints != rhs_storage._ints {return false}
         if _storage._strings != rhs_storage._strings {return false}
         if _storage._tensors != rhs_storage._tensors {return false}
         if _storage._graphs != rhs_storage._graphs {return false}
-        if _storage._sparseTensors != rhs_storage._sparseTensors {return false}
         if _storage._typeProtos != rhs_storage._typeProtos {return false}
         return true
       }
@@ -1587,7 +1187,7 @@ nonisolated extension Onnx_ValueInfoProto: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension Onnx_NodeProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}input\0\u{1}output\0\u{1}name\0\u{3}op_type\0\u{1}attribute\0\u{3}doc_string\0\u{1}domain\0\u{1}overload\0\u{3}metadata_props\0\u{3}device_configurations\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}input\0\u{1}output\0\u{1}name\0\u{3}op_type\0\u{1}attribute\0\u{3}doc_string\0\u{1}domain\0\u{1}overload\0\u{3}metadata_props\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1604,7 +1204,6 @@ nonisolated extension Onnx_NodeProto: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 7: try { try decoder.decodeSingularStringField(value: &self._domain) }()
       case 8: try { try decoder.decodeSingularStringField(value: &self._overload) }()
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.metadataProps) }()
-      case 10: try { try decoder.decodeRepeatedMessageField(value: &self.deviceConfigurations) }()
       default: break
       }
     }
@@ -1642,9 +1241,6 @@ nonisolated extension Onnx_NodeProto: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.metadataProps.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.metadataProps, fieldNumber: 9)
     }
-    if !self.deviceConfigurations.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.deviceConfigurations, fieldNumber: 10)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1658,331 +1254,6 @@ nonisolated extension Onnx_NodeProto: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.attribute != rhs.attribute {return false}
     if lhs._docString != rhs._docString {return false}
     if lhs.metadataProps != rhs.metadataProps {return false}
-    if lhs.deviceConfigurations != rhs.deviceConfigurations {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_IntIntListEntryProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".IntIntListEntryProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}value\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt64Field(value: &self._key) }()
-      case 2: try { try decoder.decodeRepeatedInt64Field(value: &self.value) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._key {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
-    } }()
-    if !self.value.isEmpty {
-      try visitor.visitRepeatedInt64Field(value: self.value, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_IntIntListEntryProto, rhs: Onnx_IntIntListEntryProto) -> Bool {
-    if lhs._key != rhs._key {return false}
-    if lhs.value != rhs.value {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_NodeDeviceConfigurationProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".NodeDeviceConfigurationProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}configuration_id\0\u{3}sharding_spec\0\u{3}pipeline_stage\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self._configurationID) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.shardingSpec) }()
-      case 3: try { try decoder.decodeSingularInt32Field(value: &self._pipelineStage) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._configurationID {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 1)
-    } }()
-    if !self.shardingSpec.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.shardingSpec, fieldNumber: 2)
-    }
-    try { if let v = self._pipelineStage {
-      try visitor.visitSingularInt32Field(value: v, fieldNumber: 3)
-    } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_NodeDeviceConfigurationProto, rhs: Onnx_NodeDeviceConfigurationProto) -> Bool {
-    if lhs._configurationID != rhs._configurationID {return false}
-    if lhs.shardingSpec != rhs.shardingSpec {return false}
-    if lhs._pipelineStage != rhs._pipelineStage {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_ShardingSpecProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".ShardingSpecProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}tensor_name\0\u{1}device\0\u{3}index_to_device_group_map\0\u{3}sharded_dim\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self._tensorName) }()
-      case 2: try { try decoder.decodeRepeatedInt64Field(value: &self.device) }()
-      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.indexToDeviceGroupMap) }()
-      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.shardedDim) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._tensorName {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 1)
-    } }()
-    if !self.device.isEmpty {
-      try visitor.visitRepeatedInt64Field(value: self.device, fieldNumber: 2)
-    }
-    if !self.indexToDeviceGroupMap.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.indexToDeviceGroupMap, fieldNumber: 3)
-    }
-    if !self.shardedDim.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.shardedDim, fieldNumber: 4)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_ShardingSpecProto, rhs: Onnx_ShardingSpecProto) -> Bool {
-    if lhs._tensorName != rhs._tensorName {return false}
-    if lhs.device != rhs.device {return false}
-    if lhs.indexToDeviceGroupMap != rhs.indexToDeviceGroupMap {return false}
-    if lhs.shardedDim != rhs.shardedDim {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_ShardedDimProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".ShardedDimProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}axis\0\u{3}simple_sharding\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt64Field(value: &self._axis) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.simpleSharding) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._axis {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
-    } }()
-    if !self.simpleSharding.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.simpleSharding, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_ShardedDimProto, rhs: Onnx_ShardedDimProto) -> Bool {
-    if lhs._axis != rhs._axis {return false}
-    if lhs.simpleSharding != rhs.simpleSharding {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_SimpleShardedDimProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SimpleShardedDimProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}dim_value\0\u{3}dim_param\0\u{3}num_shards\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try {
-        var v: Int64?
-        try decoder.decodeSingularInt64Field(value: &v)
-        if let v = v {
-          if self.dim != nil {try decoder.handleConflictingOneOf()}
-          self.dim = .dimValue(v)
-        }
-      }()
-      case 2: try {
-        var v: String?
-        try decoder.decodeSingularStringField(value: &v)
-        if let v = v {
-          if self.dim != nil {try decoder.handleConflictingOneOf()}
-          self.dim = .dimParam(v)
-        }
-      }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self._numShards) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    switch self.dim {
-    case .dimValue?: try {
-      guard case .dimValue(let v)? = self.dim else { preconditionFailure() }
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
-    }()
-    case .dimParam?: try {
-      guard case .dimParam(let v)? = self.dim else { preconditionFailure() }
-      try visitor.visitSingularStringField(value: v, fieldNumber: 2)
-    }()
-    case nil: break
-    }
-    try { if let v = self._numShards {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 3)
-    } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_SimpleShardedDimProto, rhs: Onnx_SimpleShardedDimProto) -> Bool {
-    if lhs.dim != rhs.dim {return false}
-    if lhs._numShards != rhs._numShards {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_TrainingInfoProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".TrainingInfoProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}initialization\0\u{1}algorithm\0\u{3}initialization_binding\0\u{3}update_binding\0")
-
-  fileprivate class _StorageClass {
-    var _initialization: Onnx_GraphProto? = nil
-    var _algorithm: Onnx_GraphProto? = nil
-    var _initializationBinding: [Onnx_StringStringEntryProto] = []
-    var _updateBinding: [Onnx_StringStringEntryProto] = []
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _initialization = source._initialization
-      _algorithm = source._algorithm
-      _initializationBinding = source._initializationBinding
-      _updateBinding = source._updateBinding
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._initialization) }()
-        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._algorithm) }()
-        case 3: try { try decoder.decodeRepeatedMessageField(value: &_storage._initializationBinding) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._updateBinding) }()
-        default: break
-        }
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._initialization {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      try { if let v = _storage._algorithm {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      } }()
-      if !_storage._initializationBinding.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._initializationBinding, fieldNumber: 3)
-      }
-      if !_storage._updateBinding.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._updateBinding, fieldNumber: 4)
-      }
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_TrainingInfoProto, rhs: Onnx_TrainingInfoProto) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._initialization != rhs_storage._initialization {return false}
-        if _storage._algorithm != rhs_storage._algorithm {return false}
-        if _storage._initializationBinding != rhs_storage._initializationBinding {return false}
-        if _storage._updateBinding != rhs_storage._updateBinding {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1990,154 +1261,7 @@ nonisolated extension Onnx_TrainingInfoProto: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension Onnx_ModelProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ModelProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}ir_version\0\u{3}producer_name\0\u{3}producer_version\0\u{1}domain\0\u{3}model_version\0\u{3}doc_string\0\u{1}graph\0\u{3}opset_import\0\u{4}\u{6}metadata_props\0\u{4}\u{6}training_info\0\u{2}\u{5}functions\0\u{1}configuration\0")
-
-  fileprivate class _StorageClass {
-    var _irVersion: Int64? = nil
-    var _opsetImport: [Onnx_OperatorSetIdProto] = []
-    var _producerName: String? = nil
-    var _producerVersion: String? = nil
-    var _domain: String? = nil
-    var _modelVersion: Int64? = nil
-    var _docString: String? = nil
-    var _graph: Onnx_GraphProto? = nil
-    var _metadataProps: [Onnx_StringStringEntryProto] = []
-    var _trainingInfo: [Onnx_TrainingInfoProto] = []
-    var _functions: [Onnx_FunctionProto] = []
-    var _configuration: [Onnx_DeviceConfigurationProto] = []
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _irVersion = source._irVersion
-      _opsetImport = source._opsetImport
-      _producerName = source._producerName
-      _producerVersion = source._producerVersion
-      _domain = source._domain
-      _modelVersion = source._modelVersion
-      _docString = source._docString
-      _graph = source._graph
-      _metadataProps = source._metadataProps
-      _trainingInfo = source._trainingInfo
-      _functions = source._functions
-      _configuration = source._configuration
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularInt64Field(value: &_storage._irVersion) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._producerName) }()
-        case 3: try { try decoder.decodeSingularStringField(value: &_storage._producerVersion) }()
-        case 4: try { try decoder.decodeSingularStringField(value: &_storage._domain) }()
-        case 5: try { try decoder.decodeSingularInt64Field(value: &_storage._modelVersion) }()
-        case 6: try { try decoder.decodeSingularStringField(value: &_storage._docString) }()
-        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._graph) }()
-        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._opsetImport) }()
-        case 14: try { try decoder.decodeRepeatedMessageField(value: &_storage._metadataProps) }()
-        case 20: try { try decoder.decodeRepeatedMessageField(value: &_storage._trainingInfo) }()
-        case 25: try { try decoder.decodeRepeatedMessageField(value: &_storage._functions) }()
-        case 26: try { try decoder.decodeRepeatedMessageField(value: &_storage._configuration) }()
-        default: break
-        }
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._irVersion {
-        try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
-      } }()
-      try { if let v = _storage._producerName {
-        try visitor.visitSingularStringField(value: v, fieldNumber: 2)
-      } }()
-      try { if let v = _storage._producerVersion {
-        try visitor.visitSingularStringField(value: v, fieldNumber: 3)
-      } }()
-      try { if let v = _storage._domain {
-        try visitor.visitSingularStringField(value: v, fieldNumber: 4)
-      } }()
-      try { if let v = _storage._modelVersion {
-        try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
-      } }()
-      try { if let v = _storage._docString {
-        try visitor.visitSingularStringField(value: v, fieldNumber: 6)
-      } }()
-      try { if let v = _storage._graph {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      } }()
-      if !_storage._opsetImport.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._opsetImport, fieldNumber: 8)
-      }
-      if !_storage._metadataProps.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._metadataProps, fieldNumber: 14)
-      }
-      if !_storage._trainingInfo.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._trainingInfo, fieldNumber: 20)
-      }
-      if !_storage._functions.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._functions, fieldNumber: 25)
-      }
-      if !_storage._configuration.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._configuration, fieldNumber: 26)
-      }
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_ModelProto, rhs: Onnx_ModelProto) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._irVersion != rhs_storage._irVersion {return false}
-        if _storage._opsetImport != rhs_storage._opsetImport {return false}
-        if _storage._producerName != rhs_storage._producerName {return false}
-        if _storage._producerVersion != rhs_storage._producerVersion {return false}
-        if _storage._domain != rhs_storage._domain {return false}
-        if _storage._modelVersion != rhs_storage._modelVersion {return false}
-        if _storage._docString != rhs_storage._docString {return false}
-        if _storage._graph != rhs_storage._graph {return false}
-        if _storage._metadataProps != rhs_storage._metadataProps {return false}
-        if _storage._trainingInfo != rhs_storage._trainingInfo {return false}
-        if _storage._functions != rhs_storage._functions {return false}
-        if _storage._configuration != rhs_storage._configuration {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_DeviceConfigurationProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".DeviceConfigurationProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}num_devices\0\u{1}device\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}ir_version\0\u{3}producer_name\0\u{3}producer_version\0\u{1}domain\0\u{3}model_version\0\u{3}doc_string\0\u{1}graph\0\u{3}opset_import\0\u{4}\u{6}metadata_props\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2145,9 +1269,15 @@ nonisolated extension Onnx_DeviceConfigurationProto: SwiftProtobuf.Message, Swif
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self._name) }()
-      case 2: try { try decoder.decodeSingularInt32Field(value: &self._numDevices) }()
-      case 3: try { try decoder.decodeRepeatedStringField(value: &self.device) }()
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self._irVersion) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self._producerName) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self._producerVersion) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self._domain) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self._modelVersion) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self._docString) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._graph) }()
+      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.opsetImport) }()
+      case 14: try { try decoder.decodeRepeatedMessageField(value: &self.metadataProps) }()
       default: break
       }
     }
@@ -2158,22 +1288,46 @@ nonisolated extension Onnx_DeviceConfigurationProto: SwiftProtobuf.Message, Swif
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._name {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 1)
+    try { if let v = self._irVersion {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 1)
     } }()
-    try { if let v = self._numDevices {
-      try visitor.visitSingularInt32Field(value: v, fieldNumber: 2)
+    try { if let v = self._producerName {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 2)
     } }()
-    if !self.device.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.device, fieldNumber: 3)
+    try { if let v = self._producerVersion {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 3)
+    } }()
+    try { if let v = self._domain {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 4)
+    } }()
+    try { if let v = self._modelVersion {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
+    } }()
+    try { if let v = self._docString {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 6)
+    } }()
+    try { if let v = self._graph {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
+    if !self.opsetImport.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.opsetImport, fieldNumber: 8)
+    }
+    if !self.metadataProps.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.metadataProps, fieldNumber: 14)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: Onnx_DeviceConfigurationProto, rhs: Onnx_DeviceConfigurationProto) -> Bool {
-    if lhs._name != rhs._name {return false}
-    if lhs._numDevices != rhs._numDevices {return false}
-    if lhs.device != rhs.device {return false}
+  package static func ==(lhs: Onnx_ModelProto, rhs: Onnx_ModelProto) -> Bool {
+    if lhs._irVersion != rhs._irVersion {return false}
+    if lhs.opsetImport != rhs.opsetImport {return false}
+    if lhs._producerName != rhs._producerName {return false}
+    if lhs._producerVersion != rhs._producerVersion {return false}
+    if lhs._domain != rhs._domain {return false}
+    if lhs._modelVersion != rhs._modelVersion {return false}
+    if lhs._docString != rhs._docString {return false}
+    if lhs._graph != rhs._graph {return false}
+    if lhs.metadataProps != rhs.metadataProps {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2218,48 +1372,9 @@ nonisolated extension Onnx_StringStringEntryProto: SwiftProtobuf.Message, SwiftP
   }
 }
 
-nonisolated extension Onnx_TensorAnnotation: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".TensorAnnotation"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}tensor_name\0\u{3}quant_parameter_tensor_names\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self._tensorName) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.quantParameterTensorNames) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._tensorName {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 1)
-    } }()
-    if !self.quantParameterTensorNames.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.quantParameterTensorNames, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_TensorAnnotation, rhs: Onnx_TensorAnnotation) -> Bool {
-    if lhs._tensorName != rhs._tensorName {return false}
-    if lhs.quantParameterTensorNames != rhs.quantParameterTensorNames {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
 nonisolated extension Onnx_GraphProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GraphProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}name\0\u{2}\u{3}initializer\0\u{4}\u{5}doc_string\0\u{1}input\0\u{1}output\0\u{3}value_info\0\u{3}quantization_annotation\0\u{3}sparse_initializer\0\u{3}metadata_props\0\u{b}ir_version\0\u{b}producer_version\0\u{b}producer_tag\0\u{b}domain\0\u{c}\u{3}\u{1}\u{c}\u{4}\u{1}\u{c}\u{6}\u{4}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}name\0\u{2}\u{3}initializer\0\u{4}\u{5}doc_string\0\u{1}input\0\u{1}output\0\u{3}value_info\0\u{b}ir_version\0\u{b}producer_version\0\u{b}producer_tag\0\u{b}domain\0\u{c}\u{3}\u{1}\u{c}\u{4}\u{1}\u{c}\u{6}\u{4}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2274,9 +1389,6 @@ nonisolated extension Onnx_GraphProto: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 11: try { try decoder.decodeRepeatedMessageField(value: &self.input) }()
       case 12: try { try decoder.decodeRepeatedMessageField(value: &self.output) }()
       case 13: try { try decoder.decodeRepeatedMessageField(value: &self.valueInfo) }()
-      case 14: try { try decoder.decodeRepeatedMessageField(value: &self.quantizationAnnotation) }()
-      case 15: try { try decoder.decodeRepeatedMessageField(value: &self.sparseInitializer) }()
-      case 16: try { try decoder.decodeRepeatedMessageField(value: &self.metadataProps) }()
       default: break
       }
     }
@@ -2308,15 +1420,6 @@ nonisolated extension Onnx_GraphProto: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.valueInfo.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.valueInfo, fieldNumber: 13)
     }
-    if !self.quantizationAnnotation.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.quantizationAnnotation, fieldNumber: 14)
-    }
-    if !self.sparseInitializer.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.sparseInitializer, fieldNumber: 15)
-    }
-    if !self.metadataProps.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.metadataProps, fieldNumber: 16)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2324,13 +1427,10 @@ nonisolated extension Onnx_GraphProto: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.node != rhs.node {return false}
     if lhs._name != rhs._name {return false}
     if lhs.initializer != rhs.initializer {return false}
-    if lhs.sparseInitializer != rhs.sparseInitializer {return false}
     if lhs._docString != rhs._docString {return false}
     if lhs.input != rhs.input {return false}
     if lhs.output != rhs.output {return false}
     if lhs.valueInfo != rhs.valueInfo {return false}
-    if lhs.quantizationAnnotation != rhs.quantizationAnnotation {return false}
-    if lhs.metadataProps != rhs.metadataProps {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2482,90 +1582,6 @@ nonisolated extension Onnx_TensorProto.Segment: SwiftProtobuf.Message, SwiftProt
   package static func ==(lhs: Onnx_TensorProto.Segment, rhs: Onnx_TensorProto.Segment) -> Bool {
     if lhs._begin != rhs._begin {return false}
     if lhs._end != rhs._end {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_SparseTensorProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SparseTensorProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}values\0\u{1}indices\0\u{1}dims\0")
-
-  fileprivate class _StorageClass {
-    var _values: Onnx_TensorProto? = nil
-    var _indices: Onnx_TensorProto? = nil
-    var _dims: [Int64] = []
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _values = source._values
-      _indices = source._indices
-      _dims = source._dims
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._values) }()
-        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._indices) }()
-        case 3: try { try decoder.decodeRepeatedInt64Field(value: &_storage._dims) }()
-        default: break
-        }
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._values {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      try { if let v = _storage._indices {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      } }()
-      if !_storage._dims.isEmpty {
-        try visitor.visitRepeatedInt64Field(value: _storage._dims, fieldNumber: 3)
-      }
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_SparseTensorProto, rhs: Onnx_SparseTensorProto) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._values != rhs_storage._values {return false}
-        if _storage._indices != rhs_storage._indices {return false}
-        if _storage._dims != rhs_storage._dims {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3212,95 +2228,6 @@ nonisolated extension Onnx_OperatorSetIdProto: SwiftProtobuf.Message, SwiftProto
   package static func ==(lhs: Onnx_OperatorSetIdProto, rhs: Onnx_OperatorSetIdProto) -> Bool {
     if lhs._domain != rhs._domain {return false}
     if lhs._version != rhs._version {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Onnx_FunctionProto: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".FunctionProto"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{2}\u{3}input\0\u{1}output\0\u{1}attribute\0\u{1}node\0\u{3}doc_string\0\u{3}opset_import\0\u{1}domain\0\u{3}attribute_proto\0\u{3}value_info\0\u{1}overload\0\u{3}metadata_props\0\u{b}since_version\0\u{b}status\0\u{c}\u{2}\u{1}\u{c}\u{3}\u{1}")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self._name) }()
-      case 4: try { try decoder.decodeRepeatedStringField(value: &self.input) }()
-      case 5: try { try decoder.decodeRepeatedStringField(value: &self.output) }()
-      case 6: try { try decoder.decodeRepeatedStringField(value: &self.attribute) }()
-      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.node) }()
-      case 8: try { try decoder.decodeSingularStringField(value: &self._docString) }()
-      case 9: try { try decoder.decodeRepeatedMessageField(value: &self.opsetImport) }()
-      case 10: try { try decoder.decodeSingularStringField(value: &self._domain) }()
-      case 11: try { try decoder.decodeRepeatedMessageField(value: &self.attributeProto) }()
-      case 12: try { try decoder.decodeRepeatedMessageField(value: &self.valueInfo) }()
-      case 13: try { try decoder.decodeSingularStringField(value: &self._overload) }()
-      case 14: try { try decoder.decodeRepeatedMessageField(value: &self.metadataProps) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._name {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 1)
-    } }()
-    if !self.input.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.input, fieldNumber: 4)
-    }
-    if !self.output.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.output, fieldNumber: 5)
-    }
-    if !self.attribute.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.attribute, fieldNumber: 6)
-    }
-    if !self.node.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.node, fieldNumber: 7)
-    }
-    try { if let v = self._docString {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 8)
-    } }()
-    if !self.opsetImport.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.opsetImport, fieldNumber: 9)
-    }
-    try { if let v = self._domain {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 10)
-    } }()
-    if !self.attributeProto.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.attributeProto, fieldNumber: 11)
-    }
-    if !self.valueInfo.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.valueInfo, fieldNumber: 12)
-    }
-    try { if let v = self._overload {
-      try visitor.visitSingularStringField(value: v, fieldNumber: 13)
-    } }()
-    if !self.metadataProps.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.metadataProps, fieldNumber: 14)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Onnx_FunctionProto, rhs: Onnx_FunctionProto) -> Bool {
-    if lhs._name != rhs._name {return false}
-    if lhs.input != rhs.input {return false}
-    if lhs.output != rhs.output {return false}
-    if lhs.attribute != rhs.attribute {return false}
-    if lhs.attributeProto != rhs.attributeProto {return false}
-    if lhs.node != rhs.node {return false}
-    if lhs._docString != rhs._docString {return false}
-    if lhs.opsetImport != rhs.opsetImport {return false}
-    if lhs._domain != rhs._domain {return false}
-    if lhs._overload != rhs._overload {return false}
-    if lhs.valueInfo != rhs.valueInfo {return false}
-    if lhs.metadataProps != rhs.metadataProps {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
