@@ -29,14 +29,6 @@ package nonisolated struct Tensorboard_Hparams_HParamsPluginData: Sendable {
 
   package var data: Tensorboard_Hparams_HParamsPluginData.OneOf_Data? = nil
 
-  package var experiment: Tensorboard_Hparams_Experiment {
-    get {
-      if case .experiment(let v)? = data {return v}
-      return Tensorboard_Hparams_Experiment()
-    }
-    set {data = .experiment(newValue)}
-  }
-
   package var sessionStartInfo: Tensorboard_Hparams_SessionStartInfo {
     get {
       if case .sessionStartInfo(let v)? = data {return v}
@@ -56,7 +48,6 @@ package nonisolated struct Tensorboard_Hparams_HParamsPluginData: Sendable {
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Data: Equatable, Sendable {
-    case experiment(Tensorboard_Hparams_Experiment)
     case sessionStartInfo(Tensorboard_Hparams_SessionStartInfo)
     case sessionEndInfo(Tensorboard_Hparams_SessionEndInfo)
 
@@ -99,7 +90,7 @@ fileprivate nonisolated let _protobuf_package = "tensorboard.hparams"
 
 nonisolated extension Tensorboard_Hparams_HParamsPluginData: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HParamsPluginData"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}experiment\0\u{3}session_start_info\0\u{3}session_end_info\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{4}\u{2}session_start_info\0\u{3}session_end_info\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -108,19 +99,6 @@ nonisolated extension Tensorboard_Hparams_HParamsPluginData: SwiftProtobuf.Messa
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularInt32Field(value: &self.version) }()
-      case 2: try {
-        var v: Tensorboard_Hparams_Experiment?
-        var hadOneofValue = false
-        if let current = self.data {
-          hadOneofValue = true
-          if case .experiment(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.data = .experiment(v)
-        }
-      }()
       case 3: try {
         var v: Tensorboard_Hparams_SessionStartInfo?
         var hadOneofValue = false
@@ -161,10 +139,6 @@ nonisolated extension Tensorboard_Hparams_HParamsPluginData: SwiftProtobuf.Messa
       try visitor.visitSingularInt32Field(value: self.version, fieldNumber: 1)
     }
     switch self.data {
-    case .experiment?: try {
-      guard case .experiment(let v)? = self.data else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    }()
     case .sessionStartInfo?: try {
       guard case .sessionStartInfo(let v)? = self.data else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
