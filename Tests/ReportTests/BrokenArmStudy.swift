@@ -59,7 +59,7 @@ struct BrokenArmStudy {
 
   func report(isTestedExternally: Bool) -> StudyReport {
     StudyReport(
-      study: study, studyText: "", records: records, images: [], examples: [], datasets: datasets,
+      study: study, studyText: "", records: records, datasets: datasets,
       externalTests: isTestedExternally ? external : [], versions: SyntheticStudy.versions)
   }
 

@@ -50,7 +50,7 @@ import TrialResults
       TrialRecord(trial: $0, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
     }
     return StudyReport(
-      study: study, studyText: "", records: records, images: [], examples: [], versions: SyntheticStudy.versions)
+      study: study, studyText: "", records: records, versions: SyntheticStudy.versions)
   }
 
   private static let fixedAndSearchedWeight = [
@@ -116,7 +116,7 @@ import TrialResults
       experiment: "scans", arm: "", trialID: "", className: "benign", format: format, pixels: zeros, mask: zeros,
       map: [])
     let report = StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [image], examples: [],
+      study: study.study, studyText: "", records: study.records, examples: ModelExamples(images: [image]),
       datasets: study.datasets, versions: SyntheticStudy.versions)
     #expect(try report.html().contains("mask_fraction,has_shortcut%0Abenign,,%0A"))
   }

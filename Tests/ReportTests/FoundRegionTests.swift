@@ -34,8 +34,8 @@ import TrialResults
     }
     let examples = ModelExamples(records: study.records, study: study.study, models: models)
     return StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: examples.maps,
-      regions: examples.regions, datasets: study.datasets, versions: SyntheticStudy.versions)
+      study: study.study, studyText: "", records: study.records, examples: examples, datasets: study.datasets,
+      versions: SyntheticStudy.versions)
   }
 
   @Test func `regions stand beside the heatmaps of both arms`() throws {

@@ -9,7 +9,7 @@ import Testing
     defer { try? FileManager.default.removeItem(at: directory) }
     let study = PatientStudy(.init(skills: [3], foldCount: 5, hasMasks: false))
     try StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: study.datasets,
+      study: study.study, studyText: "", records: study.records, datasets: study.datasets,
       externalTests: study.external, versions: SyntheticStudy.versions, hosts: (1...30).map { ("pod-\($0)", $0, 1) }
     ).write(to: directory)
     let html = try String(contentsOf: directory.appending(path: "report.html"), encoding: .utf8)

@@ -45,7 +45,7 @@ import Testing
     let study = PatientStudy(.init(skills: [1, 2, 3], trials: 4))
     #expect(try study.report().html().contains("-forest-plot"))
     let interim = StudyReport(
-      study: study.study, studyText: "", records: Array(study.records.dropLast()), images: [], examples: [],
+      study: study.study, studyText: "", records: Array(study.records.dropLast()),
       datasets: study.datasets, versions: SyntheticStudy.versions, expectsMoreResults: true)
     #expect(try !interim.html().contains("-forest-plot"))
   }

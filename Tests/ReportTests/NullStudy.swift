@@ -83,7 +83,7 @@ struct NullStudy {
     var test = ExternalTest(name: "hospital", dataset: ExternalDataset(path: "hospital"))
     test.add(stored, of: study.experiments[0], records: records)
     return StudyReport(
-      study: study, studyText: "", records: records, images: [], examples: [],
+      study: study, studyText: "", records: records,
       datasets: study.experiments.map { record(of: $0, folds: folds) },
       externalTests: others.isEmpty ? [] : [test],
       versions: SyntheticStudy.versions, expectsMoreResults: true)

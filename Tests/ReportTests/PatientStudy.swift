@@ -251,7 +251,7 @@ struct PatientStudy {
 
   func report(_ examples: [ExampleMap] = []) -> StudyReport {
     StudyReport(
-      study: study, studyText: "", records: records, images: [], examples: examples, datasets: datasets,
+      study: study, studyText: "", records: records, examples: ModelExamples(maps: examples), datasets: datasets,
       externalTests: external, versions: SyntheticStudy.versions)
   }
 }

@@ -99,7 +99,7 @@ struct RandomStudy {
 
   var report: StudyReport {
     StudyReport(
-      study: study, studyText: "", records: records, images: [], examples: [], datasets: [dataset],
+      study: study, studyText: "", records: records, datasets: [dataset],
       versions: SyntheticStudy.versions)
   }
 

@@ -31,7 +31,7 @@ struct SearchVerdictTests {
       return TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: "w", attempts: 1)
     }
     return StudyReport(
-      study: study, studyText: text, records: records, images: [], examples: [], versions: SyntheticStudy.versions)
+      study: study, studyText: text, records: records, versions: SyntheticStudy.versions)
   }
 
   private static let range = "lr_schedule: constant\nlearning_rate: {low: 1e-5, high: 1e-1}"

@@ -33,7 +33,7 @@ struct SettingsSectionTests {
     }
     let versions = SoftwareVersions(heatsweep: "", swift: "", oneDNN: "", zeroMQ: "", sqlite: "", cpuModel: "")
     return StudyReport(
-      study: study, studyText: Self.text, records: records, images: [], examples: [], versions: versions)
+      study: study, studyText: Self.text, records: records, versions: versions)
   }
 
   private func plainText(_ report: StudyReport) throws -> String {

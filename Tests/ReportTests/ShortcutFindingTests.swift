@@ -238,7 +238,7 @@ import TrialResults
     let few = "Class b has 3 patients"
     let warnings = [copies, patients, few].map { DatasetWarning("\($0)", canOverturnConclusion: $0 == copies) }
     let report = StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: [],
+      study: study.study, studyText: "", records: study.records,
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions)
     #expect(report.warnings.filter { $0.kind == .dataset }.map(\.text) == [copies])
@@ -261,7 +261,7 @@ import TrialResults
     let summary = "Left out 5 of 100 images that cannot be used: 5 with a damaged or unreadable file"
     #expect(study.study.lines(forNotes: [record].warnings, in: nil).first?.hasPrefix("\(summary) (0.png") == true)
     let report = StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: [record],
+      study: study.study, studyText: "", records: study.records, datasets: [record],
       versions: SyntheticStudy.versions)
     let page = try report.html()
     #expect(page.contains("\(summary).") && !page.contains(/\d\.png/))

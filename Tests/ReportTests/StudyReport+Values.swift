@@ -28,7 +28,7 @@ enum FindingKind {
 extension StudyReport {
   init(of study: Study, records: [TrialRecord], datasets: [DatasetRecord] = []) {
     self.init(
-      study: study, studyText: "", records: records, images: [], examples: [], datasets: datasets,
+      study: study, studyText: "", records: records, datasets: datasets,
       versions: SyntheticStudy.versions)
   }
 

@@ -68,7 +68,8 @@ struct SyntheticStudy {
 
   func report(text: String = "name: Paper, both experiments\nseed: 2023\n") -> StudyReport {
     StudyReport(
-      study: study, studyText: text, records: records, images: images, examples: examples, versions: Self.versions)
+      study: study, studyText: text, records: records, examples: ModelExamples(images: images, maps: examples),
+      versions: Self.versions)
   }
 
   static func arm(_ name: String, guided: Bool) -> Arm {

@@ -113,7 +113,7 @@ extension EndToEndTests {
           try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))
           let studyReport = StudyReport(
-            study: results.study, studyText: "", records: [pooled, record], images: [], examples: [],
+            study: results.study, studyText: "", records: [pooled, record],
             datasets: datasets, versions: .current)
           _ = try studyReport.html()
           _ = try studyReport.write(to: sandbox.root, format: .json)

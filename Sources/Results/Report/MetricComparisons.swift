@@ -16,7 +16,7 @@ package struct MetricComparisons: Encodable {
   /// report's own figures stay unchanged.
   package init(_ report: StudyReport, by metrics: [Metric]) {
     let experiments = report.analysis.experiments
-    let added = metrics.flatMap { metric in experiments.flatMap { $0.missingComparisons(by: metric) } }.decided(
+    let added = metrics.flatMap { metric in experiments.flatMap { Self.missing(in: $0, by: metric) } }.decided(
       margin: report.study.equivalenceMargin, otherCount: report.comparisons.count { $0.test != nil },
       isFinished: report.analysis.counts.pending == 0)
     let all = metrics.flatMap { metric in (report.comparisons + added).filter { $0.metric == metric } }
@@ -31,20 +31,20 @@ package struct MetricComparisons: Encodable {
       "The comparison by \($0.metric.name) is exploratory, since it was not planned. Confirm it in a new study."
     }
     warnings =
-      [report.pendingNote].compactMap(\.self) + report.missingTrials + singleArms + (doubts + unplanned).uniqued()
+      [report.remarks.pendingNote].compactMap(\.self) + report.missingTrials + singleArms
+      + (doubts + unplanned).uniqued()
   }
 
   package func encode(to encoder: any Encoder) throws { try results.encode(to: encoder) }
-}
 
-extension ExperimentAnalysis {
   /// Returns a comparison by `metric` for each arm that the report does not already compare by that metric.
-  fileprivate func missingComparisons(by metric: Metric) -> [ArmComparison] {
-    let sets = metric.scope.contains(.external) && testSets.count > 1 ? testSets.dropFirst() : testSets.prefix(1)
-    return sets.flatMap { pairs(among: $0.arms) }
+  private static func missing(in experiment: ExperimentAnalysis, by metric: Metric) -> [ArmComparison] {
+    let all = experiment.testSets
+    let sets = metric.scope.contains(.external) && all.count > 1 ? all.dropFirst() : all.prefix(1)
+    return sets.flatMap { experiment.pairs(among: $0.arms) }
       .filter { arm, _ in
-        !comparisons.contains { $0.metric == metric && $0.arm.name == arm.name && $0.testSet == arm.testSet }
+        !experiment.comparisons.contains { $0.metric == metric && $0.arm.name == arm.name && $0.testSet == arm.testSet }
       }
-      .map { ArmComparison([$0], by: metric, experiment: name, role: .exploratory) }
+      .map { ArmComparison([$0], by: metric, experiment: experiment.name, role: .exploratory) }
   }
 }

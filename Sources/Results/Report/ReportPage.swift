@@ -1,73 +1,109 @@
+import Conclusions
 import Documents
 import Studies
 
-extension StudyReport {
-  /// The selection of images that a page shows. It is reduced step by step if the page is too large.
-  struct ImageSelection {
-    /// Whether the page has the best, median and worst heatmaps.
-    var hasGallery = true
+/// The sections of `report.html`, with a selection of images that is reduced step by step if the page is too large.
+struct ReportPage {
+  private let report: StudyReport
 
-    /// The names of the experiments that have images, the most important first.
-    var experiments: [String]
+  /// Whether the page has the best, median and worst heatmaps.
+  private var hasGallery = true
 
-    /// The next smaller selection; `nil` if this one is empty.
-    var reduced: ImageSelection? {
-      let count = hasGallery ? experiments.count : experiments.count / 2
-      return experiments.isEmpty
-        ? nil : ImageSelection(hasGallery: false, experiments: Array(experiments.prefix(count)))
-    }
+  /// The names of the experiments that have images, the most important first.
+  private var illustrated: [String]
+
+  /// Creates the page with all images.
+  init(_ report: StudyReport) {
+    self.report = report
+    illustrated = ([report.main] + report.analysis.experiments).map(\.name).uniqued()
   }
 
-  var allImages: ImageSelection { ImageSelection(experiments: ([main] + analysis.experiments).map(\.name).uniqued()) }
+  private var study: Study { report.study }
+  private var analysis: Analysis { report.analysis }
 
-  /// Returns the report's page, with its sections from top to bottom.
-  func document(showing selection: ImageSelection) throws -> Document {
-    // Only the gallery's heatmaps have a rank.
-    let examples = examples.filter {
-      selection.experiments.contains($0.experiment) && (selection.hasGallery || $0.rank == nil)
+  /// The page with the next smaller selection of images; `nil` if this one has none.
+  var reduced: ReportPage? {
+    guard !illustrated.isEmpty else { return nil }
+    var page = self
+    page.hasGallery = false
+    if !hasGallery { page.illustrated = Array(illustrated.prefix(illustrated.count / 2)) }
+    return page
+  }
+
+  /// Returns the page, with its sections from top to bottom.
+  func document() throws -> Document {
+    let mainName = report.main.name
+    let figures = try analysis.experiments.enumerated().map { index, experiment in
+      try FigureSection(
+        id: "experiment-\(index + 1)", experiment: experiment, examples: examples(of: experiment),
+        isMain: experiment.name == mainName
+      ).section()
     }
-    let images = images.filter { selection.experiments.contains($0.experiment) }
-    let maps = analysis.experiments.map { HeatmapFigures($0, images: images, examples: examples, regions: regions) }
-    let figures = try maps.enumerated().map { index, maps in
-      Section(
-        id: "experiment-\(index + 1)", title: "Figures: experiment \(maps.experiment.name)", style: .collapsed,
-        blocks: try maps.blocks(isMain: maps.experiment.name == main.name))
-    }
-    let showsImages = !selection.experiments.isEmpty
-    let heatmaps = try maps.filter { $0.experiment.name == main.name }.flatMap {
-      try [$0.overlays(), main.sliceFigure(showsImages ? slices : [])].compactMap(\.self)
-    }
-    let findings: [Section?] = try [
-      Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.map(Block.figure)),
-      propertySection(showsImages: showsImages), swapSection(showsImages: showsImages), tradeOffSection,
-      settingsSection,
+    let warnings = report.warnings.map { [$0.text, $0.details].compactMap(\.self).joined(separator: " ") }
+    let regions = report.examples.regions.filter { illustrated.contains($0.experiment) }
+    let notes = [
+      list("all-warnings", "All warnings", warnings), list("notes", "Notes", report.remarks.all + omissionNotes),
+      try RegionSection(analysis: analysis, regions: regions).section(),
     ]
-    let allWarnings = warnings.map { [$0.text, $0.details].compactMap(\.self).joined(separator: " ") }
+    let screen = report.firstScreen
+    return Document(
+      title: screen.finding[0], lead: screen.finding.dropFirst().joined(separator: " "), overline: overline,
+      subtitle: study.question.map { "Question: \($0)" } ?? "",
+      sections: Array(try [screen.sections, findings(), evidence, notes, figures, methods].joined()))
+  }
+
+  private func examples(of experiment: ExperimentAnalysis) -> ModelExamples {
+    illustrated.contains(experiment.name)
+      ? report.examples.only(experiment.name, hasGallery: hasGallery) : ModelExamples()
+  }
+
+  /// Returns the sections that illustrate the finding: figures of the main experiment, and the effects of settings.
+  private func findings() throws -> [Section] {
+    let main = report.main
+    let examples = examples(of: main)
+    let heatmaps = try [
+      HeatmapFigures(main, examples: examples).overlays(),
+      SliceFigure(experiment: main, saved: examples.slices).figure(),
+    ]
+    let property = try PropertyFigure(experiment: main, images: examples.images).figure()
+    let swap = try SwapFigure(
+      swaps: examples.swaps.filter { $0.arm == main.mainReference.name }.map(\.example), format: main.source.format,
+      region: main.source.region, model: "a model of \(main.mainReference.quotedName)",
+      className: main.source.className(at:)
+    ).figure()?.attributed(to: main.name)
+    let front = ParetoFront(experiment: main)
+    let tradeOff = front.sweepsWeight ? front.figure : nil
+    return [
+      Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.blocks),
+      Section(id: "property", title: "Possible shortcut", style: .finding, blocks: [property].blocks),
+      Section(id: "swap", title: "Swap test", blocks: [swap].blocks),
+      Section(id: "trade-off", title: "Trade-off", style: .finding, blocks: [tradeOff].blocks),
+      SettingsSection(analysis: analysis, isInterim: report.isInterim).section,
+    ]
+  }
+
+  private var evidence: [Section] {
     // The report of a running study shows no hypothesis tests, since stopping at the first significant result would
     // inflate the false positive rate.
-    let evidence: [Section?] =
-      isInterim
-      ? []
-      : [
-        shortcutSection, confusionSection, otherExperimentsSection, replicationSection, comparisonSection,
-        metricSection,
-      ]
-    let notes: [Section?] = [
-      list("all-warnings", "All warnings", allWarnings),
-      list("notes", "Notes", remarks + datasetNotes + omissionNotes(selection)),
-      try regionSection(showingImagesOf: selection.experiments),
-    ]
-    let methods =
-      [designSection, analysis.exclusionSection] + (isInterim ? [] : [referenceSection, reproducibilitySection])
-    return Document(
-      title: firstScreen.finding[0], lead: firstScreen.finding.dropFirst().joined(separator: " "), overline: overline,
-      subtitle: study.question.map { "Question: \($0)" } ?? "",
-      sections: firstScreen.sections + (findings + evidence + notes).compactMap(\.self) + figures + methods)
+    guard !report.isInterim else { return [] }
+    return [
+      ShortcutSection(analysis: analysis).section, ConfusionSection(analysis: analysis).section,
+      otherExperimentsSection, ReplicationSection(published: study.published, analysis: analysis).section,
+      ComparisonSection(analysis: analysis, equivalenceMargin: study.equivalenceMargin).section,
+      MetricSection(analysis: analysis).section,
+    ].compactMap(\.self)
+  }
+
+  private var methods: [Section] {
+    let design = [DesignSection(analysis: analysis).section, ExclusionSection(records: analysis.records).section]
+    guard !report.isInterim else { return design }
+    let references = ReferenceSection(study: study, analysis: analysis, externalTests: report.testSets.external)
+    return design + [references.section, report.reproducibility.section]
   }
 
   /// The finding and the table of each experiment except the first.
   private var otherExperimentsSection: Section {
-    let blocks = zip(analysis.tasks, conclusions).dropFirst().flatMap { task, conclusion -> [Block] in
+    let blocks = zip(analysis.tasks, analysis.conclusions).dropFirst().flatMap { task, conclusion -> [Block] in
       [
         .heading("Experiment \(task.name)"),
         .paragraph(RichText(task.sentences(about: conclusion).joined(separator: " "))),
@@ -92,11 +128,11 @@ extension StudyReport {
     Section(id: id, title: title, style: .expandedInPrint, blocks: [.list(texts)])
   }
 
-  /// Returns notes that say which images were omitted.
-  private func omissionNotes(_ selection: ImageSelection) -> [String] {
-    guard !selection.hasGallery else { return [] }
+  /// Notes that say which images were omitted.
+  private var omissionNotes: [String] {
+    guard !hasGallery else { return [] }
     let omitted =
-      switch analysis.experiments.count - selection.experiments.count {
+      switch analysis.experiments.count - illustrated.count {
       case 0: "The best, median and worst heatmaps"
       case analysis.experiments.count: "All images and heatmaps"
       case let count: "Some heatmaps, and all images of \(count.counted("experiment")),"

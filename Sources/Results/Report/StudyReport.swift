@@ -26,11 +26,6 @@ package struct StudyReport: Sendable {
   package static let style = StyleSheet.page
 
   let study: Study
-  let studyText: String
-
-  /// The part of the analysis that was planned before results were known; `nil` if all of it was.
-  let analysisPlan: AnalysisPlan?
-
   package let analysis: Analysis
 
   package let firstScreen: FirstScreen
@@ -38,23 +33,10 @@ package struct StudyReport: Sendable {
   /// All warnings, the most important first.
   package let warnings: [Warning]
 
-  /// Example images of each class and experiment, which are shown without their heatmaps.
-  let images: [ExampleMap]
-
-  /// Heatmaps of a model of each arm.
-  let examples: [ExampleMap]
-
-  let regions: [SavedExample]
-  let swaps: [SavedExample]
-
-  /// The slices that count most for some patients.
-  let slices: [SavedExample]
-
-  let dataWarnings: [DataWarning]
+  let examples: ModelExamples
   let testSets: TestSets
-
-  let versions: SoftwareVersions
-  let hosts: [(name: String, trials: Int, lostAttempts: Int)]
+  let remarks: Remarks
+  let reproducibility: ReproducibilitySection
 
   /// A digest of the results from which the report was made, used to check whether `summary.json` is up to date.
   let resultsDigest: String
@@ -98,21 +80,21 @@ package struct StudyReport: Sendable {
   /// Whether pending trials are still being trained, so that there is no verdict yet.
   let isInterim: Bool
 
+  /// See `Remarks.missingTrials`.
+  package var missingTrials: [String] { remarks.missingTrials }
+
   /// - Parameters:
   ///   - study: a study with at least one experiment.
   ///   - records: one per trial, in any order; trials without a record count as pending.
   ///   - warnings: warnings about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
-    slices: [SavedExample] = [],
+    examples: ModelExamples = ModelExamples(),
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
     versions: SoftwareVersions, hosts: [(name: String, trials: Int, lostAttempts: Int)] = [],
     expectsMoreResults: Bool = false, resultsDigest: String = ""
   ) {
     self.study = study
-    self.studyText = studyText
-    self.analysisPlan = analysisPlan
     // Warnings enter the report only here and in `dataWarnings`, both times without names.
     testSets = TestSets(
       datasets: datasets.map(\.withoutNamesInWarnings), external: externalTests.map(\.withoutNamesInWarnings))
@@ -120,18 +102,33 @@ package struct StudyReport: Sendable {
       study: study, records: records, testSets: testSets, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
     firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
-    self.images = images
     self.examples = examples
-    self.regions = regions
-    self.swaps = swaps
-    self.slices = slices
-    dataWarnings = datasets.warnings.map {
+    let dataWarnings = datasets.warnings.map {
       DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
     }
-    self.versions = versions
-    self.hosts = hosts
+    remarks = Remarks(
+      study: study, analysis: analysis, analysisPlan: analysisPlan, dataWarnings: dataWarnings,
+      externalTests: testSets.external)
+    reproducibility = ReproducibilitySection(
+      study: study, studyText: studyText, records: analysis.records, versions: versions, hosts: hosts)
     self.resultsDigest = resultsDigest
     isInterim = expectsMoreResults && analysis.counts.pending > 0
+  }
+
+  /// The findings of all experiments except the first, and the result of a replication.
+  package var otherFindings: [String] {
+    let others = zip(analysis.tasks, conclusions).dropFirst().map {
+      $0.sentences(about: $1).joined(separator: " ").attributed(to: [$0.name])
+    }
+    return others + [ReplicationSection(published: study.published, analysis: analysis).summary].compactMap(\.self)
+  }
+
+  /// Returns the lines that are printed when a study ends: the rankings of searches, the findings of further
+  /// experiments, and the `FirstScreen`. The first screen comes last so that it stays visible in the terminal.
+  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
+    guard !isInterim else { return TerminalText.lines([finding]) }
+    let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]
+    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile)])
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures
@@ -142,7 +139,7 @@ package struct StudyReport: Sendable {
     // The document and the tables are made at the same time, since each takes seconds for thousands of models.
     let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
       Result<Document?, any Error> {
-        guard part == 0 else { return try self.document(showing: allImages) }
+        guard part == 0 else { return try ReportPage(self).document() }
         try writeTables(to: directory)
         return nil
       }
@@ -178,17 +175,17 @@ package struct StudyReport: Sendable {
   }
 
   package func html() throws -> String {
-    try page(try document(showing: allImages))
+    try page(ReportPage(self).document())
   }
 
   /// The page, with fewer images if it would exceed `maxPageBytes`.
   /// - Parameter whole: the report with all images.
   private func page(_ whole: Document) throws -> String {
     var html = HTMLWriter.page(whole)
-    var selection = allImages
-    while html.utf8.count >= Self.maxPageBytes, let smaller = selection.reduced {
-      selection = smaller
-      html = HTMLWriter.page(try document(showing: selection))
+    var page = ReportPage(self)
+    while html.utf8.count >= Self.maxPageBytes, let smaller = page.reduced {
+      page = smaller
+      html = HTMLWriter.page(try page.document())
     }
     return html
   }

@@ -112,9 +112,7 @@ extension StudyDirectory {
     let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
     return StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
-      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
-      slices: examples.slices,
-      datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
+      examples: examples, datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
   }
 }

@@ -171,6 +171,9 @@ package struct ExperimentAnalysis: Sendable {
   /// The arm of the chosen model, or the `mainReference` if no arm has a model.
   package var chosenArm: ArmAnalysis { choice.flatMap { arms[named: $0.arm] } ?? mainReference }
 
+  /// The results of the chosen arm, one element per test set.
+  package var chosenResults: [ArmAnalysis] { testSets.compactMap { $0.arms[named: chosenArm.name] } }
+
   /// Returns the number of hypothesis tests that the given arms count as in a correction for multiple comparisons. An
   /// arm counts as 1, and so does a whole list of values. In a cross-validation, every configuration counts, since the
   /// validation images that select among them are also the test images.

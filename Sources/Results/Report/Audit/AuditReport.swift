@@ -116,8 +116,8 @@ package struct AuditReport {
     let table = errors.table(
       className: className(at:),
       caption: "The most confident errors on \(testSet.inQuotes). “heatsweep predict” names the files.")
-    let figure = try Figure(errors: maps, className: className).map(introduced)
-    return [figure.map(Block.figure), .table(table)].compactMap(\.self)
+    let figure = try ErrorFigure(errors: maps, className: className).figure().map(introduced)
+    return [figure].blocks + [.table(table)]
   }
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
@@ -139,9 +139,10 @@ package struct AuditReport {
 
   private func swapBlocks() throws -> [Block] {
     guard let gap = audit.backgroundGap,
-      let figure = try Figure(
+      let figure = try SwapFigure(
         swaps: audit.examples.examples, format: audit.format, region: audit.region, model: "the model",
-        className: className(at:))
+        className: className(at:)
+      ).figure()
     else { return [] }
     let accuracies = [audit.accuracy.value, gap.before, gap.after]
     let table = Table(

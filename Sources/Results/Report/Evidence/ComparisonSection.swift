@@ -2,11 +2,14 @@ import Conclusions
 import Statistics
 import Studies
 
-extension StudyReport {
-  /// The section with all comparisons between arms, the comparisons that determined the chosen model, and that model's
-  /// results.
-  var comparisonSection: Section {
-    let margin = NumberText.short(study.equivalenceMargin * 100)
+/// The section with all comparisons between arms, the comparisons that determined the chosen model, and that model's
+/// results.
+struct ComparisonSection {
+  let analysis: Analysis
+  let equivalenceMargin: Double
+
+  var section: Section {
+    let margin = NumberText.short(equivalenceMargin * 100)
     let rules = """
       The p-values have Holm’s correction: primary comparisons for each other, and the others for all. The intervals \
       are not corrected. “Equivalent” means that the interval is within ±\(margin) points.
@@ -15,12 +18,13 @@ extension StudyReport {
       Block.table(table(of: $0.meanComparisons, caption: "Means over the labels of \($0.name)."))
     }
     let choice = "The choice of the model. An arm replaces the default arm only if its verdict here is “better”."
-    let plots = analysis.experiments.filter { $0.source.labelCount == 1 }.compactMap(\.forestPlot).map(Block.figure)
+    let plots = analysis.experiments.filter { $0.source.labelCount == 1 }.map { ForestPlot(experiment: $0).figure }
     return Section(
       id: "comparisons", title: "Comparisons and the chosen model", style: .expandedInPrint,
-      blocks: stacked { [table(of: $0.comparisons, caption: "All comparisons. \(rules)")] } + means + plots
-        + stacked { [table(of: $0.challenges, caption: choice)] }
-        + stacked { [ModelTable($0)?.table].compactMap(\.self) })
+      blocks: analysis.stacked { [table(of: $0.comparisons, caption: "All comparisons. \(rules)")] } + means
+        + plots.blocks
+        + analysis.stacked { [table(of: $0.challenges, caption: choice)] }
+        + analysis.stacked { [ModelTable($0)?.table].compactMap(\.self) })
   }
 
   private func table(of comparisons: [ArmComparison], caption: String) -> Table {

@@ -2,12 +2,14 @@ import Conclusions
 import Documents
 import Studies
 
-extension ExperimentAnalysis {
-  /// Forest plot of the planned comparisons: effects with their intervals. `nil` unless a metric has several
-  /// comparisons; for single comparisons, the table suffices. Leaves out metrics for which all differences and the ends
-  /// of their intervals are 0.
-  var forestPlot: Figure? {
-    let compared = comparisons.filter { $0.test != nil }
+/// Forest plot of the planned comparisons: effects with their intervals. It leaves out metrics for which all
+/// differences and the ends of their intervals are 0.
+struct ForestPlot {
+  let experiment: ExperimentAnalysis
+
+  /// The figure; `nil` unless a metric has several comparisons. For single comparisons, the table suffices.
+  var figure: Figure? {
+    let compared = experiment.comparisons.filter { $0.test != nil }
     let metrics = compared.filter { !$0.effects.allSatisfy { $0 == 0 } }.map(\.metric).uniqued()
     // If there are more comparisons than metrics, at least one metric has several comparisons.
     guard compared.count(where: { metrics.contains($0.metric) }) > metrics.count else { return nil }
@@ -21,8 +23,8 @@ extension ExperimentAnalysis {
         "\(sampleSize)", comparison.testSet ?? "internal",
       ]
     }
-    return figure(
-      "forest-plot", title: "Effects",
+    return Figure(
+      of: experiment, "forest-plot", title: "Effects",
       caption: """
         differences between arms and their references\(intervals). Filled: the verdict is better or worse.
         """,
@@ -55,7 +57,7 @@ extension ExperimentAnalysis {
       on: plot.xRange)
     let zero = scale.position(0)
     let texts = comparisons.map { "\($0.arm.legend.title): \($0.differenceText.text)" }
-    return plot.panel(title: metric.title(in: source), description: texts.joined(separator: "; ") + ".") {
+    return plot.panel(title: metric.title(in: experiment.source), description: texts.joined(separator: "; ") + ".") {
       plot.verticalGrid(scale)
       plot.xAxis(scale, title: "difference from reference")
       Plot.line(from: (zero, plot.top), to: (zero, plot.height - plot.bottom), style: "threshold")

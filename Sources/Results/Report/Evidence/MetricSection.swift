@@ -5,40 +5,29 @@ import Statistics
 import Studies
 import TrialResults
 
-extension StudyReport {
-  /// All metrics of each arm, and the errors of the chosen arm.
-  var metricSection: Section {
-    let errors = stacked { experiment in
-      experiment.chosenResults.map { experiment.confidentErrors(of: $0) }
-    }
-    let classes = stacked { $0.testSets.map($0.classTable) } + confusionTables { $0 == 2 }
+/// The section with all metrics of each arm, and the errors of the chosen arm.
+struct MetricSection {
+  let analysis: Analysis
+
+  var section: Section {
+    let metrics = analysis.stacked { experiment in experiment.testSets.map { metricTable(of: experiment, on: $0) } }
+    let errors = analysis.stacked { $0.chosenResults.map(confidentErrors) }
+    let classes = analysis.stacked { experiment in experiment.testSets.map { classTable(of: experiment, on: $0) } }
+    let confusion = ConfusionSection(analysis: analysis).tables { $0 == 2 }
     return Section(
       id: "metrics", title: "All metrics", style: .expandedInPrint,
-      blocks: stacked { $0.testSets.map($0.metricTable) } + errors + [.details(summary: "Results by class", classes)])
+      blocks: metrics + errors + [.details(summary: "Results by class", classes + confusion)])
   }
 
-  /// The confusion matrices of more than two classes. For two, sensitivity and specificity say the same.
-  var confusionSection: Section {
-    Section(id: "confusion", title: "Confusion matrix", blocks: confusionTables { $0 > 2 })
-  }
-
-  private func confusionTables(whereClassCount isShown: (Int) -> Bool) -> [Block] {
-    stacked { isShown($0.source.format.classes.count) ? $0.chosenResults.compactMap($0.confusionTable) : [] }
-  }
-}
-
-extension ExperimentAnalysis {
-  /// The results of the chosen arm, one element per test set.
-  fileprivate var chosenResults: [ArmAnalysis] { testSets.compactMap { $0.arms[named: chosenArm.name] } }
-
-  fileprivate func metricTable(on set: TestSet) -> Table {
+  private func metricTable(of experiment: ExperimentAnalysis, on set: TestSet) -> Table {
+    let source = experiment.source
     // Multi-label studies show fewer metrics here. The remaining metrics are in results.csv.
     let all =
       source.labelCount > 1
-      ? metrics.filter { !$0.scope.contains(.patients) }
+      ? experiment.metrics.filter { !$0.scope.contains(.patients) }
       : Metric.scoped + Metric.all(regions: source.format.regionNames)
     let shown = all.filter { metric in
-      metric.scope.contains(.external) == (set.name != nil) && settings.evaluates(metric)
+      metric.scope.contains(.external) == (set.name != nil) && experiment.settings.evaluates(metric)
         && set.arms.contains { $0.mean(of: metric) != nil }
     }
     var rows = shown.map { metric in
@@ -50,7 +39,7 @@ extension ExperimentAnalysis {
     for method in shown.compactMap(\.method).uniqued() {
       rows.append(
         [RichText("Empty \(method.title) heatmaps")]
-          + arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) })
+          + experiment.arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) })
     }
     let sample = source.countsPatients(in: set.accuracy) ? "test set" : "models"
     let hasPositiveClass = source.format.classes.count == 2 && source.label == nil
@@ -63,12 +52,13 @@ extension ExperimentAnalysis {
         Means of each arm’s models on the \(set.arms[0].testSetTitle), with 95\u{A0}% confidence intervals over the \
         \(sample).\(positive)
         """,
-      columns: [.text("metric")] + arms.map { .number($0.name) }, rows: rows)
+      columns: [.text("metric")] + experiment.arms.map { .number($0.name) }, rows: rows)
   }
 
   /// Returns the metrics of each class, because a mean over all images can hide a failing class.
-  fileprivate func classTable(on set: TestSet) -> Table {
-    let ofMaps = set.name == nil ? metrics.filter { $0.method == .hirescam } : []
+  private func classTable(of experiment: ExperimentAnalysis, on set: TestSet) -> Table {
+    let source = experiment.source
+    let ofMaps = set.name == nil ? experiment.metrics.filter { $0.method == .hirescam } : []
     let shown = [Quantity.sensitivity, .specificity, .auroc, .averagePrecision].map { Metric($0) } + ofMaps
     let rows = (source.labelCount > 1 ? [] : source.format.classes).flatMap { name in
       set.arms.filter { !$0.included.isEmpty }.map { arm -> [RichText] in
@@ -88,13 +78,18 @@ extension ExperimentAnalysis {
       columns: [.text("class"), .text("arm")] + Table.Column.metrics(shown, in: source), rows: rows)
   }
 
-  /// Returns the confusion matrix of an arm, as the mean of its included models; `nil` without predictions.
-  fileprivate func confusionTable(of arm: ArmAnalysis) -> Table? {
-    let classes = source.format.classes
-    let names =
-      source.labelCount > 1 ? classes.indices.map { $0 == source.format.positiveClass ? "present" : "absent" } : classes
-    let experiment = source.labelCount > 1 ? "" : " of experiment \(name)"
-    return arm.confusion()?.table(
-      classes: names, caption: "Confusion matrix of the chosen arm\(experiment) on the \(arm.testSetTitle). ")
+  /// Returns a table of the test images that an arm misclassifies with the highest confidence. The table is empty for
+  /// demos.
+  private func confidentErrors(of arm: ArmAnalysis) -> Table {
+    // The models of all folds have classified all images of an external test set.
+    let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
+    let errors = folds.flatMap { records -> [Misclassification] in
+      let sets = records.compactMap { arm.tested($0) }
+      return (sets.first?.files ?? []).indices.compactMap { Misclassification(image: $0, in: sets.map(\.predictions)) }
+    }
+    return errors.table(
+      maxCount: max(20 / arm.source.labelCount, 3), className: arm.source.className(at:),
+      caption: "The most confident errors of the chosen arm on the \(arm.testSetTitle). images.csv names the files."
+    )
   }
 }

@@ -3,31 +3,30 @@ import Images
 import Studies
 import TrialResults
 
-extension StudyReport {
-  /// Returns the section that shows the regions that models have predicted. It is empty if no model predicts regions.
-  /// - Parameter names: the experiments whose example images are shown.
-  func regionSection(showingImagesOf names: [String]) throws -> Section {
-    let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
-      // If the dataset has no masks, the heatmap figure already shows the predicted regions for the internal test set.
-      let examples = regions.filter { example in
-        names.contains(experiment.name) && example.experiment == experiment.name
-          && (experiment.source.hasMasks || example.testSet != nil)
-      }
-      let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
-        try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
-      }
-      return figures.map(Block.figure)
-    }
-    return Section(
-      id: "regions", title: "Predicted regions", style: .collapsed, blocks: stacked { [$0.regionTable] } + blocks
-    )
-  }
-}
+/// The section that shows the regions that models have predicted. It is empty if no model predicts regions.
+struct RegionSection {
+  let analysis: Analysis
 
-extension ExperimentAnalysis {
-  fileprivate var regionTable: Table {
-    let tests = mainReference.testSets.externalTests(of: name)
-    let rows = arms.flatMap { arm -> [[RichText]] in
+  /// The examples of predicted regions that are shown.
+  let regions: [SavedExample]
+
+  func section() throws -> Section {
+    let figures = try analysis.experiments.flatMap { experiment -> [Figure?] in
+      // If the dataset has no masks, the heatmap figure already shows the predicted regions for the internal test set.
+      let examples = regions.filter {
+        $0.experiment == experiment.name && (experiment.source.hasMasks || $0.testSet != nil)
+      }
+      return try examples.map(\.testSet).uniqued().enumerated().map { number, testSet in
+        try figure(of: experiment, examples.filter { $0.testSet == testSet }, number: number + 1)
+      }
+    }
+    let tables = analysis.stacked { [table(of: $0)] }
+    return Section(id: "regions", title: "Predicted regions", style: .collapsed, blocks: tables + figures.blocks)
+  }
+
+  private func table(of experiment: ExperimentAnalysis) -> Table {
+    let tests = experiment.mainReference.testSets.externalTests(of: experiment.name)
+    let rows = experiment.arms.flatMap { arm -> [[RichText]] in
       func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
         guard let missing = arm.included.mean(of: { overlap($0)?.missingFraction }) else { return nil }
         let dice = arm.included.mean { overlap($0)?.dice }
@@ -52,8 +51,8 @@ extension ExperimentAnalysis {
 
   /// Returns a figure of the predicted regions, with one panel per arm.
   /// - Parameter examples: the examples of one test set.
-  fileprivate func regionFigure(_ examples: [SavedExample], number: Int) throws -> Figure? {
-    let format = source.format.markingRegion
+  private func figure(of experiment: ExperimentAnalysis, _ examples: [SavedExample], number: Int) throws -> Figure? {
+    let format = experiment.source.format.markingRegion
     let panels = try examples.map(\.arm).uniqued().map { arm in
       // Several models of an arm may have saved examples.
       let trialID = examples.first { $0.arm == arm }?.trialID
@@ -65,8 +64,8 @@ extension ExperimentAnalysis {
       return ImageGrid(title: arm, format: format, items: items, imageWidth: 168).panel
     }
     let images = examples.first?.testSet.map { "images of “\($0)”" } ?? "test images"
-    return figure(
-      "regions-\(number)", title: "Predicted regions in \(images)",
+    return Figure(
+      of: experiment, "regions-\(number)", title: "Predicted regions in \(images)",
       caption: """
         the first \(images) of each class, with the probability of the region by one model of each arm (yellow is \
         highest). Outline: the mask, which the localizer has not seen.

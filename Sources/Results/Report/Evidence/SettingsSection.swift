@@ -8,13 +8,16 @@ import TrialResults
 
 /// The results of a hyperparameter search: the best configurations, and the effects of the settings. Both are
 /// descriptive, without hypothesis tests.
-extension StudyReport {
-  /// The section about the swept settings; empty without a search.
-  var settingsSection: Section {
+struct SettingsSection {
+  let analysis: Analysis
+  let isInterim: Bool
+
+  /// The section; empty without a search.
+  var section: Section {
     let searches = analysis.experiments.compactMap { SweepAnalysis($0, isInterim: isInterim) }
     let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
-      if let figure = sweep.experiment.settingsFigure { blocks.append(.figure(figure)) }
+      blocks += [SettingsFigure(experiment: sweep.experiment).figure].blocks
       if let winners = sweep.winners { blocks.append(.table(winners)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }

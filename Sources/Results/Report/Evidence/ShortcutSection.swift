@@ -7,27 +7,29 @@ import Statistics
 import Studies
 import TrialResults
 
-extension StudyReport {
-  /// The tests for shortcuts: edited regions, screened columns, and the results by group and by site.
-  var shortcutSection: Section {
+/// The section with the tests for shortcuts: edited regions, screened columns, and the results by group and by site.
+struct ShortcutSection {
+  let analysis: Analysis
+
+  var section: Section {
     let explanations = analysis.tasks.filter { !$0.hasLabels }.map(\.experiments[0].source.description.explanation)
       .uniqued()
     let example = analysis.experiments.flatMap(\.shortcuts).compactMap(\.column).first
     let disclaimer = example.map { Block.paragraph(RichText(markingCodeIn: ColumnScreening.disclaimer(example: $0))) }
     let groups = Block.details(
-      summary: "Results by group and site", stacked { [$0.groupTable] } + stacked { [$0.siteTable] })
+      summary: "Results by group and site",
+      analysis.stacked { [groupTable(of: $0)] } + analysis.stacked { [siteTable(of: $0)] })
     let coverage = analysis.tasks.compactMap(\.coverageNote).uniqued()
-    let tables = stacked { [$0.relianceTable] } + stacked { [$0.columnTable] }
+    let tables = analysis.stacked { [relianceTable(of: $0)] } + analysis.stacked { [columnTable(of: $0)] }
     return Section(
       id: "shortcuts", title: "Tests for shortcuts",
       blocks: explanations.map(Block.note) + coverage.map { .paragraph(RichText(markingCodeIn: $0)) } + tables
         + [disclaimer, groups].compactMap(\.self))
   }
-}
 
-extension ExperimentAnalysis {
-  fileprivate var relianceTable: Table {
-    Table(
+  private func relianceTable(of experiment: ExperimentAnalysis) -> Table {
+    let source = experiment.source
+    return Table(
       caption: """
         Accuracy on held-out images if a region agrees with the class, and if it points to another class. An arm \
         relies on the region if the drop is significantly more than \(NumberText.short(100 * Drop.tolerance)) points. \
@@ -38,7 +40,7 @@ extension ExperimentAnalysis {
         .text("arm"), .text("region"), .number("agrees"), .number("misleads"),
         .number("drop (95\u{A0}% CI)", isHiddenOnPhones: true), .text("relies on it"),
       ],
-      rows: arms.compactMap { arm in
+      rows: experiment.arms.compactMap { arm in
         Reliance(of: arm).map { reliance in
           let drop = reliance.drop
           return [
@@ -52,8 +54,8 @@ extension ExperimentAnalysis {
 
   /// The table of the dataset columns that are reported as possible shortcuts, with their effects on each arm's
   /// predictions.
-  fileprivate var columnTable: Table {
-    let rows = columns.filter(\.column.isNamed)
+  private func columnTable(of experiment: ExperimentAnalysis) -> Table {
+    let rows = experiment.columns.filter(\.column.isNamed)
       .flatMap { analysis -> [[RichText]] in
         let name = RichText(analysis.column.name)
         guard !analysis.effects.isEmpty else { return [[name, "", "", "", "", "cannot be tested"]] }
@@ -74,17 +76,17 @@ extension ExperimentAnalysis {
       ], rows: rows)
   }
 
-  fileprivate var groupTable: Table {
+  private func groupTable(of experiment: ExperimentAnalysis) -> Table {
     let maxCount = 200
-    let unit = chosenArm.unitNoun
-    let names = [screening.group] + shortcuts.map(\.column)
-    let rows = columns.filter { names.contains($0.column.name) }.flatMap { analysis in
+    let unit = experiment.chosenArm.unitNoun
+    let names = [experiment.screening.group] + experiment.shortcuts.map(\.column)
+    let rows = experiment.columns.filter { names.contains($0.column.name) }.flatMap { analysis in
       analysis.cells.prefix(maxCount).map { cell in
         [
           cell.value.written(withColumn: analysis.column.name), cell.className,
           "\(cell.imageCount)" + (cell.patientCount < cell.imageCount ? " (\(cell.patientCount.counted(unit)))" : ""),
         ]
-          + arms.map { NumberText.percent(cell.accuracies[$0.name]) }
+          + experiment.arms.map { NumberText.percent(cell.accuracies[$0.name]) }
       }
     }
     return Table(
@@ -93,18 +95,20 @@ extension ExperimentAnalysis {
         \(Quantity.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy. The table \
         ends after \(maxCount) rows per column; summary.json has all.
         """,
-      columns: [.text("group"), .text("class")] + (["images"] + arms.map(\.name)).map { .number($0) },
+      columns: [.text("group"), .text("class")] + (["images"] + experiment.arms.map(\.name)).map { .number($0) },
       rows: rows.map { $0.map { RichText($0) } })
   }
 
-  fileprivate var siteTable: Table {
+  private func siteTable(of experiment: ExperimentAnalysis) -> Table {
+    let source = experiment.source
     let quantities: [Quantity] =
       [.balancedAccuracy, .auroc] + (source.format.classes.count == 2 ? [.sensitivity, .specificity] : [])
     // Results by site can be per patient, since each patient has one site. Results by group are per image, since a
     // patient can have images in several groups.
+    let screening = experiment.screening
     let rows = screening.columns.filter { $0.kind == .site || $0.name == screening.group }.flatMap { column in
-      let scope = column.kind == .site ? testSets[0].accuracy.scope : []
-      return arms.flatMap { arm in
+      let scope = column.kind == .site ? experiment.testSets[0].accuracy.scope : []
+      return experiment.arms.flatMap { arm in
         let all = ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope)
         return all.filter { column.name != screening.group || $0.value != ImageColumn.unknown }.map {
           results -> [RichText] in

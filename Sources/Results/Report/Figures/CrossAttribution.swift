@@ -3,30 +3,32 @@ import Images
 import Statistics
 import Studies
 
-extension ExperimentAnalysis {
-  /// A colored table of the fraction of the heatmap inside the mask by arm and attribution method: does training on the
-  /// heatmaps of one method improve the heatmaps of the others? `nil` for up to two methods, for which the plots of the
-  /// distributions suffice.
-  var crossAttribution: Figure? {
-    let shown = settings.evaluation.methods.map { Metric($0, .inside) }.filter(metrics.contains)
+/// A colored table of the fraction of the heatmap inside the mask by arm and attribution method: does training on the
+/// heatmaps of one method improve the heatmaps of the others?
+struct CrossAttribution {
+  let experiment: ExperimentAnalysis
+
+  /// The figure; `nil` for up to two methods, for which the plots of the distributions suffice.
+  var figure: Figure? {
+    let shown = experiment.settings.evaluation.methods.map { Metric($0, .inside) }.filter(experiment.metrics.contains)
     guard shown.count > 2 else { return nil }
-    let rows: [[Cell]] = arms.map { arm in
-      let reference = reference(for: arm)
+    let rows: [[Cell]] = experiment.arms.map { arm in
+      let reference = experiment.reference(for: arm)
       return shown.map { metric in
         let comparison = reference.map {
-          ArmComparison([(arm, $0)], by: metric, experiment: name, role: .secondary)
+          ArmComparison([(arm, $0)], by: metric, experiment: experiment.name, role: .secondary)
         }
         return Cell(
           arm: arm, metric: metric, mean: arm.estimate(of: metric), difference: comparison?.difference)
       }
     }
-    return figure(
-      "cross-attribution", title: "Cross-attribution",
+    return Figure(
+      of: experiment, "cross-attribution", title: "Cross-attribution",
       caption: """
-        mean percentage of the heatmap \(source.targetLocation) by arm (rows) and attribution method (columns), with \
-        the difference from the arm’s reference in percentage points. Frames mark the method that the loss optimizes. \
-        The differences are exploratory. Their confidence intervals, in the figure’s data, are not corrected for \
-        multiple comparisons.
+        mean percentage of the heatmap \(experiment.source.targetLocation) by arm (rows) and attribution method \
+        (columns), with the difference from the arm’s reference in percentage points. Frames mark the method that the \
+        loss optimizes. The differences are exploratory. Their confidence intervals, in the figure’s data, are not \
+        corrected for multiple comparisons.
         """,
       panels: [panel(rows)],
       data: DataTable(
@@ -35,7 +37,7 @@ extension ExperimentAnalysis {
           "difference_lower", "difference_upper",
         ],
         rows: rows.joined().map { cell in
-          let names = [cell.arm.settings.optimizedMethodTitle, reference(for: cell.arm)?.name]
+          let names = [cell.arm.settings.optimizedMethodTitle, experiment.reference(for: cell.arm)?.name]
           return [cell.arm.name] + names.map { $0 ?? "" } + [cell.metric.name] + DataTable.numbers(cell.mean)
             + DataTable.numbers(cell.difference)
         }))
@@ -50,7 +52,7 @@ extension ExperimentAnalysis {
       "\(row[0].arm.legend.title): " + row.map { NumberText.percent($0.mean?.value) }.joined(separator: ", ")
     }
     return plot.panel(
-      title: "Heatmap \(source.targetLocation)",
+      title: "Heatmap \(experiment.source.targetLocation)",
       description: "Columns: \(methods.joined(separator: ", ")). \(descriptions.joined(separator: "; "))."
     ) {
       for (column, method) in methods.enumerated() {
@@ -68,7 +70,7 @@ extension ExperimentAnalysis {
         plot.rowLabel(row[0].arm, among: rows.map { $0[0].arm }, y: y + height / 2 - 7)
         Plot.text("optimizes \(method)", x: 18, y: y + height / 2 + 12, anchor: "start", style: "tick small")
         for (column, cell) in row.enumerated() {
-          cell.markup(x: plot.left + width * Double(column), y: y, in: source)
+          cell.markup(x: plot.left + width * Double(column), y: y, in: experiment.source)
         }
       }
     }

@@ -1,14 +1,18 @@
 import Images
 
-extension Figure {
-  /// Creates the figure of misclassified images with their heatmaps, or returns `nil` if `errors` is empty.
-  init?(errors: [ExampleMap], className: (String) -> String) throws {
+/// Misclassified images with their heatmaps.
+struct ErrorFigure {
+  let errors: [ExampleMap]
+  let className: (String) -> String
+
+  /// Returns the figure; `nil` without errors.
+  func figure() throws -> Figure? {
     guard !errors.isEmpty else { return nil }
     let panels = try errors.map { example in
       let prediction = example.error ?? ""
       return try ImageGrid(heatmapOf: example, title: className(example.className), label: prediction).panel
     }
-    self.init(
+    return Figure(
       name: "errors", title: "Errors with the highest probability",
       caption: """
         the images that are classified wrongly with the highest probability, each beside its heatmap, below which \

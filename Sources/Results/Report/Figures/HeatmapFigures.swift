@@ -22,15 +22,15 @@ struct HeatmapFigures {
   /// The regions that the network's attention has found in the images of `examples`; empty if the images have masks.
   private let regions: [TrialExamples.Example]
 
-  init(_ experiment: ExperimentAnalysis, images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample]) {
-    let own = regions.filter { $0.experiment == experiment.name && $0.testSet == nil && !experiment.source.hasMasks }
-    self.regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
+  /// - Parameter saved: the examples of this experiment.
+  init(_ experiment: ExperimentAnalysis, examples saved: ModelExamples) {
+    let own = saved.regions.filter { $0.testSet == nil && !experiment.source.hasMasks }
+    regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
     self.experiment = experiment
-    self.images = images.filter { $0.experiment == experiment.name }
-    let valid = examples.filter { $0.experiment == experiment.name }
-    errorExamples = valid.filter { $0.error != nil }
-    rankedExamples = valid.filter { $0.error == nil && $0.rank != nil }
-    self.examples = valid.filter { $0.error == nil && $0.rank == nil }
+    images = saved.images
+    errorExamples = saved.maps.filter { $0.error != nil }
+    rankedExamples = saved.maps.filter { $0.error == nil && $0.rank != nil }
+    examples = saved.maps.filter { $0.error == nil && $0.rank == nil }
   }
 
   /// Returns the class name of an example for a label.
@@ -96,13 +96,15 @@ struct HeatmapFigures {
       source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
       shown.map(\.arm).poolingNote,
     ]
-    return experiment.figure(
-      "maps", title: "Heatmaps", caption: sentences.compactMap(\.self).joined(separator: " "), panels: panels,
+    return Figure(
+      of: experiment, "maps", title: "Heatmaps", caption: sentences.compactMap(\.self).joined(separator: " "),
+      panels: panels,
       rowLength: rowLength, data: Self.data(shown.flatMap(\.maps)))
   }
 
   func errors() throws -> Figure? {
-    try Figure(errors: errorExamples, className: experiment.source.className)?.attributed(to: experiment.name)
+    try ErrorFigure(errors: errorExamples, className: experiment.source.className).figure()?
+      .attributed(to: experiment.name)
   }
 
   /// Best, median and worst heatmaps of each arm's median model.
@@ -121,8 +123,8 @@ struct HeatmapFigures {
         title: title, format: format, items: items, columns: 3, imageWidth: ImageGrid.imageWidthForThreeColumns
       ).panel
     }
-    return experiment.figure(
-      "gallery", title: "Best, median and worst heatmaps",
+    return Figure(
+      of: experiment, "gallery", title: "Best, median and worst heatmaps",
       caption: """
         test images with the highest, the median and the lowest fraction of the HiResCAM heatmap \
         \(experiment.source.targetLocation), for one model of each arm.
@@ -151,8 +153,8 @@ struct HeatmapFigures {
       let hasShortcut = shortcut.map { "\(image.format.area(of: $0, in: image.mask) > 0)" }
       return [image.className, "\(Double(area) / Double(image.mask.count))", hasShortcut ?? ""]
     }
-    return experiment.figure(
-      "samples", title: "Example images",
+    return Figure(
+      of: experiment, "samples", title: "Example images",
       caption: """
         preprocessed test images of each class, \(classes.map(experiment.source.classTitle).joined(separator: ", ")).
         """,

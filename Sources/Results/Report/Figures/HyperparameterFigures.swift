@@ -3,26 +3,30 @@ import Studies
 import TrialResults
 
 /// Metrics by hyperparameter, with a point per trial.
-extension ExperimentAnalysis {
+struct HyperparameterFigures {
+  let experiment: ExperimentAnalysis
+
   /// The figure of metrics against the learning rate, which shows whether a difference between arms is due to their
   /// learning rates. `nil` if all trials have the same learning rate.
-  var learningRates: Figure? { scatterPlots("learning-rates", title: "Learning rates", by: .learningRate, arms) }
+  var learningRates: Figure? {
+    scatterPlots("learning-rates", title: "Learning rates", by: .learningRate, experiment.arms)
+  }
 
   /// The figure of the results by the weight of the mitigation; `nil` if no arm searches its weight.
   var mitigationWeights: Figure? {
     scatterPlots(
       "weights", title: "Mitigation weights", by: .mitigationWeight,
-      arms.filter { $0.settings.searchSpace.contains("mitigation.weight") })
+      experiment.arms.filter { $0.settings.searchSpace.contains("mitigation.weight") })
   }
 
   private func scatterPlots(
     _ name: String, title: String, by hyperparameter: Hyperparameter, _ arms: [ArmAnalysis]
   ) -> Figure? {
     let records = arms.flatMap(\.records).filter(\.isPlotted)
-    let shown = [Metric.hirescamInside, .testAccuracy].filter(metrics.contains)
+    let shown = [Metric.hirescamInside, .testAccuracy].filter(experiment.metrics.contains)
     guard Set(records.compactMap { hyperparameter.value(of: $0.trial) }).count > 1 else { return nil }
-    return figure(
-      name, title: title,
+    return Figure(
+      of: experiment, name, title: title,
       caption: """
         metrics by \(hyperparameter.rawValue). Filled: included models; hollow: other models; crosses: trials \
         without a model.
@@ -47,7 +51,8 @@ extension ExperimentAnalysis {
     let domain = metric.quantity == .inside ? [0, 1] : records.compactMap { metric.value(of: $0) } + [1]
     let yScale = Scale.linear(domain, within: 0...1, unit: .fraction, on: plot.yRange)
     return plot.panel(
-      title: metric.title(in: source), description: "By \(hyperparameter.rawValue), one point per finished trial."
+      title: metric.title(in: experiment.source),
+      description: "By \(hyperparameter.rawValue), one point per finished trial."
     ) {
       plot.yAxis(yScale, title: metric.quantity.axisTitle)
       plot.xAxis(xScale, title: hyperparameter.rawValue + (xScale.isLogarithmic ? " (log)" : ""))

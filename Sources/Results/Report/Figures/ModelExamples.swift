@@ -6,7 +6,10 @@ import TrialResults
 /// The example heatmaps that a report shows, from the files that workers have saved. They come from each arm's
 /// `medianModel`. If an experiment has only one arm, they include that model's errors.
 package struct ModelExamples: Sendable {
+  /// Example images of each class and experiment, which are shown without their heatmaps.
   package private(set) var images: [ExampleMap] = []
+
+  /// Heatmaps of a model of each arm.
   package private(set) var maps: [ExampleMap] = []
 
   /// Examples of predicted regions from one model per arm, for the arms that predict regions.
@@ -21,8 +24,10 @@ package struct ModelExamples: Sendable {
   /// Warnings about files that couldn't be read, one line each; their images are missing.
   package private(set) var warnings: [String] = []
 
-  /// Creates an empty set of examples.
-  package init() {}
+  package init(images: [ExampleMap] = [], maps: [ExampleMap] = []) {
+    self.images = images
+    self.maps = maps
+  }
 
   /// - Parameter models: the directory with a folder for each trained trial.
   package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
@@ -65,6 +70,18 @@ package struct ModelExamples: Sendable {
         }
       }
     }
+  }
+
+  /// Returns the examples of one experiment.
+  /// - Parameter hasGallery: whether to keep the best, median and worst heatmaps, which alone have a rank.
+  func only(_ experiment: String, hasGallery: Bool) -> ModelExamples {
+    var own = ModelExamples(
+      images: images.filter { $0.experiment == experiment },
+      maps: maps.filter { $0.experiment == experiment && (hasGallery || $0.rank == nil) })
+    own.regions = regions.filter { $0.experiment == experiment }
+    own.swaps = swaps.filter { $0.experiment == experiment }
+    own.slices = slices.filter { $0.experiment == experiment }
+    return own
   }
 
   /// Returns the heatmaps that the report would show next to an occlusion map: the heatmaps of the images that all arms

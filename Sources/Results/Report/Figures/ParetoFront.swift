@@ -3,17 +3,6 @@ import Documents
 import Statistics
 import Studies
 
-extension StudyReport {
-  /// The section with the trade-off figure near the top of the report, or `nil` unless the main experiment sweeps the
-  /// weight of a mitigation.
-  var tradeOffSection: Section? {
-    guard main.sweepsWeight, let figure = main.paretoFront else {
-      return nil
-    }
-    return Section(id: "trade-off", title: "Trade-off", style: .finding, blocks: [.figure(figure)])
-  }
-}
-
 /// The accuracy and the benefit of the mitigation (see `benefitMetric`) for the models of one configuration.
 private struct TradeOff {
   let label: String
@@ -28,30 +17,35 @@ private struct TradeOff {
   }
 }
 
-extension ExperimentAnalysis {
+/// A scatter plot of each configuration's mean accuracy against its mean `benefitMetric`, with the Pareto front of the
+/// non-dominated configurations.
+struct ParetoFront {
+  let experiment: ExperimentAnalysis
+
   /// With more configurations than this, only the points on the Pareto front get a label and intervals.
   private static let maxLabeledCount = 14
 
+  private var source: ImageSource { experiment.source }
+
   /// Whether a mitigation is trained with several weights.
   var sweepsWeight: Bool {
-    let mitigations = arms.flatMap(\.included).flatMap(\.trial.arm.mitigations)
+    let mitigations = experiment.arms.flatMap(\.included).flatMap(\.trial.arm.mitigations)
     return Dictionary(grouping: mitigations, by: \.type).values.contains { Set($0.map(\.weight)).count > 1 }
   }
 
   /// The metric that mitigations raise.
-  private var benefitMetric: Metric { hasValues(.swapAccuracy) ? .swapAccuracy : .hirescamInside }
+  private var benefitMetric: Metric { experiment.hasValues(.swapAccuracy) ? .swapAccuracy : .hirescamInside }
 
-  /// A scatter plot of each configuration's mean accuracy against its mean `benefitMetric`, with the Pareto front of
-  /// the non-dominated configurations. `nil` if there are fewer than two configurations, or if no weight is swept and
-  /// all accuracies are within one percentage point.
-  var paretoFront: Figure? {
+  /// The figure; `nil` if there are fewer than two configurations, or if no weight is swept and all accuracies are
+  /// within one percentage point.
+  var figure: Figure? {
     let points = tradeOffs
     let accuracies = points.map(\.accuracy.value)
     guard points.count > 1, let lowest = accuracies.min(), let highest = accuracies.max(),
       highest - lowest > 0.01 || sweepsWeight
     else { return nil }
     let labeled = points.filter { $0.isOnFront || points.count <= Self.maxLabeledCount }
-    let units = source.countsPatients(in: source.accuracyMetric) ? "test \(chosenArm.unitNoun)s" : "models"
+    let units = source.countsPatients(in: source.accuracyMetric) ? "test \(experiment.chosenArm.unitNoun)s" : "models"
     let hasIntervals = labeled.contains { $0.accuracy.interval != nil || $0.benefit.interval != nil }
     let intervals = hasIntervals ? " Bars: 95\u{A0}% confidence intervals over the \(units)." : ""
     let columns = [source.accuracyMetric.name, benefitMetric.name].flatMap { [$0, "\($0)_lower", "\($0)_upper"] }
@@ -59,8 +53,8 @@ extension ExperimentAnalysis {
       [point.label, point.models.name, "\(point.models.included.count)", "\(point.isOnFront)"]
         + DataTable.numbers(point.accuracy) + DataTable.numbers(point.benefit)
     }
-    return figure(
-      "pareto", title: "Trade-off",
+    return Figure(
+      of: experiment, "pareto", title: "Trade-off",
       caption: """
         \(source.accuracyMetric.phrase(in: source)) against \(benefitMetric.phrase(in: source)). Each point is the \
         mean of the models of one configuration.\(intervals) Filled and joined: the Pareto front of the means.
@@ -71,19 +65,19 @@ extension ExperimentAnalysis {
 
   private var tradeOffs: [TradeOff] {
     let sweptNames = Set(
-      arms.map(\.settings).filter { $0.sweep != nil || $0.samplesTunedHyperparameters }.map(\.baseName))
-    let byArm = Dictionary(grouping: leaderboard.ranking.configurations, by: \.arm.name)
-    let all = arms.flatMap { arm -> [TradeOff] in
+      experiment.arms.map(\.settings).filter { $0.sweep != nil || $0.samplesTunedHyperparameters }.map(\.baseName))
+    let byArm = Dictionary(grouping: experiment.leaderboard.ranking.configurations, by: \.arm.name)
+    let all = experiment.arms.flatMap { arm -> [TradeOff] in
       let isSearched = arm.settings.samplesTunedHyperparameters
       return byArm[arm.name, default: []].prefix(isSearched ? .max : 1).compactMap { configuration in
         let records = isSearched ? configuration.trials : arm.records
         let models = ArmAnalysis(
-          arm.settings, legend: arm.legend, in: settings, records: records, testSets: arm.testSets)
+          arm.settings, legend: arm.legend, in: experiment.settings, records: records, testSets: arm.testSets)
         guard let accuracy = models.estimate(of: source.accuracyMetric),
           let benefit = models.estimate(of: benefitMetric)
         else { return nil }
         let listed = arm.settings.sweep?.values.map(\.setting) ?? []
-        let swept = leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }
+        let swept = experiment.leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }
         let values = swept.map { "\(arm.settings.title(ofSetting: $0.name)) \($0.value.shortText)" }
         let name = values.isEmpty || sweptNames.count > 1 ? [arm.settings.baseName] : []
         return TradeOff(

@@ -4,22 +4,29 @@ import PixelProcessing
 import Statistics
 import Studies
 
-extension StudyReport {
-  /// Returns the figure of the property that reveals a class in the main experiment; `nil` if none does.
-  func propertySection(showsImages: Bool) throws -> Section? {
-    let properties = (main.dataset?.warnings ?? []).compactMap(\.property)
-    guard let result = properties.first(where: { $0.property == main.shortcuts.first?.column }) ?? properties.first,
-      main.source.format.classes.indices.contains(result.separation.classIndex)
+/// The property of the images that reveals a class, with a point per image.
+struct PropertyFigure {
+  let experiment: ExperimentAnalysis
+
+  /// Example images of the experiment.
+  let images: [ExampleMap]
+
+  /// Returns the figure; `nil` if no property reveals a class.
+  func figure() throws -> Figure? {
+    let properties = (experiment.dataset?.warnings ?? []).compactMap(\.property)
+    guard
+      let result = properties.first(where: { $0.property == experiment.shortcuts.first?.column }) ?? properties.first,
+      experiment.source.format.classes.indices.contains(result.separation.classIndex)
     else { return nil }
-    let source = main.source
+    let source = experiment.source
     let separation = result.separation
     let name = source.className(at: separation.classIndex)
     let rows = [(name, separation.members), ("others", separation.others)]
-    let examples = showsImages ? try examplePanel(of: main, revealedClass: separation.classIndex) : nil
+    let examples = try examplePanel(revealedClass: separation.classIndex)
     let isCompression = result.property == ImageProperty.compression.rawValue
     let definition = isCompression ? " (JPEG quality and file bytes per pixel)" : ""
-    let figure = main.figure(
-      "property", title: "\(result.property.capitalizedStart) reveals the class",
+    return Figure(
+      of: experiment, "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
         \(result.property)\(definition) alone tells \(name.inQuotes) from the rest, with an AUROC of \
         \(NumberText.fixed(separation.auroc, 2)). Each point is an image, drawn in the mean color of its border. \
@@ -29,7 +36,6 @@ extension StudyReport {
       data: DataTable(
         columns: ["class", "probability", "border_color"],
         rows: rows.flatMap { name, points in points.map { [name, "\($0.probability)", $0.cssColor] } }))
-    return figure.map { Section(id: "property", title: "Possible shortcut", style: .finding, blocks: [.figure($0)]) }
   }
 
   private func plot(_ rows: [(name: String, points: [ClassSeparation.Point])], axis: String) -> Panel {
@@ -61,10 +67,9 @@ extension StudyReport {
   }
 
   /// Returns a few test images, beginning with those of the class that is revealed; `nil` without images.
-  private func examplePanel(of experiment: ExperimentAnalysis, revealedClass: Int) throws -> Panel? {
+  private func examplePanel(revealedClass: Int) throws -> Panel? {
     let revealed = experiment.source.format.classes[revealedClass]
-    let own = images.filter { $0.experiment == experiment.name }
-    let shown = (own.filter { $0.className == revealed } + own.filter { $0.className != revealed }).prefix(4)
+    let shown = (images.filter { $0.className == revealed } + images.filter { $0.className != revealed }).prefix(4)
     guard let format = shown.first?.format else { return nil }
     let items = try shown.map { image in
       let name = experiment.source.className(image.className)

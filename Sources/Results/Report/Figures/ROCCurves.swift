@@ -2,7 +2,10 @@ import Conclusions
 import Statistics
 import Studies
 
-extension ExperimentAnalysis {
+/// Each arm's mean ROC curve on each test set.
+struct ROCCurves {
+  let experiment: ExperimentAnalysis
+
   private static let falsePositiveRates = (0...100).map { Double($0) / 100 }
 
   private struct Curve {
@@ -14,14 +17,13 @@ extension ExperimentAnalysis {
     let operatingPoint: [Double]?
   }
 
-  /// The figure with each arm's mean ROC curve on each test set, or `nil` for demo datasets without an external test
-  /// set.
-  var rocCurves: Figure? {
-    let prefersPatients = testSets.contains { $0.metric.scope.contains(.patients) }
-    let external = mainReference.testSets.externalTests(of: name).map(arms(on:))
+  /// The figure; `nil` for demo datasets without an external test set.
+  var figure: Figure? {
+    let prefersPatients = experiment.testSets.contains { $0.metric.scope.contains(.patients) }
+    let external = experiment.mainReference.testSets.externalTests(of: experiment.name).map(experiment.arms(on:))
     var panels: [Panel] = []
     var all: [Curve] = []
-    for tested in external + [arms] {
+    for tested in external + [experiment.arms] {
       // Only some test sets may have results per patient.
       let testSet = tested[0].testSet
       let perPatient = Metric(.testAccuracy, scope: testSet == nil ? .patients : [.external, .patients])
@@ -32,14 +34,15 @@ extension ExperimentAnalysis {
       panels.append(panel(title + (isPerPatient ? ", per patient" : ""), curves))
       all += curves
     }
-    let classes = source.format.classes
+    let classes = experiment.source.format.classes
     let target =
-      classes.count == 2 ? "for \(source.positiveClassName)" : "averaged over the classes, each against the others"
+      classes.count == 2
+      ? "for \(experiment.source.positiveClassName)" : "averaged over the classes, each against the others"
     let points = all.contains { $0.operatingPoint != nil } ? " Markers: their operating points." : ""
-    return figure(
-      "roc", title: "ROC curves",
+    return Figure(
+      of: experiment, "roc", title: "ROC curves",
       caption: "ROC curves \(target); means of each arm’s models.\(points) Dashed: chance.",
-      legend: arms.filter { arm in all.contains { $0.arm.name == arm.name } }, panels: panels,
+      legend: experiment.arms.filter { arm in all.contains { $0.arm.name == arm.name } }, panels: panels,
       data: DataTable(
         columns: ["test_set", "arm", "false_positive_rate", "true_positive_rate"],
         rows: all.flatMap { curve in

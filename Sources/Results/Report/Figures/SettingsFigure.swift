@@ -4,13 +4,17 @@ import Studies
 import TrialResults
 
 /// The validation metric against each swept setting, with a point per finished trial.
-extension ExperimentAnalysis {
+struct SettingsFigure {
+  let experiment: ExperimentAnalysis
+
   /// The legend is omitted if there are more arms than this. Arms that were generated from lists of values can be told
   /// apart by their positions on the axes.
   private static let maxLegendArms = 8
 
+  private var leaderboard: Leaderboard { experiment.leaderboard }
+
   /// The figure; `nil` unless several trials have finished.
-  var settingsFigure: Figure? {
+  var figure: Figure? {
     let metric = leaderboard.ranking.metric
     let points = settingPoints
     let settings = leaderboard.settings.filter { setting in
@@ -28,9 +32,10 @@ extension ExperimentAnalysis {
       ? ", with a point for the mean of each configuration’s folds. Large: the best configuration; "
         + (isPruned ? "hollow: single folds of pruned ones; crosses" : "crosses")
       : ". Large: the best configuration; hollow: \(hollow); crosses"
-    return figure(
-      "settings", title: "Settings", caption: "\(metric.title) by setting\(marks): diverged or failed trials.",
-      legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
+    return Figure(
+      of: experiment, "settings", title: "Settings",
+      caption: "\(metric.title) by setting\(marks): diverged or failed trials.",
+      legend: (2...Self.maxLegendArms).contains(experiment.arms.count) ? experiment.arms : [],
       panels: settings.map { panel(of: $0, points) },
       data: DataTable(
         columns: ["trial_id", "arm"] + settings.map(leaderboard.title(of:)) + ["state", "included", metric.columnName],
@@ -43,7 +48,7 @@ extension ExperimentAnalysis {
 
   private var settingPoints: [Point] {
     let means = leaderboard.plotsMeansOverFolds ? leaderboard.representativeValues : nil
-    return arms.flatMap { arm in
+    return experiment.arms.flatMap { arm in
       arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
         guard let means, record.state == .done else {
           return (arm.style, record, record.selectionValue)

@@ -3,52 +3,11 @@ import Documents
 import Statistics
 import Studies
 
-extension ExperimentAnalysis {
-  /// The figure with the value of each model, like Figures 6 and 7 of the paper that heatsweep implements (see
-  /// `README.md`).
-  var distributions: Figure? {
-    stripPlots(
-      ([testSets[0].metric] + metrics.filter { $0.quantity.needsHeatmap || $0 == .testAccuracy }).uniqued(),
-      name: "distributions",
-      title: "Distributions",
-      caption: """
-        one point per included model. Heatmap metrics are means of the per-class means over the test images; empty \
-        heatmaps count as 0.
-        """)
-  }
-
-  /// The figure of how predictions change if a region of the test images is edited, which shows whether models rely on
-  /// that region without using heatmaps. `nil` if no misleading variant changes any prediction.
-  var variantEffects: Figure? {
-    let misleading = source.misleadingVariants.first { variant in
-      arms.contains { $0.values(of: Metric(.flipRate(on: variant))).contains { $0 > 0 } }
-    }
-    guard let region = misleading?.region.name else { return nil }
-    let actions = source.variants.map(\.action).joined(separator: ", or ")
-    return stripPlots(
-      metrics.filter { $0.quantity.variant != nil }, name: "\(region)-interventions",
-      title: "\(region.capitalizedStart) interventions",
-      caption: "predictions after \(actions). Models that do not rely on the \(region) are unaffected.")
-  }
-
-  /// Returns a figure with a panel per metric; `nil` if no metric varies.
-  private func stripPlots(_ metrics: [Metric], name: String, title: String, caption: String) -> Figure? {
-    let varying = metrics.filter { metric in
-      Set(arms.flatMap { $0.values(of: metric) }).count > 1 && arms.contains { $0.hasSeveralValues(in: metric) }
-    }
-    let plots = varying.map { StripPlot(metric: $0, source: source, arms: arms) }
-    return figure(
-      name, title: title, caption: "\(caption) \(StripPlot.legend(of: plots))", panels: plots.map(\.panel),
-      data: StripPlot.data(varying, arms))
-  }
-}
-
 /// Strip plot of a metric: a point for each included model, and the arm's mean with its interval below.
 struct StripPlot {
   let metric: Metric
   let source: ImageSource
   let arms: [ArmAnalysis]
-  private let width = Plot.defaultWidth
 
   private static let rowHeight = 34.0
 
@@ -66,8 +25,8 @@ struct StripPlot {
 
   var panel: Panel {
     let height = Double(arms.count) * Self.rowHeight
-    let plot = Plot(
-      width: width, height: 28 + height + 40, left: Plot.labelMargin(arms, maxWidth: width * 0.4), top: 28, bottom: 40)
+    let left = Plot.labelMargin(arms, maxWidth: Plot.defaultWidth * 0.4)
+    let plot = Plot(height: 28 + height + 40, left: left, top: 28, bottom: 40)
     let scale = self.scale(plot)
     let title = metric.quantity.axisTitle
     return plot.panel(title: metric.title(in: source), description: description) {

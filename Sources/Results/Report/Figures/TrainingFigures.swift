@@ -5,18 +5,20 @@ import Studies
 import TrialResults
 
 /// Figures of the accuracy and the gradient norms by epoch.
-extension ExperimentAnalysis {
+struct TrainingFigures {
+  let experiment: ExperimentAnalysis
+
   /// The figure of the accuracies by epoch; `nil` if all accuracies are equal.
-  var trainingCurves: Figure? {
-    let shown = arms.filter { $0.records.contains { ($0.result?.epochs.count ?? 0) > 1 } }
+  var curves: Figure? {
+    let shown = experiment.arms.filter { $0.records.contains { ($0.result?.epochs.count ?? 0) > 1 } }
     let results = shown.flatMap(\.records).compactMap(\.result)
     guard Set(results.flatMap(\.epochs).map(\.validationAccuracy)).count > 1 else { return nil }
     let isPruned = results.contains(where: \.isPruned)
-    return figure(
-      "training", title: "Training",
+    return Figure(
+      of: experiment, "training", title: "Training",
       caption: """
         validation accuracy by epoch, one line per model. Dotted: \(isPruned ? "pruned or " : "")excluded models.\
-        \(settings.minValidationAccuracy > 0 ? " Dashed: accuracy threshold for inclusion." : "")
+        \(experiment.settings.minValidationAccuracy > 0 ? " Dashed: accuracy threshold for inclusion." : "")
         """,
       panels: shown.map { curvePanel($0, results) },
       data: DataTable(
@@ -37,7 +39,7 @@ extension ExperimentAnalysis {
   /// - Parameter results: the results of all arms, so that all panels have the same axes.
   private func curvePanel(_ arm: ArmAnalysis, _ results: [TrialResult]) -> Panel {
     let plot = Plot(width: 262, height: 236)
-    let threshold = settings.minValidationAccuracy
+    let threshold = experiment.settings.minValidationAccuracy
     let accuracies = results.flatMap(\.epochs).map(\.validationAccuracy)
     let xScale = Scale.integers(upTo: results.map(\.epochs.count).max() ?? 1, on: plot.xRange(margin: 8))
     let yScale = Scale.linear(accuracies + [threshold, 1], within: 0...1, unit: .fraction, on: plot.yRange)
@@ -59,9 +61,9 @@ extension ExperimentAnalysis {
 
   /// The figure of the norms of the gradients; `nil` if no arm has a heatmap loss.
   var gradientNorms: Figure? {
-    let shown = arms.filter { $0.records.contains { ($0.result?.gradientRatios.count ?? 0) > 1 } }
-    return figure(
-      "gradient-norms", title: "Gradient norms",
+    let shown = experiment.arms.filter { $0.records.contains { ($0.result?.gradientRatios.count ?? 0) > 1 } }
+    return Figure(
+      of: experiment, "gradient-norms", title: "Gradient norms",
       caption: """
         gradient norm of the heatmap loss divided by that of the classification loss, with respect to all trainable \
         weights, for the first batch of each epoch. Thin: trials; thick: medians. At 1, both gradients have the same \

@@ -5,24 +5,33 @@ import Studies
 import TrialResults
 
 /// Remarks about how a study went, each in a few sentences. Anything that may invalidate its findings is a `Warning`.
-extension StudyReport {
+struct Remarks {
+  let study: Study
+  let analysis: Analysis
+
+  /// The part of the analysis that was planned before results were known; `nil` if all of it was.
+  let analysisPlan: AnalysisPlan?
+
+  let dataWarnings: [DataWarning]
+  let externalTests: [ExternalTest]
+
   /// The remarks about finished trials that are missing from the comparisons. The terminal shows them too.
-  package var missingTrials: [String] {
+  var missingTrials: [String] {
     ([unreadableWarning] + cancellationWarnings + analysis.experiments.map(exclusionWarning)).compactMap(\.self)
   }
 
   /// All remarks, which the page lists.
-  var remarks: [String] {
+  var all: [String] {
     let lists: [[String?]] = [
       [subsetNote, pendingNote, sliceNote], study.foldNotes, missingTrials,
-      addedTrials, limitations,
+      addedTrials, limitations, datasetNotes,
     ]
     return lists.joined().compactMap(\.self)
   }
 
   /// The notes about the datasets that are not serious enough to be a `Warning`.
-  var datasetNotes: [String] {
-    let external = testSets.external.flatMap { test in
+  private var datasetNotes: [String] {
+    let external = externalTests.flatMap { test in
       test.warnings.filter { $0.topic == .absentImages }.map { "Test set \(test.name.inQuotes): \($0.text)" }
     }
     return dataWarnings.filter { !$0.warning.canOverturnConclusion }.map(study.text) + external
@@ -106,30 +115,21 @@ extension StudyReport {
   /// The limitations of all experiments' designs. A text that applies to several experiments appears once, with their
   /// names.
   private var limitations: [String] {
-    let experiments = analysis.experiments.map { (name: $0.name, texts: $0.limitations) }
+    let experiments = analysis.experiments.map { (name: $0.name, texts: limitations(of: $0)) }
     return experiments.flatMap { $0.texts }.uniqued().map { text in
       text.attributed(to: experiments.filter { $0.texts.contains(text) }.map { $0.name })
     }
   }
-}
 
-extension String {
-  /// Returns the text prefixed with the names of experiments, such as "Experiments a, b: …".
-  func attributed(to experiments: [String]) -> String {
-    "Experiment\(experiments.count > 1 ? "s" : "") \(experiments.joined(separator: ", ")): \(self)"
-  }
-}
-
-extension ExperimentAnalysis {
-  fileprivate var limitations: [String] {
+  private func limitations(of experiment: ExperimentAnalysis) -> [String] {
     var texts: [String] = []
-    for comparison in comparisons.uniqued(by: { [$0.arm.name, $0.reference.name] }) {
+    for comparison in experiment.comparisons.uniqued(by: { [$0.arm.name, $0.reference.name] }) {
       let pair = "\(comparison.arm.name) and \(comparison.reference.name)"
-      let settings = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
-      if settings.count > 1 {
+      let differing = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
+      if differing.count > 1 {
         texts.append(
           "\(pair) differ in several settings, so an effect cannot be attributed to one of them: "
-            + "\(settings.joined(separator: ", ")).")
+            + "\(differing.joined(separator: ", ")).")
       }
       if !comparison.isMatched {
         let reason =
@@ -138,6 +138,7 @@ extension ExperimentAnalysis {
         texts.append("\(pair) are compared as independent groups, because \(reason).")
       }
     }
+    let settings = experiment.settings
     if Set(settings.evaluation.methods).isSuperset(of: [.hirescam, .gradcam]), settings.hasIdenticalCAMs {
       texts.append(
         "HiResCAM and Grad-CAM give identical heatmaps, because only global average pooling and a dense layer follow "
@@ -149,8 +150,8 @@ extension ExperimentAnalysis {
         "heatmaps have only \(rows) x \(columns) cells, too few to localize attributions. Set `target_layers` to an "
           + "earlier layer.")
     }
-    let undefined = comparisons.map(\.metric).uniqued().flatMap { metric in
-      arms.filter { $0.values(of: metric).count < $0.included.count }.map {
+    let undefined = experiment.comparisons.map(\.metric).uniqued().flatMap { metric in
+      experiment.arms.filter { $0.values(of: metric).count < $0.included.count }.map {
         """
         \(metric.name) is undefined for \(($0.included.count - $0.values(of: metric).count).counted("model")) of \
         \($0.name).
@@ -161,9 +162,9 @@ extension ExperimentAnalysis {
   }
 }
 
-extension PlannedComparison {
-  /// The comparison as text, such as `test_accuracy of heatmap vs. cce in experiment size`.
-  fileprivate var title: String {
-    "\(metric.name) of \(arm) vs. \(reference)" + (experiment.map { " in experiment \($0)" } ?? "")
+extension String {
+  /// Returns the text prefixed with the names of experiments, such as "Experiments a, b: …".
+  func attributed(to experiments: [String]) -> String {
+    "Experiment\(experiments.count > 1 ? "s" : "") \(experiments.joined(separator: ", ")): \(self)"
   }
 }

@@ -142,7 +142,7 @@ struct Summary: Encodable {
     arms = analysis.experiments.flatMap { experiment in experiment.arms.map { ArmSummary(experiment, $0) } }
     comparisons = analysis.comparisons.map(Difference.init)
     challenges = analysis.experiments.flatMap(\.challenges).map(Difference.init)
-    versions = report.versions
+    versions = report.reproducibility.versions
   }
 }
 

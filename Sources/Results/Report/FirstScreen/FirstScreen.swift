@@ -62,21 +62,3 @@ package struct FirstScreen: Codable, Sendable, Equatable {
     ]
   }
 }
-
-extension StudyReport {
-  /// The findings of all experiments except the first, and the result of a replication.
-  package var otherFindings: [String] {
-    let others = zip(analysis.tasks, conclusions).dropFirst().map {
-      $0.sentences(about: $1).joined(separator: " ").attributed(to: [$0.name])
-    }
-    return others + [replicationSummary].compactMap(\.self)
-  }
-
-  /// Returns the lines that are printed when a study ends: the rankings of searches, the findings of further
-  /// experiments, and the `FirstScreen`. The first screen comes last so that it stays visible in the terminal.
-  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
-    guard !isInterim else { return TerminalText.lines([finding]) }
-    let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]
-    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile)])
-  }
-}

@@ -166,8 +166,16 @@ extension TaskAnalysis {
       }
     let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
     return "\(start): \(reason)\(hasBound ? ", if upper bounds are treated as measured values" : "")."
-      + (showsScore ? " Score = \(experiment.scoreFormula)." : "")
+      + (showsScore ? " Score = \(scoreFormula(of: experiment))." : "")
       + (hasLabels ? " To use another arm, add `--arm`." : "")
+  }
+
+  /// Returns the formula of the score on the study's own test images.
+  private func scoreFormula(of experiment: ExperimentAnalysis) -> String {
+    let names = experiment.worstCaseMetrics.map { $0.phrase(in: experiment.source) }
+    let list = names.joined(separator: ", ")
+    let accuracy = experiment.testSets[0].accuracy.phrase(in: experiment.source)
+    return "(2 × \(accuracy) + \(names.count > 1 ? "min(\(list))" : list)) / 3"
   }
 
   /// A sentence with the size of the test set and the number of models, or `nil` if there are no models.

@@ -67,8 +67,9 @@ package struct Warning: Encodable, Sendable, Hashable {
     }
     let byExperiment = analysis.tasks.enumerated().flatMap { index, task in
       let shown = index == 0 ? task.testSet : nil
+      let isFinished = analysis.counts.pending == 0
       return task.experiments.map {
-        (name: $0.name, warnings: $0.warnings(besides: shown, isFinished: analysis.counts.pending == 0))
+        (name: $0.name, warnings: ExperimentWarnings(experiment: $0).all(besides: shown, isFinished: isFinished))
       }
     }
     let merged = byExperiment.flatMap(\.warnings).uniqued().map { original in

@@ -5,8 +5,10 @@ import TrialResults
 
 /// The study's design: the arms' differing settings as a table, shared settings as a line, and the outcomes of the
 /// trials.
-extension StudyReport {
-  var designSection: Section {
+struct DesignSection {
+  let analysis: Analysis
+
+  var section: Section {
     Section(
       id: "design", title: "Study design", style: .expandedInPrint,
       blocks: analysis.tasks.map { $0.experiments[0] }.flatMap(settings) + [.table(outcomes)])
@@ -35,7 +37,7 @@ extension StudyReport {
     let texts = (experiment.settings.descriptions + shared).joined(separator: "; ")
     let note = "Experiment \(experiment.name), all arms: \(texts)."
     guard !differing.isEmpty else { return [.note(note)] }
-    let earlier = analysis.experiments.prefix { $0.name != experiment.name }.first { $0.hasSameArms(as: experiment) }
+    let earlier = analysis.experiments.prefix { $0.name != experiment.name }.first { haveSameArms($0, experiment) }
     if let earlier {
       return [.note("Experiment \(experiment.name) has the same arms as experiment \(earlier.name). \(note)")]
     }
@@ -84,12 +86,10 @@ extension StudyReport {
         }
       })
   }
-}
 
-extension ExperimentAnalysis {
-  fileprivate func hasSameArms(as other: ExperimentAnalysis) -> Bool {
-    arms.map(\.settings) == other.arms.map(\.settings)
-      && zip(arms, other.arms).allSatisfy { reference(for: $0)?.name == other.reference(for: $1)?.name }
+  private func haveSameArms(_ first: ExperimentAnalysis, _ second: ExperimentAnalysis) -> Bool {
+    first.arms.map(\.settings) == second.arms.map(\.settings)
+      && zip(first.arms, second.arms).allSatisfy { first.reference(for: $0)?.name == second.reference(for: $1)?.name }
   }
 }
 

@@ -1,10 +1,11 @@
-import Conclusions
-import Documents
 import Studies
+import TrialResults
 
-extension Analysis {
-  /// Lists all excluded trials, so that no exclusion goes unnoticed.
-  var exclusionSection: Section {
+/// The section that lists all excluded trials, so that no exclusion goes unnoticed.
+struct ExclusionSection {
+  let records: [TrialRecord]
+
+  var section: Section {
     let table = Table(
       caption: "Trials that are excluded from all comparisons.",
       columns: [

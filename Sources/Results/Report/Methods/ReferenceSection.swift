@@ -3,10 +3,15 @@ import Conclusions
 import Documents
 import Mitigations
 import Studies
+import TrialResults
 
-extension StudyReport {
-  /// The publications of the methods that the study used, sorted by author, and where the manual describes them.
-  var referenceSection: Section {
+/// The publications of the methods that the study used, sorted by author, and where the manual describes them.
+struct ReferenceSection {
+  let study: Study
+  let analysis: Analysis
+  let externalTests: [ExternalTest]
+
+  var section: Section {
     let all = study.experiments.flatMap(\.references) + metricReferences + statisticalReferences
     let basis = PaperLoss.reference.map { Reference("basis of heatsweep and of its synthetic hearts", $0) }
     let byPublication = Dictionary(grouping: all + [basis].compactMap(\.self), by: \.publication)
@@ -34,13 +39,13 @@ extension StudyReport {
     let ofQuantities = measured.compactMap { quantity in
       quantity.reference.map { Reference("the metric `\(quantity.rawValue)`", isVariant: quantity.origin != nil, $0) }
     }
-    let hasDetector = testSets.external.flatMap(\.predictions.values).contains { !$0.oodLevels.isEmpty }
+    let hasDetector = externalTests.flatMap(\.predictions.values).contains { !$0.oodLevels.isEmpty }
     return ofQuantities + (hasDetector ? [.outOfDistribution] : [])
   }
 
   private var statisticalReferences: [Reference] {
     let sources = study.experiments.map(\.source)
-    let tested = comparisons.filter { $0.test != nil }
+    let tested = analysis.comparisons.filter { $0.test != nil }
     var references: [Reference] = [.dropInterval]
     if sources.contains(where: { $0.countsPatients(in: .testAccuracy) }) {
       references += [.deltaMethod, .scoreInterval, .effectiveSampleSize]

@@ -1,10 +1,16 @@
-import Conclusions
 import Documents
 import Studies
+import TrialResults
 
-extension StudyReport {
-  /// Everything needed to reproduce the results: study file, versions, commands.
-  var reproducibilitySection: Section {
+/// Everything needed to reproduce the results: study file, versions, commands.
+struct ReproducibilitySection {
+  let study: Study
+  let studyText: String
+  let records: [TrialRecord]
+  let versions: SoftwareVersions
+  let hosts: [(name: String, trials: Int, lostAttempts: Int)]
+
+  var section: Section {
     let instructions: RichText =
       "To reproduce the results, save the study file below as " + .code("study.yaml") + " and run "
       + .code("heatsweep run study.yaml --output results") + ". With the same version and CPU type, "
@@ -48,7 +54,7 @@ extension StudyReport {
   }
 
   private var versionTable: Table {
-    let results = analysis.records.compactMap(\.result)
+    let results = records.compactMap(\.result)
     let machines = results.compactMap(\.machine)
     let training = results.reduce(0) { $0 + $1.trainingSeconds }
     let evaluation = results.reduce(0) { $0 + $1.evaluationSeconds }

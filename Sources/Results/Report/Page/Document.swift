@@ -225,21 +225,6 @@ struct Table {
   }
 }
 
-struct Figure {
-  /// The base name of the figure's files, which is unique in the report.
-  let name: String
-
-  let title: String
-  let caption: RichText
-  var legend: [ArmAnalysis] = []
-  let panels: [Panel]
-
-  /// The number of panels that belong in one row, whatever the width of the page; `nil` if they may wrap anywhere.
-  var rowLength: Int?
-
-  let data: DataTable
-}
-
 struct Panel {
   let title: String
 

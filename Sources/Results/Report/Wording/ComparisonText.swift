@@ -83,15 +83,6 @@ extension [ArmAnalysis] {
   }
 }
 
-extension ExperimentAnalysis {
-  /// The formula of the score on the study's own test images.
-  var scoreFormula: String {
-    let names = worstCaseMetrics.map { $0.phrase(in: source) }.joined(separator: ", ")
-    return
-      "(2 × \(testSets[0].accuracy.phrase(in: source)) + \(worstCaseMetrics.count > 1 ? "min(\(names))" : names)) / 3"
-  }
-}
-
 extension TrialCounts {
   /// The exclusions as text, such as "3 below the accuracy threshold, 1 diverged".
   var exclusionSummary: String { Self.list(exclusions) }

@@ -1,7 +1,4 @@
-import Conclusions
 import Statistics
-import Studies
-import TrialResults
 
 /// A test image that is misclassified by more than half of the models that were tested on it.
 struct Misclassification {
@@ -42,22 +39,5 @@ extension [Misclassification] {
     return Table(
       caption: "\(caption) Check the labels of these images.",
       columns: [.text("class"), .text("predicted"), .number("probability")], rows: rows)
-  }
-}
-
-extension ExperimentAnalysis {
-  /// Returns a table of the test images that an arm misclassifies with the highest confidence. The table is empty for
-  /// demos.
-  func confidentErrors(of arm: ArmAnalysis) -> Table {
-    // The models of all folds have classified all images of an external test set.
-    let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
-    let errors = folds.flatMap { records -> [Misclassification] in
-      let sets = records.compactMap { arm.tested($0) }
-      return (sets.first?.files ?? []).indices.compactMap { Misclassification(image: $0, in: sets.map(\.predictions)) }
-    }
-    return errors.table(
-      maxCount: max(20 / source.labelCount, 3), className: source.className(at:),
-      caption: "The most confident errors of the chosen arm on the \(arm.testSetTitle). images.csv names the files."
-    )
   }
 }

@@ -6,18 +6,25 @@ import Studies
 import TrialResults
 
 /// The rules for the warnings about one experiment.
-extension ExperimentAnalysis {
+struct ExperimentWarnings {
+  let experiment: ExperimentAnalysis
+
+  private var source: ImageSource { experiment.source }
+  private var arms: [ArmAnalysis] { experiment.arms }
+  private var chosenArm: ArmAnalysis { experiment.chosenArm }
+  private var testSets: [TestSet] { experiment.testSets }
+
   /// Returns the warnings about this experiment.
   /// - Parameter shown: the test set whose verdicts are already on the first screen, or `nil` if the first screen is
   ///   about another experiment.
-  func warnings(besides shown: TestSet?, isFinished: Bool) -> [Warning] {
+  func all(besides shown: TestSet?, isFinished: Bool) -> [Warning] {
     let ofResults = isFinished ? harms(besides: shown) + optimism + omissions + untestedShortcuts + heatmapWarnings : []
     return setupWarnings + datasetWarnings + ofResults + mixedConditions
   }
 
   private var setupWarnings: [Warning] {
     var texts: [String] = []
-    if let arm = settings.alternatives.first(where: settings.freezesRandomWeights) {
+    if let arm = experiment.settings.alternatives.first(where: experiment.settings.freezesRandomWeights) {
       texts.append("The frozen layers of \(arm.baseName.inQuotes) have random weights. Set \(arm.randomWeightsAdvice).")
     }
     if let name = source.stampedClass {
@@ -36,16 +43,18 @@ extension ExperimentAnalysis {
         \(NumberText.percent(dice)). If the regions are small, raise `size` in `data`.
         """)
     }
-    return (dataset?.setupWarnings ?? []).map { Warning($0.kind ?? .setup, $0.problem, details: $0.details) }
+    return (experiment.dataset?.setupWarnings ?? []).map { Warning($0.kind ?? .setup, $0.problem, details: $0.details) }
       + texts.map { Warning(.setup, $0) }
   }
 
   private var datasetWarnings: [Warning] {
     // If a column is already reported as a shortcut or a confounder, the weaker warning that it could be a shortcut is
     // dropped.
-    let found = shortcuts.compactMap(\.column) + confoundedProperties
-    let own = (dataset?.warnings ?? []).filter { $0.canOverturnConclusion && !found.contains($0.column ?? "") }
-    let external = mainReference.testSets.external.flatMap { test in
+    let found = experiment.shortcuts.compactMap(\.column) + experiment.confoundedProperties
+    let own = (experiment.dataset?.warnings ?? []).filter {
+      $0.canOverturnConclusion && !found.contains($0.column ?? "")
+    }
+    let external = experiment.mainReference.testSets.external.flatMap { test in
       test.warnings.filter { $0.topic != .absentImages }.map {
         Warning($0.kind ?? .dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details)
       }
@@ -69,21 +78,23 @@ extension ExperimentAnalysis {
         \(arm.missedClasses.clause(place: "in the \(arm.testSetTitle)", className: source.className)).
         """
     }
-    let inTable = (shown.map(verdicts) ?? []).filter { $0.verdict == .worse }.map(\.arm.name)
-    let worse = comparisons.filter { $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name) }
-      .map {
-        """
-        \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \(phrase($0.metric, on: $0.testSet)): \
-        \($0.differenceText.text).
-        """
-      }
+    let inTable = (shown.map(experiment.verdicts) ?? []).filter { $0.verdict == .worse }.map(\.arm.name)
+    let worse = experiment.comparisons.filter {
+      $0.verdict == .worse && $0.metric.method == nil && !inTable.contains($0.arm.name)
+    }
+    .map {
+      """
+      \($0.arm.quotedName) is worse than \($0.reference.quotedName) in \(phrase($0.metric, on: $0.testSet)): \
+      \($0.differenceText.text).
+      """
+    }
     let learned = arms.filter {
-      ($0.isSelected || $0.name == chosenArm.name) && isAboveChance($0.name, on: testSets[0])
+      ($0.isSelected || $0.name == chosenArm.name) && experiment.isAboveChance($0.name, on: testSets[0])
     }
     let guessing = learned.prefix(learned[named: chosenArm.name] == nil ? 1 : 0).map {
       "predict uses \(chosenArm.quotedName), which is not shown to be better than chance, unlike \($0.quotedName)."
     }
-    let drops = GeneralizationGap.all(in: self).filter(\.drop.isUndecided).compactMap { gap in
+    let drops = GeneralizationGap.all(in: experiment).filter(\.drop.isUndecided).compactMap { gap in
       gap.testSet.map { name in
         let metric = gap.metric.onAnyTestSet.phrase(in: source)
         return "\(chosenArm.quotedName) may be far worse on \(name.inQuotes): its \(metric) falls \(gap.drop.text)."
@@ -101,7 +112,7 @@ extension ExperimentAnalysis {
   }
 
   private var optimism: [Warning] {
-    guard choice?.isOptimistic == true, testSets.count == 1 else { return [] }
+    guard experiment.choice?.isOptimistic == true, testSets.count == 1 else { return [] }
     let text = """
       The winner’s result is optimistic, since the winner was chosen and tested on the same images. A second study \
       on these images would also be optimistic.
@@ -125,8 +136,8 @@ extension ExperimentAnalysis {
       let unit = source.customDataset?.settings.folds == .sites ? "sites" : "folds"
       texts.append("The \(phrase(metric, on: nil)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
     }
-    let planned = comparisons.filter { $0.role == .primary && !$0.metric.scope.contains(.external) }.map(\.metric)
-    for metric in planned.uniqued() where choice != nil && !hasValues(metric) {
+    let planned = experiment.comparisons.filter { $0.role == .primary && !$0.metric.scope.contains(.external) }
+    for metric in planned.map(\.metric).uniqued() where experiment.choice != nil && !experiment.hasValues(metric) {
       texts.append("The arms cannot be compared in \(metric.phrase(in: source)), since no model has a value.")
     }
     for arm in arms {
@@ -135,14 +146,14 @@ extension ExperimentAnalysis {
       let trials = "\(counts.excluded) of \(counts.planned) trials of \(arm.quotedName)"
       texts.append("The results leave out \(trials) (\(counts.exclusionSummary)).")
     }
-    for test in mainReference.testSets.externalTests(of: name) {
+    for test in experiment.mainReference.testSets.externalTests(of: experiment.name) {
       let count = arms.flatMap(\.included).count { !test.hasResults(of: $0.trial) }
       if count > 0 {
         texts.append("The results on \(test.name.inQuotes) lack \(count.counted("model")). Run `heatsweep test` again.")
       }
     }
     if source.customDataset != nil,
-      verdicts(on: testSets[0]).compactMap(\.test).contains(where: { $0.patientVariance == nil })
+      experiment.verdicts(on: testSets[0]).compactMap(\.test).contains(where: { $0.patientVariance == nil })
     {
       texts.append(
         "The intervals leave out the uncertainty from the test set, since the results of single images are unknown.")
@@ -161,25 +172,23 @@ extension ExperimentAnalysis {
         """
       )
     }
-    let uncontradicted = columns.map(\.column).filter { $0.kind != .property && $0.isNamed && !$0.isContradicted }
+    let uncontradicted = experiment.columns.map(\.column).filter {
+      $0.kind != .property && $0.isNamed && !$0.isContradicted
+    }
     let untestable = [
-      ("These columns repeat the labels, and so cannot be tested as shortcuts", labelCopies),
+      ("These columns repeat the labels, and so cannot be tested as shortcuts", experiment.labelCopies),
       (
         "Reliance on these columns cannot be tested, since too few patients break their association with the class",
-        uncontradicted.map(\.name).filter { !shortcuts.map(\.column).contains($0) }
+        uncontradicted.map(\.name).filter { !experiment.shortcuts.map(\.column).contains($0) }
       ),
     ]
     texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
-    let lacksTest = reliance == nil && settings.scoreIncludesRobustness && choice != nil
+    let lacksTest = reliance == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
     if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
       ?? (lacksTest ? .noRegions : nil)
     {
-      texts.append(
-        """
-        The robust accuracy \(hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"): \
-        \(reason.text).
-        """
-      )
+      let state = experiment.hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"
+      texts.append("The robust accuracy \(state): \(reason.text).")
     }
     return texts.map { Warning(.untested, $0) }
   }

@@ -1,31 +1,21 @@
-import Conclusions
 import Documents
 import Images
 import Studies
 import TrialResults
 
-extension StudyReport {
-  /// Returns the images of the main experiment's swap test; `nil` if it has none.
-  func swapSection(showsImages: Bool) throws -> Section? {
-    let reference = main.mainReference
-    let examples = swaps.filter { showsImages && $0.experiment == main.name && $0.arm == reference.name }
-    let source = main.source
-    let figure = try Figure(
-      swaps: examples.map(\.example), format: source.format, region: source.region,
-      model: "a model of \(reference.quotedName)",
-      className: source.className(at:)
-    )?.attributed(to: main.name)
-    return figure.map { Section(id: "swap", title: "Swap test", blocks: [.figure($0)]) }
-  }
-}
+/// Example images from the swap test, each beside its original.
+struct SwapFigure {
+  let swaps: [TrialExamples.Example]
+  let format: ImageFormat
+  let region: RegionSource
 
-extension Figure {
-  /// Creates a figure of example images from the swap test, each beside its original, or returns `nil` if there are
-  /// none.
-  /// - Parameter model: a phrase that names the model whose predictions are shown, such as "the model".
-  init?(
-    swaps: [TrialExamples.Example], format: ImageFormat, region: RegionSource, model: String, className: (Int) -> String
-  ) throws {
+  /// A phrase that names the model whose predictions are shown, such as "the model".
+  let model: String
+
+  let className: (Int) -> String
+
+  /// Returns the figure; `nil` without images of the swap test.
+  func figure() throws -> Figure? {
     let labeled = swaps.compactMap { example in example.swap.map { (example: example, label: $0) } }
     guard !labeled.isEmpty else { return nil }
     let surroundings = region.surroundings
@@ -45,7 +35,7 @@ extension Figure {
       let indices = [label.trueClass, label.backgroundClass, label.predictedClass]
       return ["\(example.image)"] + indices.map { $0.map { format.classes[$0] } ?? "" }
     }
-    self.init(
+    return Figure(
       name: "swap", title: "Swapped \(surroundings)s",
       caption: """
         images of the swap test, with the predictions of \(model). They are the first ones in which the \

@@ -1,16 +1,16 @@
 import Conclusions
 import Documents
 
-extension StudyReport {
+extension Analysis {
   /// Returns the tables of all experiments and labels. Tables with the same caption are merged into one, so that the
   /// number of tables does not grow with the study.
   func stacked(_ tables: (ExperimentAnalysis) -> [Table]) -> [Block] {
-    let experiments = analysis.experiments
+    let experiments = experiments
     let all = experiments.flatMap { experiment in
       tables(experiment).filter { !$0.isEmpty }.map { (experiment, table: $0) }
     }
     guard experiments.count > 1 else { return all.map { .table($0.table) } }
-    let areLabels = analysis.tasks.count == 1
+    let areLabels = tasks.count == 1
     return all.map(\.table.caption).uniqued(by: \.plain).map { caption in
       let parts = all.filter { $0.table.caption.plain == caption.plain }
       let columns = parts.flatMap(\.table.columns).uniqued(by: \.identity)

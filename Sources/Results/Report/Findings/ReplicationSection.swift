@@ -3,6 +3,46 @@ import Documents
 import Statistics
 import Studies
 
+/// The section that compares the study with the published results that its file quotes.
+struct ReplicationSection {
+  let published: [PublishedComparison]
+  let analysis: Analysis
+
+  private var replications: [Replication] { published.compactMap { Replication($0, in: analysis) } }
+
+  /// A text that states how many of the published results the study confirms; `nil` if it has none to compare.
+  var summary: String? {
+    guard !published.isEmpty else { return nil }
+    // The first few models cannot show a significant difference, which would look like a failure to replicate.
+    guard analysis.counts.pending == 0 else { return "Replication: not decided until all trials have finished." }
+    let replications = replications
+    let others = replications.filter { !$0.agrees }
+    let total = published.count.counted("published result")
+    let setups = replications.filter(\.agrees).map(\.setup).uniqued()
+    let scope = setups.isEmpty ? "" : ", with \(setups.joined(separator: ", or "))"
+    var summary = "Replicated: \(replications.count - others.count) of \(total)\(scope)."
+    if !others.isEmpty { summary += " Not replicated: \(others.map(\.title).joined(separator: "; "))." }
+    let missing = published.filter { Replication($0, in: analysis) == nil }.map {
+      "\($0.metric.name), experiment \($0.experiment)"
+    }
+    if !missing.isEmpty { summary += " Not compared, since an arm has no value: \(missing.joined(separator: "; "))." }
+    return summary
+  }
+
+  var section: Section? {
+    guard let summary else { return nil }
+    let method = """
+      The published figures are quoted from the study file, which is at the end of this report. A result is replicated \
+      if both studies find a significant difference in the same direction, or neither finds one. The groups are \
+      compared as independent ones, without a correction for multiple comparisons. A Shapiro–Wilk p below 0.05 means \
+      that a group’s values are not normally distributed; the Mann–Whitney test does not assume that they are.
+      """
+    return Section(
+      id: "published", title: "Comparison with published results",
+      blocks: [.paragraph(.strong(summary)), .note(method)] + replications.map { .table($0.table) })
+  }
+}
+
 /// A comparison from a publication, repeated with this study's models and the paper's analysis (see `README.md`):
 /// models below the accuracy threshold are excluded, and the two arms are compared as independent samples.
 private struct Replication {
@@ -78,41 +118,5 @@ private struct Replication {
         row("Mann–Whitney U", [published.u.map(NumberText.short) ?? "–"], [NumberText.short(u)]),
         row("two-sided p", [NumberText.probability(published.p)], [NumberText.probability(statistics.p)]),
       ])
-  }
-}
-
-extension StudyReport {
-  private var replications: [Replication] { study.published.compactMap { Replication($0, in: analysis) } }
-
-  /// A text that states how many of the published results the study confirms; `nil` if it has none to compare.
-  var replicationSummary: String? {
-    guard !study.published.isEmpty else { return nil }
-    // The first few models cannot show a significant difference, which would look like a failure to replicate.
-    guard analysis.counts.pending == 0 else { return "Replication: not decided until all trials have finished." }
-    let replications = replications
-    let others = replications.filter { !$0.agrees }
-    let total = study.published.count.counted("published result")
-    let setups = replications.filter(\.agrees).map(\.setup).uniqued()
-    let scope = setups.isEmpty ? "" : ", with \(setups.joined(separator: ", or "))"
-    var summary = "Replicated: \(replications.count - others.count) of \(total)\(scope)."
-    if !others.isEmpty { summary += " Not replicated: \(others.map(\.title).joined(separator: "; "))." }
-    let missing = study.published.filter { Replication($0, in: analysis) == nil }.map {
-      "\($0.metric.name), experiment \($0.experiment)"
-    }
-    if !missing.isEmpty { summary += " Not compared, since an arm has no value: \(missing.joined(separator: "; "))." }
-    return summary
-  }
-
-  var replicationSection: Section? {
-    guard let summary = replicationSummary else { return nil }
-    let method = """
-      The published figures are quoted from the study file, which is at the end of this report. A result is replicated \
-      if both studies find a significant difference in the same direction, or neither finds one. The groups are \
-      compared as independent ones, without a correction for multiple comparisons. A Shapiro–Wilk p below 0.05 means \
-      that a group’s values are not normally distributed; the Mann–Whitney test does not assume that they are.
-      """
-    return Section(
-      id: "published", title: "Comparison with published results",
-      blocks: [.paragraph(.strong(summary)), .note(method)] + replications.map { .table($0.table) })
   }
 }
