@@ -16,14 +16,15 @@ import Testing
     for golden in try GoldenFile<Case>.load("rates") {
       let a = try rateInterval(golden.a[0], of: golden.a[1], confidence: golden.confidence)
       let b = try rateInterval(golden.b[0], of: golden.b[1], confidence: golden.confidence)
-      let difference = try rateDifference(a, b)
+      let drop = try #require(Drop(from: a.estimate, to: b.estimate))
+      let difference = try #require(drop.interval)
       for (value, expected) in [
         (a.interval.lower, golden.lower), (a.interval.upper, golden.upper),
-        (difference.interval.lower, golden.differenceLower), (difference.interval.upper, golden.differenceUpper),
+        (difference.lower, golden.differenceLower), (difference.upper, golden.differenceUpper),
       ] {
         #expect(isClose(value, expected, absolute: 1e-15), "\(golden.a), \(golden.b): \(value), golden \(expected)")
       }
-      #expect(difference.difference == a.rate - b.rate)
+      #expect(drop.size == a.rate - b.rate)
     }
   }
 
@@ -34,7 +35,8 @@ import Testing
       #expect(none.lower == 0 && 0 < none.upper && none.upper < 1)
       #expect(all.upper == 1 && 0 < all.lower && all.lower < 1)
       #expect(isClose(none.upper, 1 - all.lower, absolute: 1e-15))
-      let difference = try rateDifference(rateInterval(total, of: total), rateInterval(0, of: total)).interval
+      let drop = Drop(from: Estimate(value: 1, interval: all), to: Estimate(value: 0, interval: none))
+      let difference = try #require(drop?.interval)
       #expect(-1 <= difference.lower && difference.upper <= 1)
     }
   }
@@ -47,8 +49,5 @@ import Testing
       }
     }
     #expect(throws: StatisticsError.self) { try rateInterval(1, of: 3, confidence: 1) }
-    #expect(throws: StatisticsError.self) {
-      try rateDifference(rateInterval(1, of: 3), rateInterval(1, of: 3, confidence: 0.9))
-    }
   }
 }

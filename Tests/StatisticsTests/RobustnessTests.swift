@@ -44,7 +44,7 @@ import Testing
     let b = Recipe(count: 12, seed: 2, shift: 0.2).values()
     try expectSurvival(hodgesLehmannShift(a, b))
     try expectSurvival(rateInterval(1, of: 3))
-    try expectSurvival(rateDifference(rateInterval(1, of: 3), rateInterval(2, of: 3)))
+    try expectSurvival(Drop(from: rateInterval(1, of: 3).estimate, to: rateInterval(2, of: 3).estimate))
   }
 
   func expectSurvival<Value: Codable & Equatable>(_ value: Value) throws {

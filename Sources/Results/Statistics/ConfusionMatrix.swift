@@ -63,6 +63,6 @@ package struct ConfusionMatrix: Sendable {
 
   private func rate(_ count: Int, of total: Int) -> Estimate? {
     // `rateInterval` throws only if `total` is 0.
-    (try? rateInterval(count, of: total)).map { Estimate(value: $0.rate, interval: $0.interval) }
+    try? rateInterval(count, of: total).estimate
   }
 }

@@ -8,6 +8,8 @@ package struct RateInterval: Codable, Sendable, Equatable {
   /// The confidence interval of the rate. It is within 0...1 and never a single point: 0 of 10 doesn't prove that the
   /// event is impossible.
   package var interval: ConfidenceInterval
+
+  package var estimate: Estimate { Estimate(value: rate, interval: interval) }
 }
 
 /// Estimates the rate of an event with the score interval: all rates r for which |rate - r| <= z sqrt(r (1 - r) /
@@ -33,36 +35,4 @@ package func wilsonInterval(_ rate: Double, observations n: Double, confidence: 
   return ConfidenceInterval(
     lower: rate == 0 ? 0 : max(center - halfWidth, 0), upper: rate == 1 ? 1 : min(center + halfWidth, 1),
     confidence: confidence)
-}
-
-package struct RateDifference: Codable, Sendable, Equatable {
-  /// The first rate minus the second rate.
-  package var difference: Double
-
-  package var interval: ConfidenceInterval
-}
-
-/// Compares two independent rates (method 10 of Newcombe, Statistics in Medicine 17, 1998).
-///
-/// The lower end of the interval is the difference minus sqrt(x^2 + y^2). Here x is the distance from the first rate to
-/// the lower end of its Wilson interval, and y is the distance from the second rate to the upper end of its interval.
-package func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateDifference {
-  guard a.interval.confidence == b.interval.confidence else {
-    throw StatisticsError(
-      "rates",
-      .unexpected(
-        expected: "intervals of the same confidence", found: "\(a.interval.confidence) and \(b.interval.confidence)"))
-  }
-
-  func root(_ x: Double, _ y: Double) -> Double {
-    (x * x + y * y).squareRoot()
-  }
-
-  let difference = a.rate - b.rate
-  let below = root(a.rate - a.interval.lower, b.interval.upper - b.rate)
-  let above = root(a.interval.upper - a.rate, b.rate - b.interval.lower)
-  return RateDifference(
-    difference: difference,
-    interval: ConfidenceInterval(
-      lower: difference - below, upper: difference + above, confidence: a.interval.confidence))
 }

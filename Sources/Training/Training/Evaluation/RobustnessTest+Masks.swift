@@ -45,9 +45,9 @@ extension RobustnessTest {
       func differ(_ isCorrect: [Bool]) throws -> Bool {
         guard !withArtifact.isEmpty, !withoutArtifact.isEmpty else { return false }
         let rates = try [withArtifact, withoutArtifact].map { group in
-          try rateInterval(group.count { isCorrect[$0] }, of: group.count, confidence: 0.99)
+          try rateInterval(group.count { isCorrect[$0] }, of: group.count, confidence: 0.99).estimate
         }
-        let difference = try rateDifference(rates[0], rates[1]).interval
+        guard let difference = Drop(from: rates[0], to: rates[1])?.interval else { return false }
         return difference.lower > Self.tolerance || difference.upper < -Self.tolerance
       }
 
