@@ -161,7 +161,7 @@ import TrialResults
     let found = [verdict.referenceMean, verdict.armMean].map { $0 ?? .nan }
     #expect(zip(found, worst).allSatisfy { abs($0 - $1) <= 0.025 } && found[1] > 0.6, "\(found) \(worst)")
     #expect(report.verdicts == [.better] && abs(verdict.gain - found[1] + found[0]) < 1e-9)
-    #expect(report.completedRecords.prefix(5).allSatisfy { abs((metric.value(of: $0) ?? 0) - found[0]) < 1e-12 })
+    #expect(report.analysis.records.prefix(5).allSatisfy { abs((metric.value(of: $0) ?? 0) - found[0]) < 1e-12 })
   }
 
   @Test func `values that do not fit the images are ignored`() throws {

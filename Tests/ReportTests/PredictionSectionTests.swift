@@ -86,7 +86,7 @@ import TrialResults
       }
     }
     #expect(report.firstScreen.table.rows[0].contains("quadratic weighted kappa per patient") == (areOrdered == true))
-    #expect(ResultsTable(report.completedRecords).header.contains { $0.contains("kappa") } == (areOrdered == true))
+    #expect(ResultsTable(report.analysis.records).header.contains { $0.contains("kappa") } == (areOrdered == true))
   }
 
   @Test func `most confident errors of all folds are listed in order`() throws {

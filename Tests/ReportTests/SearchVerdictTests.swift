@@ -57,7 +57,7 @@ struct SearchVerdictTests {
 
   @Test func `only the winner of a search is included, also in the table`() throws {
     let report = try report(Self.range, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
-    let table = ResultsTable(report.completedRecords)
+    let table = ResultsTable(report.analysis.records)
     let column = try #require(table.header.firstIndex(of: "included"))
     #expect(table.rows.map { $0[column] } == ["false", "true", "false", "false"])
     #expect(report.analysis.counts.included == 1 && report.analysis.counts.lost == 0)

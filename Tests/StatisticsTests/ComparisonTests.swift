@@ -92,12 +92,6 @@ import Testing
     #expect(infinite["mean_a"] is NSNull && infinite["q1_a"] is NSNull && infinite["median_a"] as? Double == 1)
   }
 
-  @Test func `values survive a JSON round trip`() throws {
-    let statistics = try compareGroups([1, 2, 4], [3, 3, 3])
-    let comparison = Comparison(experiment: nil, metric: "m", a: "a", b: "b", statistics: statistics)
-    #expect(try JSONDecoder().decode(Comparison.self, from: JSONEncoder().encode(comparison)) == comparison)
-  }
-
   @Test func `errors name the invalid group`() {
     #expect(throws: StatisticsError("first sample", .tooFew(needed: 1, found: 0))) { try compareGroups([], [1]) }
     #expect(throws: StatisticsError("second sample", .notANumber(position: 2))) { try compareGroups([1], [1, .nan]) }

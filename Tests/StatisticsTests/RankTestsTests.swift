@@ -8,7 +8,6 @@ import Testing
     var b: GoldenSample
     var u: Double
     var p: Double
-    var method: MannWhitney.Method
     var rankBiserial: Double?
     var cles: Double?
   }
@@ -19,7 +18,6 @@ import Testing
       let b = golden.b.values
       let result = try mannWhitney(a, b)
       #expect(result.u == golden.u, "\(golden.name)")
-      #expect(result.method == golden.method, "\(golden.name)")
       #expect(isClose(result.p, golden.p, relative: 1e-11), "\(golden.name): p \(result.p), SciPy \(golden.p)")
     }
   }

@@ -44,14 +44,11 @@ package struct StudyReport: Sendable {
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
 
-  /// The experiment or the label that the leading finding is about.
-  var main: ExperimentAnalysis {
+  /// The experiment or the label that the leading finding is about. Its heatmaps are at the top of the page.
+  package var main: ExperimentAnalysis {
     let labels = analysis.tasks[0].experiments
     return labels.first { $0.name == conclusions[0].findings[0].experiment } ?? labels[0]
   }
-
-  /// The name of the experiment or the label whose heatmaps are at the top of the page.
-  package var mainExperimentName: String { main.name }
 
   /// The IDs of the compared models of the arms that are not significantly better than chance on the latest test set;
   /// empty while trials are pending.
@@ -69,9 +66,6 @@ package struct StudyReport: Sendable {
   package var choices: [ModelChoice] { analysis.experiments.compactMap(\.choice) }
 
   package var rankings: [RankingTable] { analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init) }
-
-  /// The records of all trials, ordered by trial number, with the metrics per patient and on external test sets added.
-  package var completedRecords: [TrialRecord] { analysis.records }
 
   package var comparisons: [ArmComparison] { analysis.comparisons }
 

@@ -1,5 +1,5 @@
 /// A comparison labeled with its metric, experiment and groups. Encodes as one flat JSON object.
-package struct Comparison: Codable, Sendable, Equatable {
+package struct Comparison: Encodable, Sendable, Equatable {
   /// The name of the study's experiment; `nil` if the data do not come from a study.
   package var experiment: String?
 
@@ -20,15 +20,6 @@ package struct Comparison: Codable, Sendable, Equatable {
 
   private enum CodingKeys: String, CodingKey {
     case experiment, metric, a, b
-  }
-
-  package init(from decoder: any Decoder) throws {
-    let container = try decoder.container(keyedBy: CodingKeys.self)
-    experiment = try container.decodeIfPresent(String.self, forKey: .experiment)
-    metric = try container.decode(String.self, forKey: .metric)
-    a = try container.decode(String.self, forKey: .a)
-    b = try container.decode(String.self, forKey: .b)
-    statistics = try GroupComparison(from: decoder)
   }
 
   package func encode(to encoder: any Encoder) throws {

@@ -1,26 +1,17 @@
 /// The result of the two-sided Mann-Whitney U test.
 package struct MannWhitney: Codable, Sendable, Equatable {
-  package enum Method: String, Codable, Sendable {
-    /// Exact distribution of U, for samples without ties.
-    case exact
-
-    /// Normal approximation with tie and continuity correction.
-    case asymptotic
-  }
-
   /// Number of pairs in which the first sample's value is higher, ties counting one half.
   package var u: Double
 
   /// Probability of a U at least this far from its mean if both samples have the same distribution.
   package var p: Double
-
-  package var method: Method
 }
 
 /// Mann-Whitney U test, two-sided: whether one of two independent samples tends to be higher, without assumptions about
 /// their distributions (Mann and Whitney, Annals of Mathematical Statistics 18, 1947).
 ///
-/// By SciPy's rule, the p-value is exact if the smaller sample has at most 8 values and there are no ties.
+/// By SciPy's rule, the p-value is exact if the smaller sample has at most 8 values and there are no ties. Otherwise, it
+/// comes from the normal approximation with tie and continuity correction.
 package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   try requireNumbers(a, called: SampleName.first)
   try requireNumbers(b, called: SampleName.second)
@@ -32,14 +23,14 @@ package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   let smallerU = min(u, pairs - u)
   if sizes.smaller <= 8, pooled.tieTerm == 0 {
     let tail = mannWhitneyLowerTail(upTo: Int(smallerU), smaller: sizes.smaller, larger: sizes.larger)
-    return MannWhitney(u: u, p: min(2 * tail, 1), method: .exact)
+    return MannWhitney(u: u, p: min(2 * tail, 1))
   }
   let count = Double(sizes.smaller + sizes.larger)
   let variance = pairs / 12 * (count + 1 - pooled.tieTerm / (count * (count - 1)))
   // The 0.5 is the continuity correction.
   let distance = pairs / 2 - smallerU - 0.5
   let p = distance > 0 ? min(2 * NormalDistribution.upperTail(distance / variance.squareRoot()), 1) : 1
-  return MannWhitney(u: u, p: p, method: .asymptotic)
+  return MannWhitney(u: u, p: p)
 }
 
 /// Returns the p-value of the two-sided Wilcoxon signed-rank test: whether differences of matched pairs are centered at

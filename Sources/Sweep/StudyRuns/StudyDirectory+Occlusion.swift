@@ -16,7 +16,7 @@ extension StudyDirectory {
   /// Returns the maps that the report lacks; none if trials are pending, or if HiResCAM suffices for all shown models.
   package func pendingOcclusions() throws -> [PendingOcclusion] {
     guard !records.contains(where: { $0.state == .pending }) else { return [] }
-    let name = study.experiments.count > 1 ? report().mainExperimentName : study.experiments[0].name
+    let name = study.experiments.count > 1 ? report().main.name : study.experiments[0].name
     let examples = ModelExamples(
       records: records.filter { $0.trial.experiment.name == name }, study: study,
       models: OutputEntry.models.url(in: url))

@@ -4,7 +4,7 @@ import TrialResults
 
 /// The study's records, grouped by experiment and arm, with all comparisons and conclusions.
 package struct Analysis: Sendable {
-  /// The trials with their results, sorted by trial number.
+  /// The trials with their results, sorted by trial number, with the metrics per patient and on external test sets.
   package let records: [TrialRecord]
 
   package let counts: TrialCounts
