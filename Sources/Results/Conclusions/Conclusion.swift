@@ -71,7 +71,7 @@ extension TaskAnalysis {
     }
     // A better heatmap metric alone is no reason to recommend a model. Models that were trained on stamped images are
     // never recommended.
-    let isUsable = comparison.metric.method == nil && experiments[0].source.stampedClass == nil
+    let isUsable = comparison.metric.method == nil && source.stampedClass == nil
     return isChosen(arm) && hasLearned(arm) && isUsable && !isInDoubt ? arm : nil
   }
 
@@ -89,7 +89,7 @@ extension TaskAnalysis {
     else { return nil }
     // "Below chance" is judged against all of the dataset's classes, since a guessing model may also predict classes
     // that the test set lacks.
-    let isBelow = best.interval?.upper ?? 1 < experiments[0].source.chanceAccuracy
+    let isBelow = best.interval?.upper ?? 1 < source.chanceAccuracy
     return .chance(metric: testSet.overall, value: best.value, chance: chance, isBelow: isBelow)
   }
 

@@ -41,7 +41,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
     case .noModels, .chance:
       let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))
       self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)
-    case .shortcut(let shortcut) where shortcut.isBorder(in: task.experiments[0].source): self = .makeMasks
+    case .shortcut(let shortcut) where shortcut.isBorder(in: task.source): self = .makeMasks
     case .shortcut(let shortcut):
       let isChosenAffected = task.experiments.contains {
         $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)

@@ -1,10 +1,11 @@
+import Documents
 import Foundation
 import Models
 import Studies
 import TrialResults
 
 /// A setting of a study that can explain why its models have learned nothing.
-package enum SuspectSetting: Encodable, Sendable, Equatable {
+package enum SuspectSetting: Encodable, Sendable, Hashable {
   case mitigationWeight(mitigation: String)
   case frozenRandomWeights
 
@@ -26,12 +27,7 @@ package enum SuspectSetting: Encodable, Sendable, Equatable {
     let byTrial = records.filter { [.done, .pruned, .diverged].contains($0.state) }.map {
       $0.inputSuspects + $0.trainingSuspects
     }
-    return byTrial.joined().reduce(into: []) { frequent, suspect in
-      guard !frequent.contains(suspect), 2 * byTrial.count(where: { $0.contains(suspect) }) > byTrial.count else {
-        return
-      }
-      frequent.append(suspect)
-    }
+    return byTrial.joined().uniqued().filter { suspect in 2 * byTrial.count { $0.contains(suspect) } > byTrial.count }
   }
 }
 

@@ -210,10 +210,4 @@ extension ClassifierPredictions {
     }
     return LinearizedMetric(meanOf: outcomes, strata: strata)
   }
-
-  /// Returns `first`, `first + 1`, ..., one number per observation. These serve as patient numbers if the patients are
-  /// unknown, so that each observation counts as a separate patient.
-  package func observationNumbers(from first: Int) -> [Int] {
-    Array(first..<first + trueClasses.count)
-  }
 }

@@ -44,6 +44,7 @@ package struct TaskAnalysis: Sendable {
   }
 
   package var name: String { experiments[0].settings.baseName }
+  package var source: ImageSource { experiments[0].source }
   package var hasLabels: Bool { experiments.count > 1 }
 
   /// The first of the `sets`. Its name and its choice of metrics apply to all labels.

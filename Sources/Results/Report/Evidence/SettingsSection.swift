@@ -135,7 +135,7 @@ private struct SweepAnalysis {
     return (0..<3).compactMap { third in
       let part = numbers[(numbers.count * third / 3)..<(numbers.count * (third + 1) / 3)]
       guard let low = part.first, let high = part.last else { return nil }
-      let name = [low, high].map(NumberText.significant).uniqued().joined(separator: " to ")
+      let name = [low, high].map { NumberText.significant($0) }.uniqued().joined(separator: " to ")
       return group(name) { $0.number.map((low...high).contains) ?? false }
     }
   }

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Images
 import Studies
@@ -184,9 +185,8 @@ package struct ClassHeatmap: Sendable {
   /// Returns one heatmap per class, for the classes that occur among the trial's saved examples.
   /// - Parameter models: the directory with a folder for each trained trial.
   package static func all(of record: TrialRecord, in models: URL) throws -> [ClassHeatmap] {
-    var classes: Set<String> = []
     let common = try record.examples(in: models).filter { $0.rank == nil && $0.error == nil }
-    return try common.filter { classes.insert($0.className).inserted }.map { example in
+    return try common.uniqued(by: \.className).map { example in
       ClassHeatmap(
         className: example.className, fractionInside: example.fractionInside, format: example.format,
         png: try ImageRenderer.outlinedOverlay(example))

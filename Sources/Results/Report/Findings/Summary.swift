@@ -101,7 +101,9 @@ struct Summary: Encodable {
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
       var means: [String: [String: Double]] = [:]
       for metric in experiment.metrics {
-        means[metric.name] = arm.estimate(of: metric)?.fields(valueKey: "mean")
+        means[metric.name] = arm.estimate(of: metric).map {
+          ["mean": $0.value, "lower": $0.interval?.lower, "upper": $0.interval?.upper].compactMapValues(\.self)
+        }
       }
       self.means = means
       classes = experiment.source.format.classes
@@ -143,13 +145,5 @@ struct Summary: Encodable {
     comparisons = analysis.comparisons.map(Difference.init)
     challenges = analysis.experiments.flatMap(\.challenges).map(Difference.init)
     versions = report.reproducibility.versions
-  }
-}
-
-extension Estimate {
-  /// Returns a dictionary with the value under `valueKey` and, if there is an interval, its bounds under `lower` and
-  /// `upper`.
-  func fields(valueKey: String) -> [String: Double] {
-    [valueKey: value, "lower": interval?.lower, "upper": interval?.upper].compactMapValues(\.self)
   }
 }

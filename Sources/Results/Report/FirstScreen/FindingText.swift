@@ -67,8 +67,6 @@ extension TaskAnalysis {
     }
   }
 
-  private var source: ImageSource { experiments[0].source }
-
   /// Returns words such as "mean AUROC of the baseline on “hospital”".
   private func phrase(_ metric: Metric, of arm: String? = nil) -> String {
     let owner = arm.map { " of \(subject([$0]))" } ?? ""

@@ -27,7 +27,7 @@ extension NextStep {
       // `--counterexamples` takes a folder per class, which cannot represent several labels. Multi-label datasets get
       // their counterexamples added to the dataset itself.
       let purpose = "train with ten or more images per class from that source"
-      guard task.experiments[0].source.label == nil else { return (purpose, runAgain) }
+      guard task.source.label == nil else { return (purpose, runAgain) }
       return ("\(purpose) (`counterexamples` in a study file)", "heatsweep run FOLDER --counterexamples IMAGES")
     case .trainMoreModels(let field, let count):
       guard study.subset?.trialsPerArm == nil else {

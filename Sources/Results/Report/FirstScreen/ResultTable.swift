@@ -49,8 +49,6 @@ package struct ResultTable: Codable, Sendable, Equatable {
 }
 
 extension TaskAnalysis {
-  private var source: ImageSource { experiments[0].source }
-
   private func marked(_ arm: String) -> String { isChosen(arm) ? "* \(arm)" : arm }
 
   /// The rows shown while trials are pending. They count finished trials and omit test results, which could influence

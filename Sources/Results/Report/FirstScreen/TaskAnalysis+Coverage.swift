@@ -6,7 +6,6 @@ extension TaskAnalysis {
   /// objects, for a demo, and without models.
   var coverageNote: String? {
     let experiment = experiments[0]
-    let source = experiment.source
     let arms = experiments.flatMap(\.arms)
     let results = arms.flatMap(\.included).compactMap(\.result)
     guard source.customDataset != nil, !results.isEmpty else { return nil }

@@ -16,8 +16,9 @@ struct ExclusionSection {
         // A worker's error message may contain file names that identify patients.
         let mayNameFiles = record.state == .failed && record.trial.experiment.source.customDataset != nil
         let reason = mayNameFiles ? "see: heatsweep logs DIRECTORY \(record.trial.id)" : record.exclusionReason ?? ""
+        let learningRate = Hyperparameter.learningRate.value(of: record.trial)
         return [
-          record.trial.id, Hyperparameter.learningRate.value(of: record.trial).map(NumberText.scientific) ?? "–",
+          record.trial.id, learningRate.map { NumberText.scientific($0) } ?? "–",
           record.state == .done ? "below accuracy threshold" : record.state.rawValue,
           NumberText.percent(record.result?.selectedEpoch?.validationAccuracy),
           // Keeps the end of a long log, which has the last error.

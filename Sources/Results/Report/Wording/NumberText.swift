@@ -78,9 +78,13 @@ package enum NumberText {
     return (value < 0 ? "−" : "+") + text
   }
 
-  /// Two significant digits, or all digits before the decimal point if there are more.
-  static func significant(_ value: Double) -> String {
-    significant(value, digits: 2)
+  /// Returns this many significant digits, or all digits before the decimal point if there are more.
+  static func significant(_ value: Double, digits: Int = 2) -> String {
+    guard value.isFinite else { return nonFinite(value) }
+    guard value != 0 else { return "0" }
+    let exponent = Int(log10(abs(value)).rounded(.down))
+    guard (-4...4).contains(exponent) else { return scientific(value, digits: digits) }
+    return trimmingTrailingZeros(fixed(value, max(0, digits - 1 - exponent)))
   }
 
   /// Formats a setting with all its digits, up to six, so that a reader can repeat the training.
@@ -89,19 +93,7 @@ package enum NumberText {
     return isScientific ? scientific(value, digits: digits) : significant(value, digits: digits)
   }
 
-  private static func significant(_ value: Double, digits: Int) -> String {
-    guard value.isFinite else { return nonFinite(value) }
-    guard value != 0 else { return "0" }
-    let exponent = Int(log10(abs(value)).rounded(.down))
-    guard (-4...4).contains(exponent) else { return scientific(value, digits: digits) }
-    return trimmingTrailingZeros(fixed(value, max(0, digits - 1 - exponent)))
-  }
-
-  static func scientific(_ value: Double) -> String {
-    scientific(value, digits: 2)
-  }
-
-  private static func scientific(_ value: Double, digits: Int) -> String {
+  static func scientific(_ value: Double, digits: Int = 2) -> String {
     guard value.isFinite else { return nonFinite(value) }
     guard value != 0 else { return "0" }
     let parts = String(format: "%.\(digits - 1)e", value).split(separator: "e")

@@ -127,7 +127,8 @@ package struct TestSets: Sendable {
     else { return nil }
     let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
     let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
-    let patients = images.patients.isEmpty ? predictions.observationNumbers(from: first) : images.patients
+    // If the patients are unknown, each image counts as a separate patient.
+    let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
       patientPredictions: result.patientPredictions
