@@ -187,9 +187,7 @@ package struct ClassifierPredictions: Sendable {
     return LinearizedMetric(
       value: value, influences: scores.map { ($0 - value) / count }, weights: scores.map { _ in 1 / count })
   }
-}
 
-extension ClassifierPredictions {
   /// Returns `nil` if there are no decisions, or if a logit is NaN or infinite.
   package init?(_ decisions: [Decision], trueClasses: [Int]) {
     guard let first = decisions.first else { return nil }
@@ -197,9 +195,7 @@ extension ClassifierPredictions {
       classCount: first.logits.count, trueClasses: trueClasses, predictedClasses: decisions.map(\.classIndex),
       logits: decisions.flatMap(\.logits))
   }
-}
 
-extension ClassifierPredictions {
   /// Returns the accuracy on all observations, or only on the observations of `onlyClass`; `nil` if there are none.
   /// - Parameter strata: the stratum of each observation, to average the accuracies of the strata. Passing the true
   ///   classes gives the balanced accuracy.

@@ -24,14 +24,7 @@ package enum NormalDistribution {
     let magnitude = numerator / polynomial([1, 3.54388924762, 1.63706781897], at: tail)
     return centered < 0 ? -magnitude : magnitude
   }
-}
 
-/// Value at `x` of the polynomial with these coefficients, constant term first (Horner's rule).
-func polynomial(_ coefficients: [Double], at x: Double) -> Double {
-  coefficients.reversed().reduce(0) { $0 * x + $1 }
-}
-
-extension NormalDistribution {
   /// Quantile, to about 1e-16 relative (Wichura, Algorithm AS 241, PPND16, Applied Statistics 37, 1988).
   package static func quantile(_ p: Double) -> Double {
     if p == 0 { return -.infinity }
@@ -80,6 +73,11 @@ extension NormalDistribution {
     1, 0.599832206555887937690, 0.136929880922735805310, 0.0148753612908506148525,
     7.86869131145613259100e-4, 1.84631831751005468180e-5, 1.42151175831644588870e-7, 2.04426310338993978564e-15,
   ]
+}
+
+/// Value at `x` of the polynomial with these coefficients, constant term first (Horner's rule).
+func polynomial(_ coefficients: [Double], at x: Double) -> Double {
+  coefficients.reversed().reduce(0) { $0 * x + $1 }
 }
 
 /// The probability that a variable with Student's t distribution is between -t and t: a finite series in the cosine of

@@ -10,6 +10,9 @@ package struct ConfidenceInterval: Codable, Sendable, Hashable {
     self.upper = upper
     self.confidence = confidence
   }
+
+  /// Whether the ends differ by more than rounding.
+  package var hasWidth: Bool { upper - lower > 1e-9 * abs(upper + lower) }
 }
 
 /// An estimate with its confidence interval.
@@ -23,9 +26,4 @@ package struct Estimate: Codable, Sendable, Hashable {
     self.value = value
     self.interval = interval
   }
-}
-
-extension ConfidenceInterval {
-  /// Whether the ends differ by more than rounding.
-  package var hasWidth: Bool { upper - lower > 1e-9 * abs(upper + lower) }
 }

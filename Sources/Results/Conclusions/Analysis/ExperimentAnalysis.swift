@@ -290,9 +290,7 @@ package struct ExperimentAnalysis: Sendable {
       return experiment.evaluates(metric) && (isReportedByDefault || planned.contains { $0.metric == metric })
     }
   }
-}
 
-extension ExperimentAnalysis {
   /// Returns copies of the arms whose external metrics refer to the given test set alone, instead of being means over
   /// all external test sets.
   package func arms(on test: ExternalTest) -> [ArmAnalysis] {

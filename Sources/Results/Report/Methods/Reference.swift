@@ -12,9 +12,7 @@ struct Reference: Sendable {
     self.method = method + (isVariant ? " (adapted)" : "")
     self.publication = publication
   }
-}
 
-extension Reference {
   static let adam = Reference(
     "Adam",
     "Kingma, D. P., Ba, J. (2015). Adam: A method for stochastic optimization. ICLR.")

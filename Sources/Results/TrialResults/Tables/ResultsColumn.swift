@@ -19,9 +19,7 @@ package struct ResultsColumn: Sendable {
   init(_ name: String, number: @escaping @Sendable (TrialRecord) -> Double?) {
     self.init(name) { record in number(record).map { "\($0)" } }
   }
-}
 
-extension ResultsColumn {
   /// The attribution methods and the quantities of their heatmaps that a table can have columns for.
   typealias MapMetricKinds = (methods: [AttributionMethodKind], quantities: [Metric.Quantity])
 

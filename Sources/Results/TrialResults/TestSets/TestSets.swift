@@ -215,9 +215,7 @@ package struct TestSets: Sendable {
     }
     return metrics
   }
-}
 
-extension TestSets {
   /// Returns a metric's value for each of the given models of an arm, with the influence of each patient if it is
   /// known.
   /// - Parameters:

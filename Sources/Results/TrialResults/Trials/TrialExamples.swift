@@ -216,9 +216,7 @@ package struct TrialExamples: Sendable, Equatable {
     guard let worst = order.first, let best = order.last else { return [] }
     return [(.best, best), (.median, order[(order.count - 1) / 2]), (.worst, worst)]
   }
-}
 
-extension TrialExamples {
   private struct Stored: Codable {
     let role: Role
     let image: Int
