@@ -73,19 +73,19 @@ import TrialResults
   @Test func `median model has the median fraction among included models`() throws {
     var study = SyntheticStudy(trials: [5])
     for index in 0..<5 {
-      study.records[index].result?.test?[.hirescam]?.inside = [0.5, 0.1, 0.9, 0.3, 0.7][index]
+      study.records[index].result?.test?[.hirescam]?.means[.inside] = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     // The lower of two.
     study.records[2].result?.epochs[4].setValidationAccuracy(0.1)
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
     // NaN is ignored.
-    study.records[1].result?.test?[.hirescam]?.inside = .nan
+    study.records[1].result?.test?[.hirescam]?.means[.inside] = .nan
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     #expect(study.records.included(experiment: "size", arm: "nobody").medianModel == nil)
     // Without masks, accuracies are compared.
     for index in 0..<5 {
-      study.records[index].result?.test?[.hirescam]?.inside = nil
+      study.records[index].result?.test?[.hirescam]?.means[.inside] = nil
       study.records[index].result?.test?.accuracy = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)

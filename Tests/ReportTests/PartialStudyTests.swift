@@ -124,7 +124,7 @@ import TrialResults
     var study = SyntheticStudy(trials: [4, 4])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "cce", arm: "heatmap")]
     for index in study.records.indices {
-      study.records[index].result?.test?[.hirescam]?.inside = index == 0 ? .nan : 0.5
+      study.records[index].result?.test?[.hirescam]?.means[.inside] = index == 0 ? .nan : 0.5
       study.records[index].trial.arm.learningRate = 1e-3
       study.records[index].result?.robustness = nil
       study.records[index].result?.epochs = [

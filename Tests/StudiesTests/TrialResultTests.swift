@@ -40,7 +40,7 @@ struct TrialResultTests {
     let cases: [(String, (inout TrialResult) -> Void)] = [
       ("test.accuracy", { $0.test?.accuracy = 7.5 }),
       ("found 7.5", { $0.epochs[0].validationAccuracy = 7.5 }),
-      ("found -1.0", { $0.testByClass["NOR"]?[.hirescam]?.inside = -1 }),
+      ("found -1.0", { $0.testByClass["NOR"]?[.hirescam]?.means[.inside] = -1 }),
       ("epochs: expected 1, found 0", { $0.epochs = [] }),
       ("8 test images", { $0.predictions = [] }),
       ("8 test images", { $0.predictions[0] = 99 }),

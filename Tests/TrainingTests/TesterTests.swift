@@ -120,7 +120,7 @@ import TrialTestKit
       for (index, method) in [AttributionMethodKind.hirescam, .gradcam].enumerated() {
         let metrics = try #require(found[method])
         #expect(metrics.emptyCount == own.count { $0.fractions[index] == nil })
-        expectEqual(metrics.inside, Self.mean(own.map { $0.fractions[index]?[.inside] ?? 0 }), "heart")
+        expectEqual(metrics.means[.inside], Self.mean(own.map { $0.fractions[index]?[.inside] ?? 0 }), "heart")
         expectEqual(
           metrics.value(of: .onRegion("fat")), Self.mean(own.map { $0.fractions[index]?[.named("fat")] ?? 0 }), "fat")
         let marked = own.filter(\.hasMarker).map { $0.fractions[index]?[.marker] ?? 0 }
@@ -128,8 +128,8 @@ import TrialTestKit
       }
     }
     expectEqual(result.test?.loss, Self.mean(Self.singles.map(\.loss)), "loss")
-    let hearts = result.testByClass.values.compactMap { $0[.hirescam]?.inside }
-    expectEqual(result.test?[.hirescam]?.inside, Self.mean(hearts), "heart")
+    let hearts = result.testByClass.values.compactMap { $0[.hirescam]?.means[.inside] }
+    expectEqual(result.test?[.hirescam]?.means[.inside], Self.mean(hearts), "heart")
     #expect(result.predictions == Self.singles.map(\.predicted))
     let images = try #require(result.imageMetrics[.hirescam])
     #expect(images.inside.count == 24)
@@ -166,7 +166,7 @@ import TrialTestKit
     #expect(
       result.test?[.hirescam]?.value(of: .onMarker) == nil && result.test?[.gradcam]?.value(of: .onMarker) == nil)
     #expect(result.testByClass.values.allSatisfy { $0[.hirescam]?.value(of: .onMarker) == nil })
-    #expect(result.test?[.hirescam]?.inside != nil)
+    #expect(result.test?[.hirescam]?.means[.inside] != nil)
     #expect(result.variantResults == nil)
   }
 
@@ -186,12 +186,12 @@ import TrialTestKit
       // The metrics are in the order of the images.
       let own: [Double] = stride(from: 0, to: 24, by: 4).compactMap { images.inside[$0].map(Double.init) }
       let mean = try #require(Self.mean(own))
-      let expected = try #require(result.testByClass["NOR"]?[method]?.inside)
+      let expected = try #require(result.testByClass["NOR"]?[method]?.means[.inside])
       #expect(abs(mean - expected) < 1e-4, "\(method)")
     }
     // Each method has a different result.
     let overall = try #require(result.test)
-    #expect(Set(overall.mapMetrics.values.map(\.inside)).count == AttributionMethodKind.forAllNetworks.count)
+    #expect(Set(overall.mapMetrics.values.map(\.means[.inside])).count == AttributionMethodKind.forAllNetworks.count)
   }
 
   @Test func `marker interventions agree with single predictions`() throws {
@@ -277,14 +277,14 @@ import TrialTestKit
       found[.inside] == nil && found[.elsewhere] == nil && found[.onRegion("fat")] == nil && found[.onMarker] == nil)
     #expect(found[.lift] == nil && found[.iou] == nil && found[.pointing] == nil)
     let both = evaluation([([3, 1], plain), ([3, 1], ImageMasks(inside: nil))])
-    #expect(isNear(both?.inside, 0.75))
+    #expect(isNear(both?.means[.inside], 0.75))
     #expect(both?.value(of: .pointing) == 1)
     #expect(both?.imageCount == 2 && both?.emptyCount == 0)
   }
 
   @Test func `metrics are averaged over images`() {
     let found = evaluation([([3, 1], plain), ([1, 3], plain), ([1, -5], plain)])
-    #expect(isNear(found?.inside, 2.0 / 3))
+    #expect(isNear(found?.means[.inside], 2.0 / 3))
     #expect(isNear(found?.value(of: .onRegion("fat")), 1.0 / 3))
     #expect(found?.value(of: .pointing) == 2.0 / 3)
     #expect(found?.imageCount == 3)
@@ -293,7 +293,7 @@ import TrialTestKit
 
   @Test func `empty map counts as 0`() {
     let found = evaluation([([0, 0], plain), ([-1, -2], plain), ([1, 3], marked), ([.nan, 0], marked)])
-    #expect(isNear(found?.inside, 0.25 / 4))
+    #expect(isNear(found?.means[.inside], 0.25 / 4))
     #expect(isNear(found?.value(of: .onMarker), 0.75 / 2))
     #expect(isNear(found?.meansExcludingEmpty[.inside], 0.25))
     #expect(isNear(found?.meansExcludingEmpty[.onMarker], 0.75))
@@ -313,7 +313,7 @@ import TrialTestKit
     let found = evaluation([([1, 3], marked), ([1, 0], plain), ([0, 1], marked)])
     #expect(isNear(found?.value(of: .onMarker), 0.875))
     let expected: Double = 1.25 / 3
-    #expect(isNear(found?.inside, expected))
+    #expect(isNear(found?.means[.inside], expected))
   }
 
   @Test func `overall metrics are means of the classes`() throws {
@@ -334,13 +334,13 @@ import TrialTestKit
     let inside: Double = 2.5 / 3
     #expect(result.testByClass["NOR"]?.accuracy == accuracy)
     #expect(result.testByClass["NOR"]?.loss == 2)
-    #expect(result.testByClass["NOR"]?[.hirescam]?.inside == inside)
+    #expect(result.testByClass["NOR"]?[.hirescam]?.means[.inside] == inside)
     let overall = try #require(result.test)
     #expect(overall.imageCount == 5)
     #expect(abs(overall.accuracy - 0.6) < 1e-15)
     #expect(abs(overall.loss - 4) < 1e-15)
     // DCM's only map is empty.
-    #expect(overall[.hirescam]?.inside == inside / 3)
+    #expect(overall[.hirescam]?.means[.inside] == inside / 3)
     #expect(overall[.hirescam]?.value(of: .onMarker) == 0.5)
     #expect(overall[.hirescam]?.meansExcludingEmpty[.inside] == inside / 2)
     #expect(overall[.hirescam]?.emptyCount == 1)

@@ -174,13 +174,11 @@ package struct ClassifierPredictions: Sendable {
   package var linearizedBrierScore: LinearizedMetric {
     let scoredClasses = classCount == 2 ? 1..<2 : 0..<classCount
     let scores: [Double] = trueClasses.indices.map { index in
-      var sum = 0.0
-      for classIndex in scoredClasses {
+      scoredClasses.reduce(0) { sum, classIndex in
         let outcome: Double = classIndex == trueClasses[index] ? 1 : 0
         let difference = Double(probabilities[index * classCount + classIndex]) - outcome
-        sum += difference * difference
+        return sum + difference * difference
       }
-      return sum
     }
     let count = Double(scores.count)
     let value = scores.reduce(0, +) / count

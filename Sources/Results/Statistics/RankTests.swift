@@ -10,8 +10,8 @@ package struct MannWhitney: Codable, Sendable, Equatable {
 /// Mann-Whitney U test, two-sided: whether one of two independent samples tends to be higher, without assumptions about
 /// their distributions (Mann and Whitney, Annals of Mathematical Statistics 18, 1947).
 ///
-/// By SciPy's rule, the p-value is exact if the smaller sample has at most 8 values and there are no ties. Otherwise, it
-/// comes from the normal approximation with tie and continuity correction.
+/// By SciPy's rule, the p-value is exact if the smaller sample has at most 8 values and there are no ties. Otherwise,
+/// it comes from the normal approximation with tie and continuity correction.
 package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   try requireNumbers(a, called: SampleName.first)
   try requireNumbers(b, called: SampleName.second)

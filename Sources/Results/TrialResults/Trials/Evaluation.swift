@@ -58,12 +58,6 @@ package struct MapMetrics: Codable, Sendable, Equatable {
     means[quantity]
   }
 
-  /// The mean fraction of the maps inside the mask.
-  package var inside: Double? {
-    get { means[.inside] }
-    set { means[.inside] = newValue }
-  }
-
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: ResultKey.self)
     imageCount = try container.decode(Int.self, forKey: .imageCount)

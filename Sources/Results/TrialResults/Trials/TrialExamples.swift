@@ -282,9 +282,7 @@ package struct TrialExamples: Sendable, Equatable {
         mask: CompressedBytes(example.mask), hasMask: example.hasMask,
         heatmap: CompressedBytes(example.heatmap.squareRootBytes))
     }
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return try encoder.encode(stored)
+    return try JSONEncoder.stable.encode(stored)
   }
 }
 
