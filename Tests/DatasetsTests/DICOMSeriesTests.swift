@@ -87,7 +87,7 @@ import Testing
     try withSeries { folder in
       try writeRepetition(in: folder, series: "b/p4", name: "IM5")
       try folder.write("image,label,mask\na/p0,a,b/p4\nb/p3,b,\n", to: "series.csv")
-      let manifest = try settings("table: series.csv", in: folder.url).manifest()
+      let manifest = try DatasetLister(settings("table: series.csv", in: folder.url)).manifest()
       #expect(manifest.notes.count { $0.text.contains("`b/p4/IM5`") } == 1)
     }
   }

@@ -89,7 +89,7 @@ import Testing
     } check: { folder, paths in
       try folder.write(
         "image,site,xmin,ymin,xmax,ymax", (0..<60).map { "\(paths[$0]),s\($0 / 30),2,2,9,9" }, to: "u.csv")
-      let entries = try settings("table: [t.csv, u.csv]", in: folder.url).manifest().entries
+      let entries = try DatasetLister(settings("table: [t.csv, u.csv]", in: folder.url)).manifest().entries
       #expect(Set(entries.map(\.site)) == ["s0", "s1", nil] && entries.count { $0.mask != nil } == 60)
     }
   }

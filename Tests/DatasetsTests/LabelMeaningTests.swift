@@ -183,9 +183,8 @@ import Testing
     let masks = (0..<10).map { "masks/a/\($0).png" } + (10..<20).map { "masks/b/\($0).png" }
     try ImageFolder.withNoise((0..<30).map { "a/\($0).png" } + masks) { folder in
       try folder.write("image,label", (0..<30).map { "a/\($0).png,\($0 % 2)" }, to: "t.csv")
-      var settings = try settings("table: t.csv\nmasks: masks", in: folder.url)
-      var manifest = try settings.manifest()
-      try settings.assignMasks(in: &manifest)
+      let settings = try settings("table: t.csv\nmasks: masks", in: folder.url)
+      let manifest = try MaskAssignment(to: DatasetLister(settings).manifest(), settings).manifest
       #expect(manifest.entries.count { $0.mask != nil } == 10)
     }
   }
@@ -277,7 +276,9 @@ import Testing
     try withTable("label") {
       ["A|B", "", "uncertain", "A|?"][$0 % 4]
     } check: { folder in
-      let manifest = try settings("table: t.csv\nlabels: all\nlabel_values: {'?': missing}", in: folder.url).manifest()
+      let manifest = try DatasetLister(
+        settings("table: t.csv\nlabels: all\nlabel_values: {'?': missing}", in: folder.url)
+      ).manifest()
       #expect(manifest.labels == ["A", "B"])
       #expect(manifest.entries.prefix(4).map { $0.labels["B"] } == [.positive, .negative, .uncertain, .missing])
     }

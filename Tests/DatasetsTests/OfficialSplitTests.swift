@@ -188,7 +188,7 @@ import Testing
     try ImageFolder.withNoise(files) { folder in
       let rows = (0..<24).map { "/home/anna/images/c\($0)\(end),\($0 % 2),/home/anna/tumors/c\($0)\(end)" }
       try folder.write("image,label,mask", rows, to: "t.csv")
-      let manifest = try DatasetsTests.settings("table: t.csv", in: folder.url).manifest()
+      let manifest = try DatasetLister(DatasetsTests.settings("table: t.csv", in: folder.url)).manifest()
       let withoutMask = manifest.entries.filter { if case .unusable = $0.mask { true } else { false } }
       #expect(manifest.entries.count == 24 && withoutMask.map(\.name) == ["images/c0\(end)"])
     }

@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test func `array of patients is a source too`() {
-    let problem = message { _ = try settings("npz: arrays/all.npz\npatients: none").manifest() }
+    let problem = message { _ = try DatasetLister(settings("npz: arrays/all.npz\npatients: none")).manifest() }
     #expect(problem?.contains("the patients are stated by the array `patients` and ") == true, "\(problem ?? "")")
   }
 

@@ -28,7 +28,9 @@ import Testing
   private func labels(in dataset: PreparedDataset, _ settings: DatasetSettings) throws -> [String: Set<String>] {
     guard settings.labelPolicy != nil else { return dataset.labels.mapValues { [$0] } }
     let findings = dataset.findings
-    let pairs = try settings.manifest().entries.map { ($0.name, Set($0.labels.present).intersection(findings)) }
+    let pairs = try DatasetLister(settings).manifest().entries.map {
+      ($0.name, Set($0.labels.present).intersection(findings))
+    }
     return Dictionary(uniqueKeysWithValues: pairs)
   }
 }

@@ -151,7 +151,7 @@ import Testing
       try folder.write("image,label", rows, to: "t.csv")
       let stated = separators.prefix(2).joined().filter { $0 != " " }
       let yaml = "table: t.csv\nlabels: all\nlabel_separator: '\(stated)'"
-      let manifest = try settings(yaml, in: folder.url).manifest()
+      let manifest = try DatasetLister(settings(yaml, in: folder.url)).manifest()
       #expect(manifest.labels == names && manifest.entries.count { $0.labels["Mass"] == .positive } == 30)
     }
   }

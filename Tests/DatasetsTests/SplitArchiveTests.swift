@@ -27,7 +27,7 @@ import Testing
         ]
       }
       try NumPyWriter.npz(arrays).write(to: folder.appending(path: "a.npz"))
-      let manifest = try settings("npz: a.npz", in: folder).labeledImages()
+      let manifest = try DatasetLister(settings("npz: a.npz", in: folder)).labeledImages()
       #expect(manifest.entries.map(\.patient) == [.named("P007"), .named("P007")])
     }
   }

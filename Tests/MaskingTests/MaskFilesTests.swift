@@ -113,7 +113,7 @@ import Testing
         (0..<32 * 40).map { sets.image(at: position).classIndices[0] == 0 && Self.isMarked($0) }
       }
 
-      let files = try #require(try dataset.settings.imageFiles())
+      let files = try #require(try MaskableFiles(of: dataset.settings)?.byName)
       let output = folder.appending(path: Self.output)
       let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: sets, files: files)
       let (written, markedCount) = try maskFiles.write(regions: { $0.map(region) })
@@ -146,7 +146,7 @@ import Testing
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       let (written, _) = try MaskFiles(
         of: .object, directory: folder.appending(path: Self.output), sets: sets,
-        files: study.experiments[0].source.customDataset?.settings.imageFiles()
+        files: study.experiments[0].source.customDataset.flatMap { try MaskableFiles(of: $0.settings) }?.byName
       ).write(regions: { $0.map { _ in (0..<32 * 40).map(Self.isMarked) } })
       let masked = try Self.study(with: written, values: [], in: folder)
       let images = try ImageSets(ImageSets.Source(of: masked.trials()[0])).test

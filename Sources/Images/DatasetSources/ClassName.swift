@@ -12,6 +12,11 @@ package enum ClassName {
   /// The labels that stand for a missing value, in lower case.
   package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
 
+  /// Returns whether a label stands for a missing value, such as `n/a`.
+  package static func isMissing(_ label: String) -> Bool {
+    missingValues.contains(label.lowercased())
+  }
+
   package static func isValid(_ name: String) -> Bool {
     (1...maxLength).contains(name.unicodeScalars.count)
       && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }

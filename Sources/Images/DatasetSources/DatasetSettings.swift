@@ -1,4 +1,6 @@
+import Documents
 import Files
+import Foundation
 import Images
 
 /// The `data` field of a study file: how to read and prepare a custom dataset. It is stored with studies and models,
@@ -96,6 +98,24 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     self.source = source
   }
 
+  /// Parses the `data` field of a study file. Fields that are omitted keep their defaults.
+  /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
+  package init(_ mapping: DocumentField, directory: URL?) throws {
+    self = try DatasetSettingsParser(mapping, directory: directory).settings
+  }
+
+  /// Creates the settings that a study file would state for a folder with a conventional layout; `nil` if the folder
+  /// has another one.
+  /// - Parameter files: the paths of the files below the folder.
+  package init?(conventionalFolder folder: String, files: [String]) {
+    guard var layout = DatasetLayout.conventional(of: folder, files: files) else { return nil }
+    // Only the key `folder` implies the folder of masks.
+    let masks = layout.isFolder ? nil : layout.maskFolder()
+    layout.hasMaskFolder = layout.isFolder
+    self.init(source: .files(layout))
+    maskFolder = masks
+  }
+
   package var name: String { source.name }
 
   /// How labels are read; `nil` unless the field `labels` is set.
@@ -116,6 +136,55 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     settings.label = nil
     settings.group = nil
     settings.dismissedColumns = []
+    return settings
+  }
+
+  /// The fields of the study file that list mask values, except those that equal the defaults.
+  package var explicitMaskValues: [(field: String, values: [UInt8])] {
+    let defaults = MaskValues.defaults(for: source)
+    var fields = [
+      (field: "relevant", values: maskValues.relevant == defaults.relevant ? [] : maskValues.relevant ?? [])
+    ]
+    fields += maskValues.customRegions.map { (field: "regions.\($0.name)", values: $0.values) }
+    let irrelevant = maskValues.marksIrrelevantRegion ? "irrelevant" : "regions.marker"
+    return (fields + [(irrelevant, maskValues.irrelevant)]).filter { !$0.values.isEmpty }
+  }
+
+  /// Returns the index of the class that `positive` names or, without that field, the default.
+  package func positiveClass(among names: [String]) throws -> Int {
+    guard let positive else { return ClassName.positiveClass(among: names) }
+    guard names.contains(positive) else {
+      throw DatasetError(source.path, "`positive`: expected one of \(names.quotedList())")
+    }
+    guard names.count == 2 else {
+      throw DatasetError(source.path, "`positive` applies only to two classes, found \(names.count)")
+    }
+    return names[0] == positive ? 0 : 1
+  }
+
+  /// Throws if the crop depends on the mask. The caller has found that each label has masks of its own.
+  package func rejectCropAtMasksOfLabels() throws {
+    guard needsMasks else { return }
+    throw DatasetError(
+      source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal the label")
+  }
+
+  /// Returns a copy in which the path of each file and folder is transformed.
+  package func mappingPaths(_ transform: (String) -> String) -> DatasetSettings {
+    var settings = self
+    settings.annotations = annotations.map(transform)
+    settings.counterexampleFolder = counterexampleFolder.map(transform)
+    settings.maskFolder = maskFolder.map(transform)
+    settings.splitFiles = splitFiles?.mappingPaths(transform)
+    switch source {
+    case .files(let layout): settings.source = .files(layout.mappingPaths(transform))
+    case .archive(let path, let names): settings.source = .archive(path: transform(path), names: names)
+    case .arrays(var files):
+      for file in [\ArrayLocations.groups, \.images, \.labels, \.masks, \.patients, \.split] {
+        files[keyPath: file] = files[keyPath: file].map(transform)
+      }
+      settings.source = .arrays(files)
+    }
     return settings
   }
 

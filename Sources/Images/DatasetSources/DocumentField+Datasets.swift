@@ -23,6 +23,10 @@ extension DocumentField {
     try text(expected: expected) { !$0.isEmpty && !$0.utf8.contains(0) }
   }
 
+  func columnName() throws -> String {
+    try text(expected: "the name of a column") { !$0.isEmpty }
+  }
+
   package func reject(_ reason: String) throws {
     throw error("not allowed: \(reason)")
   }

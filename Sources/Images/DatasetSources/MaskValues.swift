@@ -29,7 +29,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` unless a `labelmap.txt` has been read.
   package var colors: [String: String]?
 
-  /// The mask value of `DatasetSettings.irrelevantBoxes`; `nil` without boxes, or before `assignMasks(in:)` chooses it.
+  /// The mask value of `DatasetSettings.irrelevantBoxes`; `nil` without boxes, or before `MaskAssignment` chooses it.
   package var irrelevantBoxValue: UInt8?
 
   /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to infer it from the masks.
@@ -82,14 +82,6 @@ package struct MaskValues: Codable, Sendable, Equatable {
   package func name(of value: UInt8) -> String? {
     // Stored datasets and reports use this name for `DatasetSettings.irrelevantBoxes`.
     value == irrelevantBoxValue ? "ignored box" : labels.first { $0.value == value }?.name
-  }
-
-  /// Returns the fields of the study file that list mask values, except those that equal `defaults`.
-  package func explicitValues(except defaults: MaskValues) -> [(field: String, values: [UInt8])] {
-    var fields = [(field: "relevant", values: relevant == defaults.relevant ? [] : relevant ?? [])]
-    fields += customRegions.map { (field: "regions.\($0.name)", values: $0.values) }
-    fields.append((field: marksIrrelevantRegion ? "irrelevant" : "regions.marker", values: irrelevant))
-    return fields.filter { !$0.values.isEmpty }
   }
 }
 

@@ -40,10 +40,10 @@ package struct DatasetSurvey: Sendable {
   /// - Throws: `DatasetError` if the settings do not fit the files.
   package init(_ settings: DatasetSettings) throws {
     self.settings = settings
-    let manifest = try settings.manifest().withMasks(of: settings)
+    let manifest = try MaskAssignment(to: DatasetLister(settings).manifest(), settings).manifest
     let entries = manifest.entries
     if entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
-    classes = try settings.classNames(in: manifest)
+    classes = try DatasetClasses(in: manifest, settings).names
     imageCount = entries.count
     definesSplits = entries.contains { $0.split != nil }
     let sample = Self.sample(of: entries)

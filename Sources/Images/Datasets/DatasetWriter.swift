@@ -16,11 +16,11 @@ struct DatasetWriter {
   /// Determines the classes, leaves out the images of other classes, and chooses a common display window for all CT
   /// files.
   init(_ listed: DatasetManifest, settings: DatasetSettings, seed: UInt64) throws {
-    let labeled = try settings.addingMaskClasses(to: listed)
+    let labeled = try MaskLabeler(settings)?.labeled(listed) ?? listed
     manifest = labeled
     do {
       // A multi-label dataset is read and split as if all images had a single class with an empty name.
-      let chosen = settings.labelPolicy == nil ? try settings.classNames(in: labeled) : [""]
+      let chosen = settings.labelPolicy == nil ? try DatasetClasses(in: labeled, settings).names : [""]
       manifest.entries.removeAll { !chosen.contains($0.label) }
       try manifest.requireTrainingAndTestImages(of: chosen, location: settings.source.path)
       manifest.discardValidationSplit(ifLackingAnyOf: chosen)
@@ -47,7 +47,7 @@ struct DatasetWriter {
       ).read(progress: progress)
     }
     try progress("Looking for related images among \(images.samples.count)")
-    if images.masksByLabel.isEmpty { try settings.validateMasks(of: images) }
+    if images.masksByLabel.isEmpty { try PreparedMasks(images: images, settings: settings).validate() }
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
     let related = try assignSplits(to: &images, pixels: pixels)

@@ -69,7 +69,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let isTable = PathKind(of: path) == .file
     let found = layout ?? (isTable ? .table(path) : .metadataTable(in: path) ?? .folder(path))
     let settings = DatasetSettings(source: .files(found))
-    let classes = try settings.classNames(in: settings.manifest())
+    let classes = try DatasetClasses(in: DatasetLister(settings).manifest(), settings).names
     return settings.source.layout?.table == nil ? ClassName.sortedByBytes(classes) : classes
   }
 
@@ -132,13 +132,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
-    let listed = try settings.labeledImages(
+    let listed = try DatasetLister(settings).labeledImages(
       defaultPatterns: model.patientPatterns,
       knownLabels: training.label.map { [$0] } ?? model.labels, countsUnlisted: PathKind(of: path) == .directory)
-    var manifest = try settings.addingMaskClasses(to: listed)
+    var manifest = try MaskLabeler(settings)?.labeled(listed) ?? listed
     manifest.foundLayout = stated
     if let policy {
-      manifest = try manifest.withMasks(of: settings)
+      manifest = try MaskAssignment(to: manifest, settings).manifest
       let wanted = training.label.map { [$0] } ?? model.labels
       guard wanted.contains(where: manifest.labels.contains) else {
         throw DatasetError(path, "no image has the label \(wanted.map(quoted).list("or"))")
@@ -157,7 +157,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
       throw missingClassesError(model)
     }
-    return maskFolder == nil ? manifest : try manifest.withMasks(of: settings)
+    return maskFolder == nil ? manifest : try MaskAssignment(to: manifest, settings).manifest
   }
 
   private func missingClassesError(_ model: Preprocessing) -> DatasetError {

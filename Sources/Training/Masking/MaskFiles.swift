@@ -43,7 +43,7 @@ package struct MaskFiles {
   private let keptValues: [UInt8]
 
   /// - Parameters:
-  ///   - files: see `DatasetSettings.imageFiles()`.
+  ///   - files: see `MaskableFiles.byName`.
   ///   - planes: the planes to which the files were reoriented.
   package init(
     of subject: MaskSubject, directory: URL, sets: ImageSets, files: [String: URL]?, planes: SlicePlanes = SlicePlanes()

@@ -59,7 +59,8 @@ import Testing
     try write(recipe.sketch)
     let document = try DocumentField(document: recipe.data, file: "study.yaml", expected: "a study")
     let settings = try DatasetSettings(document.fields(known: ["data"]).required("data"), directory: sandbox.root)
-    let entries = try settings.addingMaskClasses(to: settings.manifest()).withMasks(of: settings).entries
+    let listed = try DatasetLister(settings).manifest()
+    let entries = try MaskAssignment(to: MaskLabeler(settings)?.labeled(listed) ?? listed, settings).manifest.entries
     let selected = entries.filter { settings.classes?.contains($0.label) ?? true }
     #expect(selected.map(description).sorted() == Self.images[firstFile])
   }

@@ -89,7 +89,7 @@ import Testing
       missing(Arm.fields, in: files.flatMap { $0.arms + [$0.study] }, besides: ["global_pool"]),
       missing(MitigationSettings.fields, in: mitigations),
       missing(Augmentation.fields, in: files.flatMap(\.augmentations)),
-      missing(DatasetSettings.fields, in: files.compactMap(\.dataset?.data)),
+      missing(DatasetSettingsParser.fields, in: files.compactMap(\.dataset?.data)),
       Set(MitigationKind.allCases.map(\.name)).subtracting(mitigations.compactMap { $0["type"] }).sorted(),
     ]
     return lists.flatMap(\.self)

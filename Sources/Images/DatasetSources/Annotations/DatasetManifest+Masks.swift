@@ -49,12 +49,4 @@ extension DatasetManifest {
       entries[index].mask = mask
     }
   }
-
-  /// Returns a copy with the masks that `settings` select, discarding the updates to `settings.maskValues`.
-  package func withMasks(of settings: DatasetSettings) throws -> DatasetManifest {
-    var manifest = self
-    var settings = settings
-    try settings.assignMasks(in: &manifest)
-    return manifest
-  }
 }

@@ -19,32 +19,6 @@ extension DatasetManifest {
     return manifest
   }
 
-  /// Gives each entry the categories of its objects as labels.
-  ///
-  /// An image that the annotations do not list is left out if they list other images without findings, or if no image
-  /// of its split has an object. Otherwise, it is negative for every label, and a note says so.
-  /// - Parameters:
-  ///   - categories: the categories of each entry; `nil` if the annotations do not list it.
-  ///   - listsNegatives: whether the annotations list an entry without any finding.
-  mutating func assignLabels(_ categories: [Set<String>?], listsNegatives: Bool, by policy: LabelPolicy) {
-    let annotatedSplits = Set(zip(entries, categories).filter { $1?.isEmpty == false }.map(\.0.split))
-    var kept: [ManifestEntry] = []
-    var unknown: [String] = []
-    var assumed: [String] = []
-    for (var entry, found) in zip(entries, categories) {
-      guard annotatedSplits.isEmpty || annotatedSplits.contains(entry.split), found != nil || !listsNegatives else {
-        unknown.append(entry.name)
-        continue
-      }
-      if found == nil { assumed.append(entry.name) }
-      entry.labels = policy.labels(listing: (found ?? []).sorted())
-      kept.append(entry)
-    }
-    entries = kept
-    notes.add(.omission, "Left out images without annotations", files: unknown)
-    notes.add(.unused, "Images without annotations count as having no objects", files: assumed)
-  }
-
   /// Returns the label to which each category of objects or masks belongs. Warns if only some of them have one.
   /// - Parameter listed: the categories to which the study file gives another meaning.
   mutating func labels(ofCategories categories: [String], by policy: LabelPolicy, besides listed: [String] = [])

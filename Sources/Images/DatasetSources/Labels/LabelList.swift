@@ -35,7 +35,7 @@ struct LabelList {
   }
 
   static func items(of cell: String, separators: String) -> [String] {
-    guard !ClassName.missingValues.contains(cell.lowercased()) else { return [cell] }
+    guard !ClassName.isMissing(cell) else { return [cell] }
     let items = items(ofPythonList: cell) ?? cell.split(whereSeparator: separators.contains).map(trimmed)
     // `No Finding` is one item, even if spaces separate the labels.
     return items.count > 1 && !MultiLabel.isFinding(label: cell) ? [cell] : items

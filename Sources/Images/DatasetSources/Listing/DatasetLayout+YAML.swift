@@ -69,7 +69,7 @@ extension DatasetLayout {
     if paths.isEmpty { try node?.reject("it requires `\(key)`") }
     let names = (pathFields + FieldName.files + FieldName.attributes).uniqued()
     let mapping = try node?.fields(known: names)
-    let columns = try names.compactMap { name in try mapping?[name].map { (name, try DatasetSettings.columnName($0)) } }
+    let columns = try names.compactMap { name in try mapping?[name].map { (name, try $0.columnName()) } }
     return paths.isEmpty ? nil : TableSource(.init(paths), columns: Dictionary(uniqueKeysWithValues: columns))
   }
 

@@ -94,6 +94,15 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
     layout.maskClass = nil
     return layout
   }
+
+  /// Returns a copy in which `root` and the paths of the tables are transformed.
+  package func mappingPaths(_ transform: (String) -> String) -> DatasetLayout {
+    var layout = self
+    layout.maskTable = maskTable?.mappingPaths(transform)
+    layout.root = transform(root)
+    layout.table = table?.mappingPaths(transform)
+    return layout
+  }
 }
 
 /// The layouts for which the keys `folder`, `table` and `acdc` of a study file stand.

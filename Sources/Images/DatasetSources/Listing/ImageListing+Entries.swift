@@ -176,7 +176,7 @@ extension ImageListing {
   private func notes(onClassesOnlyIn absent: [CSVTable.Row], of table: MetadataTable) -> [ManifestNote] {
     func classes(in labels: [String]) -> Set<String> {
       let names = labels.compactMap { try? layout.labelRule.className(of: $0, location: "") }
-      return Set(names.filter { !$0.isEmpty && !ClassName.missingValues.contains($0.lowercased()) })
+      return Set(names.filter { !$0.isEmpty && !ClassName.isMissing($0) })
     }
     let lost = classes(in: absent.compactMap { table.values(of: $0)[FieldName.label] })
       .subtracting(classes(in: records.compactMap { $0[FieldName.label] }))

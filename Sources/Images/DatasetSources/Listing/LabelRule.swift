@@ -62,8 +62,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
       }
       throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
     }
-    let isMissing = ClassName.missingValues.contains(label.lowercased())
-    guard case .threshold(let threshold) = self, !isMissing else { return label }
+    guard case .threshold(let threshold) = self, !ClassName.isMissing(label) else { return label }
     guard let number = decimalNumber(label) else {
       throw DatasetError(location(), expected: "a number, as `label_threshold` is set", found: quoted(label))
     }

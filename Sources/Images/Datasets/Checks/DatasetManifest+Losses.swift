@@ -36,7 +36,7 @@ extension DatasetManifest {
       .omission, "Images that have a mask of a label, but count as negative", files: marked.map(\.0),
       classes: marked.map(\.1))
     // A class may have lost all of its images.
-    let lost = notes.flatMap(\.affectedImages).joined().filter { !ClassName.missingValues.contains($0.lowercased()) }
+    let lost = notes.flatMap(\.affectedImages).joined().filter { !ClassName.isMissing($0) }
     warnOfLosses(
       among: images, classes: !findings.isEmpty ? findings : areSelected ? classes : (classes + lost).uniqued())
     noteUnknownLabels(of: findings)

@@ -20,12 +20,14 @@ extension DatasetChecks {
   /// are no longer representative.
   private static let maxLostFraction = 0.1
 
+  private var preparedMasks: PreparedMasks { PreparedMasks(images: images, settings: settings) }
+
   private var areManyMasksLost: Bool {
-    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(settings.markingMaskCount(samples))
+    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(preparedMasks.markingCount)
   }
 
   func checkMaskLosses() {
-    for (problem, example, consequence, advice) in settings.maskLosses(samples) {
+    for (problem, example, consequence, advice) in preparedMasks.losses {
       let start = problem.prefix(1).uppercased() + problem.dropFirst()
       let message = DatasetMessage(start, suchAs: example, ": \(consequence).")
       warn(isSerious: areManyMasksLost, message, details: "\(advice).")

@@ -17,7 +17,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
   static func all(in images: StoredImages, _ settings: DatasetSettings) -> [MaskValueArea] {
     let counts = images.masks.counts
     let values = images.masks.presentValues
-    let regions = settings.resolving(images.maskEncoding).maskValues.regionByValue
+    let regions = settings.maskValues.resolving(images.maskEncoding).regionByValue
 
     func meaning(_ value: UInt8) -> String {
       if images.maskEncoding == .weights, value > 0 { return "weight" }

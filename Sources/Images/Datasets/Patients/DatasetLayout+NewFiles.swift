@@ -10,10 +10,8 @@ extension DatasetLayout {
 
   /// Returns the same layout in another folder, with tables of the same names there.
   func moved(to folder: String) -> DatasetLayout {
-    var layout = self
+    var layout = mappingPaths { path(of: $0, movedTo: folder) }
     layout.root = folder
-    layout.table = table?.mappingPaths { path(of: $0, movedTo: folder) }
-    layout.maskTable = maskTable?.mappingPaths { path(of: $0, movedTo: folder) }
     return layout
   }
 

@@ -239,8 +239,9 @@ extension DatasetReader {
     var masks = convertMasks(of: &stack)
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.maxResolution == nil)
     let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
-    let preparation = try ImagePreparation(
-      conversion.settings.resolving(assumptions.maskEncoding), stack, location: first.location)
+    var resolved = conversion.settings
+    resolved.maskValues = resolved.maskValues.resolving(assumptions.maskEncoding)
+    let preparation = try ImagePreparation(resolved, stack, location: first.location)
     let (selected, others) = slices(of: usable, in: stack, preparation)
     let geometry = target == nil ? nil : preparation.geometry(name: first.name)
     var format = format

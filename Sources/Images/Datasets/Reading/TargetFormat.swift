@@ -108,7 +108,7 @@ struct TargetFormat: Sendable {
   private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings, marked: UInt8) -> MaskValues?
   {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
-    // If masks consist only of ignored boxes, `assignMasks` makes them mark the irrelevant region.
+    // If masks consist only of ignored boxes, `MaskAssignment` makes them mark the irrelevant region.
     let hasOnlyBoxes =
       !settings.irrelevantBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/

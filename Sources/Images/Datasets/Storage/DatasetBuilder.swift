@@ -116,7 +116,7 @@ struct DatasetBuilder {
     }
     let properties = PropertyTest(
       samples: images.samples, randomSplits: manifest.randomSplits, pixels: pixels,
-      maskValues: settings.resolving(images.maskEncoding).maskValues, measurements: measurements)
+      maskValues: settings.maskValues.resolving(images.maskEncoding), measurements: measurements)
     var summary = summary(splits, format, properties)
     let codings = screenColumns(into: &summary, properties)
     summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()

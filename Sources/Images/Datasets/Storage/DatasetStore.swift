@@ -69,12 +69,12 @@ package final class DatasetStore: Sendable {
   /// Reads, crops, resizes, normalizes, splits and balances the images, unless the cache has them. Equal files,
   /// settings and seeds give equal bytes on every machine. Each split is interleaved by class.
   package func prepare(
-    _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
+    _ stated: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    var manifest = try settings.manifest()
-    if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
-    var settings = settings
-    try settings.assignMasks(in: &manifest)
+    let listed = try DatasetLister(stated).manifest()
+    if listed.entries.isEmpty { try UnusableFiles(listed.unusableFiles).check(skipping: false) }
+    let masked = try MaskAssignment(to: listed, stated)
+    let (manifest, settings) = (masked.manifest, masked.settings)
 
     func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {
       try DatasetWriter(manifest, settings: settings, seed: seed).write(to: draft, progress: progress)

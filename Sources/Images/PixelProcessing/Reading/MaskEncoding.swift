@@ -51,13 +51,11 @@ extension MaskValues {
   package var mayBeSoft: Bool { areSoft == nil && configuredValues.isEmpty && labels.isEmpty }
 
   package func nameOrNumber(of value: UInt8) -> String { name(of: value) ?? "\(value)" }
-}
 
-extension DatasetSettings {
-  /// The settings for preparing masks that have an encoding.
-  package func resolving(_ encoding: MaskEncoding) -> DatasetSettings {
-    var settings = self
-    if encoding == .weights { settings.maskValues.areSoft = true }
-    return settings
+  /// Returns the values with which masks of an encoding are prepared.
+  package func resolving(_ encoding: MaskEncoding) -> MaskValues {
+    var values = self
+    if encoding == .weights { values.areSoft = true }
+    return values
   }
 }

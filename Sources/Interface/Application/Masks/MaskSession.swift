@@ -121,7 +121,8 @@ package struct MaskSession {
   private func write(_ masks: ObjectMasks, of job: Job) throws -> (manifest: PseudoMaskManifest, nonEmptyCount: Int) {
     let dataset = job.experiment.source.customDataset
     let writer = MaskFiles(
-      of: subject, directory: job.directory, sets: job.images, files: try dataset?.settings.imageFiles(),
+      of: subject, directory: job.directory, sets: job.images,
+      files: try dataset.flatMap { try MaskableFiles(of: $0.settings) }?.byName,
       planes: dataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }

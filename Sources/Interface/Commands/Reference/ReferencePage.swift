@@ -51,7 +51,7 @@ enum ReferencePage: String, CaseIterable {
 
   private func addData(to page: inout MarkdownPage) {
     page.addParagraph("The field `data` of an experiment describes [your images](your-images.md) with these fields.")
-    page.addList(DatasetSettings.fields)
+    page.addList(DatasetSettingsParser.fields)
   }
 
   private func addMitigations(to page: inout MarkdownPage) {

@@ -8,7 +8,7 @@ extension CustomDataset {
   /// - Parameter context: `nil` to only validate the field. The result then has valid `settings`, but no images.
   init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: context?.directory)
-    let regionField = try field.fields(known: DatasetSettings.fields.names)["region"]
+    let regionField = try field.fields(known: DatasetSettingsParser.fields.names)["region"]
     let stated = try regionField.map(RegionSource.init)
     guard let context else {
       // The placeholder counts are the maximum, so that no batch size is rejected before the real counts are known.

@@ -94,33 +94,3 @@ package struct FileRelocation: Sendable {
     path.hasPrefix("/") && !FileManager.default.fileExists(atPath: path)
   }
 }
-
-extension DatasetSettings {
-  fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetSettings {
-    var settings = self
-    settings.annotations = annotations.map(transform)
-    settings.counterexampleFolder = counterexampleFolder.map(transform)
-    settings.maskFolder = maskFolder.map(transform)
-    settings.splitFiles = splitFiles?.mappingPaths(transform)
-    switch source {
-    case .files(let layout): settings.source = .files(layout.mappingPaths(transform))
-    case .archive(let path, let names): settings.source = .archive(path: transform(path), names: names)
-    case .arrays(var files):
-      for file in [\ArrayLocations.groups, \.images, \.labels, \.masks, \.patients, \.split] {
-        files[keyPath: file] = files[keyPath: file].map(transform)
-      }
-      settings.source = .arrays(files)
-    }
-    return settings
-  }
-}
-
-extension DatasetLayout {
-  fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetLayout {
-    var layout = self
-    layout.maskTable = maskTable?.mappingPaths(transform)
-    layout.root = transform(root)
-    layout.table = table?.mappingPaths(transform)
-    return layout
-  }
-}

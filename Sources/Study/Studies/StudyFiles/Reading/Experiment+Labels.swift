@@ -18,7 +18,7 @@ extension Experiment {
     var whole = try Experiment(withoutArms: field, inheriting: study, seed: seed, context: context)
     let own = try ownFields(of: field)
     let fields = own.inheriting(study)
-    let labels = try own["data"]?.fields(known: DatasetSettings.fields.names)["labels"]
+    let labels = try own["data"]?.fields(known: DatasetSettingsParser.fields.names)["labels"]
     guard let labels, let context, let dataset = whole.source.customDataset else {
       try whole.addArms(fields, context: context, usage: &usage)
       return [whole]

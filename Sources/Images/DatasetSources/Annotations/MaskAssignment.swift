@@ -1,47 +1,57 @@
 import Documents
 import Images
 
-extension DatasetSettings {
-  /// Gives the images their masks from `maskFolder` or `annotations`, and adds their pixel values to `maskValues`.
-  package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
-    if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
-    if let folder = maskFolder {
-      removeListedMasks(from: &manifest, replacedBy: "masks")
+/// The images of a dataset with the masks that its settings select: from `maskFolder`, or drawn from `annotations`.
+package struct MaskAssignment {
+  package private(set) var manifest: DatasetManifest
+
+  /// The settings, whose `maskValues` include the values that categories and `irrelevantBoxes` have been given.
+  package private(set) var settings: DatasetSettings
+
+  package init(to listed: DatasetManifest, _ stated: DatasetSettings) throws {
+    manifest = listed
+    settings = stated
+    if settings.maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
+    if let folder = settings.maskFolder {
+      removeListedMasks(replacedBy: "masks")
       try manifest.addMasks(in: folder)
-      try maskValues.applyLabelMap(ofMasksIn: folder)
-    } else if let path = annotations {
-      removeListedMasks(from: &manifest, replacedBy: "annotations")
-      try addObjects(of: path, to: &manifest)
+      try settings.maskValues.applyLabelMap(ofMasksIn: folder)
+    } else if let path = settings.annotations {
+      removeListedMasks(replacedBy: "annotations")
+      try addObjects(of: path)
     }
-    try assignObjectsToLabels(in: &manifest)
-    if !irrelevantBoxes.isEmpty { maskValues.reserveValueForIrrelevantBoxes(hasMasks: manifest.entries.hasMasks) }
+    try assignObjectsToLabels()
+    if !settings.irrelevantBoxes.isEmpty {
+      settings.maskValues.reserveValueForIrrelevantBoxes(hasMasks: manifest.entries.hasMasks)
+    }
   }
 
-  private func assignObjectsToLabels(in manifest: inout DatasetManifest) throws {
-    guard let labelPolicy else { return }
-    if source.layout?.hasMasksOfLabels == true, manifest.entries.hasMasks {
-      try assignFilesToLabels(in: &manifest, by: labelPolicy)
+  private mutating func assignObjectsToLabels() throws {
+    guard let policy = settings.labelPolicy else { return }
+    if settings.source.layout?.hasMasksOfLabels == true, manifest.entries.hasMasks {
+      try assignFilesToLabels(by: policy)
     }
-    let regions = maskValues.regionByValue
+    let regions = settings.maskValues.regionByValue
     for (index, entry) in manifest.entries.enumerated() {
       guard case .shapes(var shapes) = entry.mask else { continue }
       // An artifact is irrelevant to every label.
       for position in shapes.indices where regions[Int(shapes[position].value)] != .inside {
         shapes[position].labels = nil
       }
-      if shapes.contains(where: { $0.labels != nil }) { try rejectCropAtMasksOfLabels() }
+      if shapes.contains(where: { $0.labels != nil }) { try settings.rejectCropAtMasksOfLabels() }
       manifest.entries[index].mask = .shapes(shapes)
     }
   }
 
   /// Replaces the values of `{label}` in the paths of masks by the labels for which they stand.
-  private func assignFilesToLabels(in manifest: inout DatasetManifest, by policy: LabelPolicy) throws {
-    try rejectCropAtMasksOfLabels()
+  private mutating func assignFilesToLabels(by policy: LabelPolicy) throws {
+    try settings.rejectCropAtMasksOfLabels()
     let names = manifest.entries.flatMap { $0.mask?.labels ?? [] }.uniqued()
     let labels = manifest.labels(ofCategories: names, by: policy)
     guard !labels.isEmpty else {
       let advice = "Name their labels in `label_aliases`"
-      throw DatasetError(source.path, "`masks`: no value of `{label}` is a label: \(names.quotedList()). \(advice)")
+      throw DatasetError(
+        settings.source.path, "`masks`: no value of `{label}` is a label: \(names.quotedList()). \(advice)")
     }
     for (index, entry) in manifest.entries.enumerated() {
       guard case .byLabel(let files) = entry.mask else { continue }
@@ -50,13 +60,7 @@ extension DatasetSettings {
     }
   }
 
-  package func rejectCropAtMasksOfLabels() throws {
-    guard needsMasks else { return }
-    throw DatasetError(
-      source.path, "`crop`: only images with a label have its mask, so that `center: mask` would reveal the label")
-  }
-
-  private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
+  private mutating func removeListedMasks(replacedBy field: String) {
     let count = manifest.entries.count { $0.mask != nil }
     if count > 0 {
       manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
@@ -64,24 +68,25 @@ extension DatasetSettings {
     manifest.entries.set(\.mask, to: nil)
   }
 
-  private mutating func addObjects(of path: String, to manifest: inout DatasetManifest) throws {
+  private mutating func addObjects(of path: String) throws {
     let files = try AnnotationFiles(path: path)
-    try maskValues.validateCategoryNames(against: files.categories, location: path)
-    let listed = maskValues.labels.map(\.name)
-    let labels = labelPolicy.map { manifest.labels(ofCategories: files.categories, by: $0, besides: listed) } ?? [:]
-    let values = maskValues.assignValues(to: files.categories)
+    try settings.maskValues.validateCategoryNames(against: files.categories, location: path)
+    let listed = settings.maskValues.labels.map(\.name)
+    let labels =
+      settings.labelPolicy.map { manifest.labels(ofCategories: files.categories, by: $0, besides: listed) } ?? [:]
+    let values = settings.maskValues.assignValues(to: files.categories)
     let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
     let shapesByImage = matched.shapesByImage(values: values) { category in
       // Beside objects of labels, others count only if the study file lists them: they may be other findings.
       labels[category].map { [$0] } ?? (labels.isEmpty || listed.contains(category) ? nil : [])
     }
     guard !shapesByImage.isEmpty else {
-      let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
+      let names = settings.maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCountSummary)")
     }
     // Where objects overlap, the irrelevant region (`marker`) wins. Objects that are in no region are not drawn.
-    let regions = maskValues.regionByValue
-    let drawingOrder = [.inside] + maskValues.customRegions.map { Region.named($0.name) } + [.marker]
+    let regions = settings.maskValues.regionByValue
+    let drawingOrder = [.inside] + settings.maskValues.customRegions.map { Region.named($0.name) } + [.marker]
     for (image, shapes) in shapesByImage {
       guard !image.pixels.isVolume else {
         throw DatasetError(

@@ -3,19 +3,24 @@ import Parallelism
 import Processes
 
 /// Derives the classes of images from their masks, for the field `label_from_mask`.
-extension DatasetSettings {
-  /// Reads the masks if they define the classes, and returns the manifest with an entry for each image or slice whose
-  /// mask shows one class.
-  package func addingMaskClasses(to manifest: DatasetManifest) throws -> DatasetManifest {
-    guard let maskClass = source.layout?.maskClass else { return manifest }
+package struct MaskLabeler: Sendable {
+  private let rule: MaskLabelRule
+  private let settings: DatasetSettings
+
+  /// Fails unless the masks define the classes.
+  package init?(_ settings: DatasetSettings) {
+    guard let rule = settings.source.layout?.maskClass else { return nil }
+    self.rule = rule
+    self.settings = settings
+  }
+
+  /// Reads the masks, and returns the manifest with an entry for each image or slice whose mask shows one class.
+  package func labeled(_ manifest: DatasetManifest) throws -> DatasetManifest {
     let masked = manifest.entries.filter { $0.mask != nil }
     let results = concurrentMap(masked.count, threads: AvailableCores.count) { index in
       // The image is not reduced, since a small mark could vanish from its mask.
-      Result {
-        try StackReader.read(masked[index], settings: self).flatMap {
-          try labeledSlices(of: masked[index], in: $0, maskClass)
-        }
-      }
+      let entry = masked[index]
+      return Result { try StackReader.read(entry, settings: settings).flatMap { try labeledSlices(of: entry, in: $0) } }
     }
     var entries: [ManifestEntry] = []
     var labeled = manifest
@@ -27,37 +32,34 @@ extension DatasetSettings {
       }
     }
     labeled.entries = entries.filter { !$0.label.isEmpty }
-    let omissions = [
-      ("images without a mask, which would define their class", manifest.entries.filter { $0.mask == nil }),
-      ("images whose masks have several values, since an image has one class", entries.filter(\.label.isEmpty)),
-    ]
-    for (reason, omitted) in omissions where !omitted.isEmpty {
-      labeled.notes.add(.omission, "Left out \(reason)", files: omitted.map(\.name))
-    }
+    labeled.notes.add(
+      .omission, "Left out images without a mask, which would define their class",
+      files: manifest.entries.filter { $0.mask == nil }.map(\.name))
+    labeled.notes.add(
+      .omission, "Left out images whose masks have several values, since an image has one class",
+      files: entries.filter(\.label.isEmpty).map(\.name))
     return labeled
   }
 
   /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
-  private func labeledSlices(of entry: ManifestEntry, in stack: PixelStack, _ maskClass: MaskLabelRule) throws
-    -> [ManifestEntry]
-  {
+  private func labeledSlices(of entry: ManifestEntry, in stack: PixelStack) throws -> [ManifestEntry] {
     try stack.checkSlice(of: entry)
     var masks = stack.masks ?? []
     var histogram = MaskHistogram()
     histogram.add(stack)
     // The noise of lossy compression would count as further values.
-    if MaskEncoding(maskValues, histogram) == .noisyBinary {
+    if MaskEncoding(settings.maskValues, histogram) == .noisyBinary {
       masks = MaskEncoding.noisyBinary.normalized(masks)
     }
-    let regions = maskValues.regionByValue
+    let regions = settings.maskValues.regionByValue
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
-    let usesColors = !colors.isEmpty && maskValues.configuredValues.isEmpty && !stack.isVolume
+    let usesColors = !colors.isEmpty && settings.maskValues.configuredValues.isEmpty && !stack.isVolume
     return stack.sliceIndices(of: entry).map { slice in
       let values = masks[slice].presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }
-      let names = usesColors ? colors : values.map(maskValues.nameOrNumber)
+      let names = usesColors ? colors : values.map(settings.maskValues.nameOrNumber)
       var labeled = entry
-      labeled.label = maskClass.className(values: names) ?? ""
+      labeled.label = rule.className(values: names) ?? ""
       if stack.isVolume { labeled.slice = stack.number(ofSlice: slice) }
       return labeled
     }

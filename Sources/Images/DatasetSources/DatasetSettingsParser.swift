@@ -1,6 +1,143 @@
 import Documents
+import Foundation
+import Images
 
-extension DatasetSettings {
+/// Parses the field `data` of a study file, and rejects fields that contradict each other.
+package struct DatasetSettingsParser {
+  private let fields: DocumentFields
+  private let directory: URL?
+  private(set) var settings: DatasetSettings
+
+  init(_ mapping: DocumentField, directory: URL?) throws {
+    fields = try mapping.fields(known: Self.fields.names)
+    self.directory = directory
+    settings = DatasetSettings(source: try DatasetSource(fields, directory: directory))
+    try rejectInapplicableFields()
+    try readSelection()
+    try readMasks()
+    try readGeometry()
+    try readAppearance()
+    try readMetadata()
+    try readSplit()
+  }
+
+  /// Reads which images and classes the dataset has.
+  private mutating func readSelection() throws {
+    if let field = fields["slices"] { settings.slices = try field.choice(SliceSelection.self) }
+    if let field = fields["frames"] {
+      settings.phases = try field.items(expected: "frames, `ED` and `ES`").map { try $0.choice(CardiacPhase.self) }
+      guard Set(settings.phases).count == settings.phases.count else { throw field.error("duplicate frame") }
+    }
+    settings.classes = try fields["classes"].map(Self.classes)
+    if let field = fields["ordered"], try field.bool() {
+      guard settings.classes != nil else {
+        throw field.error("needs `classes`; list them from the lowest to the highest")
+      }
+      settings.areClassesOrdered = true
+    }
+    settings.positive = try fields["positive"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
+    settings.counterexampleFolder = try fields["counterexamples"]?.path(
+      directory, expected: "a folder", kind: .directory)
+  }
+
+  private mutating func readMasks() throws {
+    settings.maskValues = try MaskValues(fields, defaults: .defaults(for: settings.source))
+    if let field = fields["masks"] {
+      // The two can be combined only if a folder has the masks, and the annotations are needed for the classes.
+      if fields["annotations"] != nil, !(field.isMaskFolder && canTakeClassesFromAnnotations) {
+        try field.reject("`annotations` already defines the masks")
+      }
+      settings.maskSearch = try field.maskSearch()
+      if field.isMaskFolder {
+        settings.maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory)
+      }
+    }
+    settings.annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: nil)
+    if let field = fields["irrelevant_boxes"] { settings.irrelevantBoxes = try PixelBox.list(field) }
+  }
+
+  /// `false` for NumPy arrays and for tables that list the images, since both have their own labels.
+  private var canTakeClassesFromAnnotations: Bool { settings.source.layout.map { !$0.isTableOnly } ?? false }
+
+  private mutating func readGeometry() throws {
+    settings.spacing = try fields["spacing"]?.number(in: DatasetSettings.allowedSpacings)
+    settings.crop = try fields["crop"].map(Crop.init)
+    settings.size = try fields["size"].map { try PixelSize($0, in: PixelSize.allowedSides) }
+    if let crop = settings.crop, settings.size == nil, !crop.size.isAllowed {
+      throw fields.mapping.error(
+        "missing field `size`: required unless each side of the crop is \(PixelSize.allowedSidesDescription) pixels")
+    }
+    if let field = fields["max_resolution"] { settings.maxResolution = try resolution(field) }
+  }
+
+  private mutating func readAppearance() throws {
+    settings.stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
+    settings.intensities = try fields["intensities"].map(IntensityScaling.init)
+    settings.color = try fields["color"]?.choice(ColorMode.self)
+  }
+
+  private mutating func readMetadata() throws {
+    if let field = fields["patients"] { settings.patients = try PatientRule(field) }
+    settings.group = try fields["group"]?.columnName()
+    if let field = fields["not_shortcuts"] {
+      settings.dismissedColumns = try field.itemOrItems(expected: "names of columns").map { try $0.columnName() }
+    }
+  }
+
+  /// Reads `split`, which has folds, fractions or files, and `balance`, which cannot be used with folds.
+  private mutating func readSplit() throws {
+    let split = try fields["split"]?.fields(known: ["folds", "training", "validation", "test", "table"])
+    settings.splitFiles = try split.flatMap { try SplitFiles($0, directory: directory) }
+    if let field = split?["folds"] {
+      try split?.reject(DatasetSplit.allCases.map(\.rawValue), "the folds determine the splits")
+      settings.folds = try Folds(field)
+      if settings.folds?.areGiven == true { try split?["table"]?.reject("the dataset defines the folds") }
+    } else if settings.splitFiles == nil {
+      settings.splitFractions = try split.map(SplitFractions.init)
+    }
+    guard let field = fields["balance"] else { return }
+    settings.balance = try field.choice(ClassBalance.self)
+    if settings.folds != nil, settings.balance != .none {
+      try field.reject("the study uses cross-validation; set `class_weights: balanced` instead")
+    }
+  }
+
+  private func rejectInapplicableFields() throws {
+    guard let layout = settings.source.layout else {
+      try fields.reject(["slices", "spacing", "frames"], "NumPy datasets have only 2D images")
+      if let field = fields["patients"], field.isPattern { try field.reject("NumPy datasets have no file paths") }
+      return
+    }
+    if layout.isACDC {
+      try fields.reject(["masks", "annotations"], "the dataset's layout defines the masks")
+      try fields["counterexamples"]?.reject("the dataset's layout defines all images")
+    } else {
+      try fields["frames"]?.reject("only `acdc` has frames")
+    }
+  }
+
+  private func resolution(_ field: DocumentField) throws -> Int {
+    guard let size = settings.size else { throw field.error("not allowed without `size`") }
+    let sides = DatasetSettings.minResolution...size.longerSide
+    if let resolution = try? field.integer(in: sides) { return resolution }
+    throw field.error(expected: "an integer from \(sides.lowerBound) to \(sides.upperBound), the longer side of `size`")
+  }
+
+  private static func classes(_ field: DocumentField) throws -> [String] {
+    var names: [String] = []
+    for item in try field.items(expected: "class names") {
+      let name = try item.text(expected: ClassName.requirement, where: ClassName.isValid)
+      guard !names.contains(name) else { throw item.error("duplicate class \(quoted(name))") }
+      names.append(name)
+    }
+    guard ClassName.allowedCount.contains(names.count) else {
+      throw field.error(expected: ClassName.countRequirement, found: "\(names.count)")
+    }
+    return names
+  }
+}
+
+extension DatasetSettingsParser {
   /// The fields of `data` in a study file.
   package static let fields = DatasetSource.fields + ownFields
 

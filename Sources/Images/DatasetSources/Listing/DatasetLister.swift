@@ -3,20 +3,26 @@ import Foundation
 import Images
 
 /// Lists the images of a dataset, from files or from arrays, without reading pixels.
-extension DatasetSettings {
+package struct DatasetLister {
+  private let settings: DatasetSettings
+
+  package init(_ settings: DatasetSettings) {
+    self.settings = settings
+  }
+
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(countsUnlisted: true)
-    manifest.namedLabels = labelPolicy?.names ?? []
+    manifest.namedLabels = settings.labelPolicy?.names ?? []
     try validatePatients(in: &manifest)
-    let foldCount: Int? = if case .random(let count) = folds { count } else { nil }
-    try splitFiles?.apply(
-      to: &manifest, foldCount: foldCount, imageColumn: source.layout?.table?.columns[FieldName.image])
+    let foldCount: Int? = if case .random(let count) = settings.folds { count } else { nil }
+    try settings.splitFiles?.apply(
+      to: &manifest, foldCount: foldCount, imageColumn: settings.source.layout?.table?.columns[FieldName.image])
     // The folds of sites or of a column replace the splits of the dataset.
-    if folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
+    if settings.folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.markSplitsForRandomAssignment()
-    if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
+    if let folder = settings.counterexampleFolder { try addCounterexamples(in: folder, to: &manifest) }
     return manifest
   }
 
@@ -29,10 +35,10 @@ extension DatasetSettings {
     defaultPatterns: [WildcardPattern] = [], knownLabels: [String] = [],
     countsUnlisted: Bool = false
   ) throws -> DatasetManifest {
-    switch source {
+    switch settings.source {
     case .files(let layout):
-      let listing = try ImageListing(layout, of: self, needsLabels: true, knownLabels: knownLabels)
-      var all = try listing.manifest(patients: patients, defaultPatterns: defaultPatterns)
+      let listing = try ImageListing(layout, of: settings, needsLabels: true, knownLabels: knownLabels)
+      var all = try listing.manifest(patients: settings.patients, defaultPatterns: defaultPatterns)
       all.searchedFolders = layout.searchedFolders.map { layout.rootFolder.url(of: $0).standardizedFileURL.path }
       if countsUnlisted { all.countUnlistedImages(of: listing) }
       return try labeledFiles(all, of: listing)
@@ -42,12 +48,12 @@ extension DatasetSettings {
   }
 
   private func labeledArrays(_ entries: [ManifestEntry]) throws -> DatasetManifest {
-    if let stated = patients.source, entries.contains(where: \.patient.isNamed) {
-      throw PatientRule.error(forSources: ["the array `patients`", stated], at: source.path)
+    if let stated = settings.patients.source, entries.contains(where: \.patient.isNamed) {
+      throw PatientRule.error(forSources: ["the array `patients`", stated], at: settings.source.path)
     }
     var manifest = DatasetManifest(entries: entries)
     manifest.notes += manifest.entries.mergePatients()
-    if labelPolicy == nil { resolveMissingLabels(in: &manifest) }
+    if settings.labelPolicy == nil { resolveMissingLabels(in: &manifest) }
     return manifest
   }
 
@@ -55,10 +61,10 @@ extension DatasetSettings {
     let layout = listing.layout
     var manifest = all
     // In the ACDC cardiac MRI dataset, the views are cardiac phases, of which the study selects some.
-    if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
-    try ensureLabelSource(of: listing, in: &manifest)
+    if layout.isACDC { manifest.entries.removeAll { entry in !settings.phases.contains { $0.rawValue == entry.view } } }
+    manifest = try ensuringLabels(in: manifest, of: listing)
 
-    guard labelPolicy == nil else { return manifest }
+    guard settings.labelPolicy == nil else { return manifest }
     let labelsComeFromMasks = layout.maskClass != nil
     // The name of a class folder is never a missing value, even if it is `NA`.
     let labelsAreFolderNames = layout.hasClassFolders && layout.labelRule == .name
@@ -67,26 +73,22 @@ extension DatasetSettings {
   }
 
   /// Takes the labels from the annotations if the layout has none, and rejects annotations that would be unused.
-  private func ensureLabelSource(of listing: ImageListing, in manifest: inout DatasetManifest) throws {
-    if listing.lacksLabels, let labelPolicy {
-      guard let annotations else {
-        try listing.table?.requireColumns(for: [FieldName.label])
-        throw DatasetError(listing.layout.path, "`labels` needs a `table` or `annotations` that has them")
-      }
-      let found = try categories(of: manifest.entries, annotatedIn: annotations)
-      manifest.assignLabels(found.byEntry, listsNegatives: found.listsNegatives, by: labelPolicy)
-    } else if listing.lacksLabels {
-      guard let labeled = try labeledByAnnotations(manifest) else {
-        try listing.table?.requireColumns(for: [FieldName.label])
-        let fix = "Add `{label}` to `images`, or a `table` with the labels, or `label_from_mask`"
-        throw DatasetError(listing.layout.path, "the images have no labels. \(fix)").adding(
-          details: listing.summaryLines)
-      }
-      manifest = labeled
-    } else if annotations != nil, maskFolder != nil {
-      let problem = "`label` defines the classes, and `masks` the masks. Remove `annotations`, which has no effect"
-      throw DatasetError(listing.layout.path, problem)
+  private func ensuringLabels(in manifest: DatasetManifest, of listing: ImageListing) throws -> DatasetManifest {
+    let path = listing.layout.path
+    guard listing.lacksLabels else {
+      guard settings.annotations != nil, settings.maskFolder != nil else { return manifest }
+      throw DatasetError(
+        path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which has no effect")
     }
+    let labels = try settings.annotations.map { try AnnotationLabels(of: manifest, annotatedIn: $0, settings) }
+    if let labels, let policy = settings.labelPolicy { return labels.manifest(labeledBy: policy) }
+    if let labeled = try labels?.manifestWithClasses() { return labeled }
+    try listing.table?.requireColumns(for: [FieldName.label])
+    guard settings.labelPolicy == nil else {
+      throw DatasetError(path, "`labels` needs a `table` or `annotations` that has them")
+    }
+    let fix = "Add `{label}` to `images`, or a `table` with the labels, or `label_from_mask`"
+    throw DatasetError(path, "the images have no labels. \(fix)").adding(details: listing.summaryLines)
   }
 
   /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it warns.
@@ -94,21 +96,21 @@ extension DatasetSettings {
     let unnamed = manifest.entries.filter { !$0.patient.isNamed }
     if unnamed.count < manifest.entries.count {
       manifest.notes.add(.warning, "Images without a patient count as separate patients", files: unnamed.map(\.name))
-    } else if let first = unnamed.first, let pattern = patients.patterns.first {
+    } else if let first = unnamed.first, let pattern = settings.patients.patterns.first {
       throw DatasetError(
-        source.path,
+        settings.source.path,
         "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), nor of any other path")
     }
   }
 
   /// Adds the counterexamples, images in which the shortcut conflicts with the label, as a group of their own.
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
-    guard group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
-      throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
+    guard settings.group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
+      throw DatasetError(settings.source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
-    let names = Set(classes ?? manifest.entries.map(\.label))
-    let listed = try ImageListing(.folder(folder)).manifest(defaultPatterns: patients.patterns)
-    let added = listed.entries.filter { classes == nil || names.contains($0.label) }
+    let names = Set(settings.classes ?? manifest.entries.map(\.label))
+    let listed = try ImageListing(.folder(folder)).manifest(defaultPatterns: settings.patients.patterns)
+    let added = listed.entries.filter { settings.classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // The counterexamples are cross-validated, so every fold needs an image of each class.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {
@@ -133,8 +135,8 @@ extension DatasetSettings {
   /// Leaves out images whose label means "missing" and is no listed class, and records the spellings of all labels.
   private func resolveMissingLabels(in manifest: inout DatasetManifest) {
     let labels = Set(manifest.entries.map(\.label))
-    let missing = labels.subtracting(classes ?? []).filter { ClassName.missingValues.contains($0.lowercased()) }
-    manifest.rawLabels = RawLabel.all(in: manifest.entries, missing: missing, classes: classes)
+    let missing = labels.subtracting(settings.classes ?? []).filter(ClassName.isMissing)
+    manifest.rawLabels = RawLabel.all(in: manifest.entries, missing: missing, classes: settings.classes)
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
