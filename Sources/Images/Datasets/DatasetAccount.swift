@@ -119,7 +119,7 @@ extension DatasetBuilder {
   }
 
   fileprivate var maskText: String {
-    let count = images.samples.count { $0.maskPosition != nil || $0.byLabel.values.contains { $0.maskPosition != nil } }
+    let count = images.samples.count { ([$0.mask] + $0.masksByLabel.values).contains { $0.position != nil } }
     guard count > 0 else { return "none" }
     let source = (settings.maskFolder ?? settings.annotations).map(fileName) ?? layout?.masks?.text
     let owner = settings.labelPolicy == nil ? "" : images.masksByLabel.isEmpty ? ", shared by all labels" : ", by label"

@@ -104,7 +104,7 @@ struct DatasetWriter {
     guard settings.labelPolicy != nil, !settings.maskValues.marksIrrelevantRegion, images.haveMasks(onlyWith: findings)
     else { return }
     try settings.rejectCropAtMasksOfLabels()
-    let maskCount = images.samples.count { $0.maskPosition != nil }
+    let maskCount = images.samples.count { $0.mask.position != nil }
     let unused = images.assignMasks(to: findings)
     notes.add(
       ManifestNote.kind(ofUnused: unused.count, among: maskCount),

@@ -7,24 +7,14 @@ package struct Sample {
   /// The position of the pixels in a `DatasetDraft`.
   package var pixelPosition: Int
 
-  /// The position of the mask; `nil` if there is no mask or no relevant region.
-  package var maskPosition: Int?
-
-  package var maskContent: MaskContent
-
-  /// The step of the preparation that removed all that the mask marks; `nil` if none did.
-  package var maskLoss: MaskLoss?
-
-  /// The fraction of the image that the relevant region covers, 0 to 1.
-  package var insideFraction: Double
-
+  package var mask: StoredMask
   package var classIndex: Int
 
   /// See `ManifestEntry.labels`.
   package var labels = ImageLabels()
 
-  /// The same image with the mask of each label that has objects in it.
-  package var byLabel: [String: Sample] = [:]
+  /// The mask of each label that has objects in the image.
+  package var masksByLabel: [String: StoredMask] = [:]
 
   package var patient: Patient
 
@@ -67,31 +57,30 @@ package struct Sample {
 
 extension Sample {
   package init(
-    _ image: PreparedImage, of entry: ManifestEntry, pixelPosition: Int, maskPosition: Int?, classIndex: Int,
-    name: String, digests: [Int], hashes: [UInt64], file: SourceFile
+    of entry: ManifestEntry, pixelPosition: Int, mask: StoredMask, classIndex: Int, name: String, digests: [Int],
+    hashes: [UInt64], file: SourceFile
   ) {
     self.init(
-      pixelPosition: pixelPosition, maskPosition: maskPosition, maskContent: image.maskContent,
-      maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, labels: entry.labels,
-      patient: entry.patient,
+      pixelPosition: pixelPosition, mask: mask, classIndex: classIndex, labels: entry.labels, patient: entry.patient,
       split: entry.split, fold: entry.fold, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
       name: name, fileName: entry.name, inputRows: entry.inputRows, digests: digests, hashes: hashes, file: file)
   }
+}
 
-  /// Takes the mask of another version of the image.
-  package mutating func setMask(of other: Sample) {
-    maskPosition = other.maskPosition
-    maskContent = other.maskContent
-    maskLoss = other.maskLoss
-    insideFraction = other.insideFraction
-  }
+/// What is known about the mask of a prepared image.
+package struct StoredMask {
+  /// The position in a `DatasetDraft`; `nil` if there is no mask or no relevant region, and until it is stored.
+  package var position: Int?
 
-  package mutating func removeMask() {
-    maskPosition = nil
-    maskContent = .missing
-    maskLoss = nil
-    insideFraction = 0
-  }
+  package var content = MaskContent.missing
+
+  /// The step of the preparation that removed all that the mask marks; `nil` if none did.
+  package var loss: MaskLoss?
+
+  /// The fraction of the image that the relevant region covers, 0 to 1.
+  package var insideFraction = 0.0
+
+  package static let missing = StoredMask()
 }
 
 /// The kind of content that the mask of an image marks.
@@ -111,8 +100,8 @@ package enum MaskContent {
 extension MaskValues {
   /// The fraction of an image that its mask marks, as relevant or as irrelevant; `nil` without a relevant region.
   package func markedFraction(of image: Sample) -> Double? {
-    guard image.maskPosition != nil else { return nil }
-    return marksIrrelevantRegion ? 1 - image.insideFraction : image.insideFraction
+    guard image.mask.position != nil else { return nil }
+    return marksIrrelevantRegion ? 1 - image.mask.insideFraction : image.mask.insideFraction
   }
 }
 

@@ -72,7 +72,7 @@ package struct StoredPixels: Sendable {
 
   /// The values of an image's mask, rows x columns; `nil` if it has none.
   package func mask(of image: Sample) -> [UInt8]? {
-    image.maskPosition.map { [UInt8](file.dropFirst($0).prefix(size.rows * size.columns)) }
+    image.mask.position.map { [UInt8](file.dropFirst($0).prefix(size.rows * size.columns)) }
   }
 
   /// Returns whether all pixels of an image are equally bright.

@@ -72,7 +72,7 @@ extension DatasetChecks {
       details: "Check the figures in the report.")
     if settings.slices == .masked, images.entries.hasMasks {
       let withRegion = Set(
-        samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
+        samples.filter { $0.mask.position != nil || $0.mask.loss != nil }.map { ObjectIdentifier($0.file) })
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
       warn(count, "volume has", "volumes have", "no region to select slices by: models learn from all slices.")
     }
@@ -115,7 +115,7 @@ extension DatasetChecks {
 
   func checkCrop() {
     guard let crop = settings.crop else { return }
-    if crop.center == .mask, samples.allSatisfy({ $0.maskPosition == nil }) {
+    if crop.center == .mask, samples.allSatisfy({ $0.mask.position == nil }) {
       warn("`center: mask` has no effect: no image has a mask.")
     }
     let smaller = summary.sourceSizes.filter { crop.size.rows > $0.rows || crop.size.columns > $0.columns }

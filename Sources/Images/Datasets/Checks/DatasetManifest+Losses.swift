@@ -30,7 +30,7 @@ extension DatasetManifest {
       notes.append(note)
     }
     let marked = samples.map { sample in
-      (sample.name, findings.filter { sample.byLabel[$0]?.maskPosition != nil && sample.labels[$0] == .negative })
+      (sample.name, findings.filter { sample.masksByLabel[$0]?.position != nil && sample.labels[$0] == .negative })
     }.filter { !$1.isEmpty }
     notes.add(
       .omission, "Images that have a mask of a label, but count as negative", files: marked.map(\.0),

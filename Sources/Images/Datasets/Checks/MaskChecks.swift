@@ -23,7 +23,7 @@ extension DatasetChecks {
   private var preparedMasks: PreparedMasks { PreparedMasks(images: images, settings: settings) }
 
   private var areManyMasksLost: Bool {
-    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(preparedMasks.markingCount)
+    Double(samples.count { $0.mask.loss != nil }) > Self.maxLostFraction * Double(preparedMasks.markingCount)
   }
 
   func checkMaskLosses() {
@@ -49,7 +49,7 @@ extension DatasetChecks {
       ". Check that the masks are white on black, since 0 is the background")
     warn(masks { $0 < Self.usualCoverage.lowerBound }, "covers", "cover", "less than 0.1 % of the image")
 
-    let fractions = samples.filter { $0.maskPosition != nil }.map(\.insideFraction)
+    let fractions = samples.filter { $0.mask.position != nil }.map(\.mask.insideFraction)
     let mean = fractions.reduce(0, +) / Double(max(fractions.count, 1))
     guard !settings.maskValues.marksIrrelevantRegion, !fractions.isEmpty, mean <= Self.smallCoverage else {
       return
@@ -69,24 +69,24 @@ extension DatasetChecks {
 
   func checkMissingMasks() {
     // Masks that became empty during preparation are reported by `checkMaskLosses`.
-    let unchanged = samples.filter { $0.maskLoss == nil }
+    let unchanged = samples.filter { $0.mask.loss == nil }
     // No warning is needed if no image has a mask, since the report already says what it cannot measure, or if each
     // label has its own masks, since the table of labels counts them.
-    if samples.contains(where: { $0.maskContent != .missing }), images.masksByLabel.isEmpty {
-      let count = samples.count { $0.maskContent == .missing && $0.classIndex != summary.backgroundClass }
+    if samples.contains(where: { $0.mask.content != .missing }), images.masksByLabel.isEmpty {
+      let count = samples.count { $0.mask.content == .missing && $0.classIndex != summary.backgroundClass }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
     }
     if settings.maskValues.marksIrrelevantRegion {
       let count = unchanged.count { settings.maskValues.markedFraction(of: $0) == 0 }
       warn(count, "image has", "images have", "no marked region.")
     }
-    let marked = Set(samples.filter { $0.maskPosition != nil }.map(\.classIndex))
+    let marked = Set(samples.filter { $0.mask.position != nil }.map(\.classIndex))
     let unmarked = marked.isEmpty ? [] : summary.classes.indices.filter { !marked.contains($0) }
     warn(
-      unchanged.filter { $0.maskContent == .nothing && !unmarked.contains($0.classIndex) }, "marks", "mark",
+      unchanged.filter { $0.mask.content == .nothing && !unmarked.contains($0.classIndex) }, "marks", "mark",
       "no relevant region", ": treated as images without a mask")
     warn(
-      isSerious: true, unchanged.filter { $0.maskContent == .unmappedValues }, "has", "have",
+      isSerious: true, unchanged.filter { $0.mask.content == .unmappedValues }, "has", "have",
       "only values that belong to no region", ": treated as images without a mask; check `relevant`")
     checkMasks(ofUnmarkedClasses: unmarked.filter { $0 != summary.backgroundClass })
   }
@@ -103,12 +103,12 @@ extension DatasetChecks {
       as `recommended` does on a frozen network, learn to locate it from the other classes, and classify all images. \
       The accuracy with exchanged backgrounds cannot be measured.
       """
-    let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
+    let missing = names { $0.allSatisfy { $0.mask.content == .missing } }
     if !missing.isEmpty {
       warn(isSerious: true, "No image of \(missing.shortList()) has a mask.", details: consequence)
     }
     // Other warnings name the masks that the settings have emptied.
-    let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
+    let empty = names { $0.contains { $0.mask.content == .nothing && $0.mask.loss == nil } }
     if !empty.isEmpty {
       warn("The masks of \(empty.shortList()) are empty, as for images without a finding. \(consequence)")
     }

@@ -47,14 +47,14 @@ struct PreparedMasks {
 
   /// The number of images whose mask marked a region before the images were prepared.
   var markingCount: Int {
-    images.samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
+    images.samples.count { $0.mask.loss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
   }
 
   /// The clauses of a message for each preparation step that has left some masks empty. `problem` says how many
   /// masks are affected, and `example` names one.
   var losses: [(problem: String, example: String, consequence: String, advice: String)] {
     MaskLoss.allCases.compactMap { loss in
-      let lost = images.samples.filter { $0.maskLoss == loss }
+      let lost = images.samples.filter { $0.mask.loss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
         maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"

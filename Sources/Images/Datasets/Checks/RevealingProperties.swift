@@ -17,7 +17,7 @@ enum RevealingProperties {
   /// Finds the revealing properties, or returns `nil` if no property reveals a class.
   init?(in summary: DatasetSummary, of samples: [Sample], _ settings: DatasetSettings) {
     // With masks of objects, properties are measured inside the object, where classes may rightly differ.
-    let hasObjectMasks = !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.maskPosition != nil }
+    let hasObjectMasks = !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.mask.position != nil }
     let candidates = summary.properties.filter { !(hasObjectMasks && $0.kind?.canBelongToObject == true) }
     let revealing = candidates.filter { Self.revealsClasses($0, chance: summary.propertyChance) }
     let separating = candidates.filter { $0.separation.auroc >= Self.minAUROC }

@@ -22,8 +22,8 @@ extension Preprocessing {
     let samples = stored.samples
     let emptyMask = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes { try draft.add($0) }
     let metadata = SplitMetadata(
-      intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.maskPosition ?? emptyMask },
-      classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
+      intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.mask.position ?? emptyMask },
+      classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.mask.position != nil },
       names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes))
     var images = ImageDataset(format: target.format, file: try draft.data(), metadata: metadata)
     let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.name.map(Patient.named) == $0.patient }
@@ -39,14 +39,14 @@ extension Preprocessing {
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
     samples.chunked { $0.file === $1.file }.flatMap { slices -> [String] in
       let sample = slices[slices.startIndex]
-      let masked = slices.filter { $0.maskPosition != nil }
+      let masked = slices.filter { $0.mask.position != nil }
       let stack = sample.file.stack
       // Small images and empty masks are reported only for predictions. In a test set they are normal: small images
       // were enlarged in training too, and healthy patients have empty masks.
       var problems = [sizeWarning(for: stack, includesSmallImages: list.purpose == .prediction)].compactMap(\.self)
-      if let loss = slices.compactMap(\.maskLoss).first, masked.allSatisfy({ $0.maskLoss != nil }) {
+      if let loss = slices.compactMap(\.mask.loss).first, masked.allSatisfy({ $0.mask.loss != nil }) {
         problems.append("\(loss.step(settings)) empties the mask")
-      } else if list.purpose == .prediction, sample.maskContent != .missing, masked.isEmpty {
+      } else if list.purpose == .prediction, sample.mask.content != .missing, masked.isEmpty {
         problems.append("the mask marks no relevant region")
       }
       if !stack.hasConsistentMaskPosition {

@@ -202,8 +202,8 @@ extension DatasetReader {
       masked.reorient(to: planes)
       var histogram = convertMasks(of: &masked)
       let image = try ImagePreparation(settings, masked, location: first.location).image(of: 0)
-      histogram.add(prepared: image.mask ?? [])
-      images.samples[0].byLabel[label] = try store(image, images.format, first, slice: 0, sample.file)
+      histogram.add(prepared: image.maskValues ?? [])
+      images.samples[0].masksByLabel[label] = try store(image, images.format, first, slice: 0, sample.file).mask
       images.masksByLabel[label] = histogram
     }
     return images
@@ -252,7 +252,7 @@ extension DatasetReader {
       let commonFormat = try commonFormat(image, entry, format)
       format = commonFormat
       loss = loss ?? image.contentLoss
-      masks.add(prepared: image.mask ?? [])
+      masks.add(prepared: image.maskValues ?? [])
       samples.append(try store(image, commonFormat, entry, slice: slice, file))
       samples[samples.count - 1].slice = geometry.map { ($0, slice) }
     }
@@ -329,9 +329,10 @@ extension DatasetReader {
     let isWholeFile = !stack.isVolume || stack.hasEntryPerSlice
     let hashes =
       isWholeFile ? [stack.hashes[slice], intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }] : stack.hashes
+    var mask = image.mask
+    mask.position = try image.maskValues?.withUnsafeBytes { try draft.add($0) }
     return Sample(
-      image, of: entry, pixelPosition: pixelPosition,
-      maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
+      of: entry, pixelPosition: pixelPosition, mask: mask,
       // Index 0 is a placeholder for unlabeled new images, and for multi-label images, which later get a class per
       // label.
       classIndex: classes.firstIndex(of: entry.label) ?? 0,

@@ -21,7 +21,7 @@ struct StoredImages {
   var masks = MaskHistogram()
   var maskEncoding = MaskEncoding.labels
 
-  /// For each label, the histogram of the masks in `Sample.byLabel`.
+  /// For each label, the histogram of the masks in `Sample.masksByLabel`.
   var masksByLabel: [String: MaskHistogram] = [:]
 
   /// The entries from which the images were read.
@@ -53,7 +53,7 @@ struct StoredImages {
       Double(samples.count { findings.isDisjoint(with: $0.labels.present) })
     }
 
-    let masked = samples.filter { $0.maskPosition != nil }
+    let masked = samples.filter { $0.mask.position != nil }
     let expected = healthyCount(samples) * Double(masked.count) / Double(max(samples.count, 1))
     // If 3 masked images without a finding are expected, there are none by chance in 5 % of datasets (e^-3).
     return masksByLabel.isEmpty && expected >= 3 && healthyCount(masked) < expected / 10
@@ -64,10 +64,10 @@ struct StoredImages {
   /// - Returns: the names of the images whose masks were removed.
   mutating func assignMasks(to findings: Set<String>) -> [String] {
     var unused: [String] = []
-    for (index, sample) in samples.enumerated() where sample.maskPosition != nil {
+    for (index, sample) in samples.enumerated() where sample.mask.position != nil {
       let own = sample.labels.present.filter(findings.contains)
-      samples[index].removeMask()
-      if own.count == 1 { samples[index].byLabel[own[0]] = sample } else { unused.append(sample.name) }
+      samples[index].mask = .missing
+      if own.count == 1 { samples[index].masksByLabel[own[0]] = sample.mask } else { unused.append(sample.name) }
     }
     // The values of all masks remain in `masks`.
     masksByLabel = Dictionary(uniqueKeysWithValues: findings.map { ($0, MaskHistogram()) })
@@ -80,7 +80,7 @@ struct StoredImages {
       guard let classIndex = policy.classIndex(of: original.labels[label]) else { return nil }
       var sample = original
       sample.classIndex = classIndex
-      if classIndex == 1, let masked = original.byLabel[label] { sample.setMask(of: masked) }
+      if classIndex == 1, let mask = original.masksByLabel[label] { sample.mask = mask }
       return sample
     }
     var images = self

@@ -56,9 +56,9 @@ struct DatasetBuilder {
   private var backgroundClass: Int? {
     guard let label = settings.label,
       let negative = classes.firstIndex(where: { $0 != label }),
-      !images.masksByLabel.isEmpty || images.samples.contains(where: { $0.maskPosition != nil })
+      !images.masksByLabel.isEmpty || images.samples.contains(where: { $0.mask.position != nil })
     else { return nil }
-    return images.samples.contains { $0.classIndex == negative && $0.maskPosition != nil } ? nil : negative
+    return images.samples.contains { $0.classIndex == negative && $0.mask.position != nil } ? nil : negative
   }
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
@@ -106,8 +106,8 @@ struct DatasetBuilder {
       let patientIndices: [Int] = sharesPatients ? samples.map { firstByPatient[$0.patient] ?? 0 } : []
       return SplitMetadata(
         intensityPositions: samples.map(\.pixelPosition),
-        maskPositions: samples.map { $0.maskPosition ?? emptyMaskPosition },
-        classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
+        maskPositions: samples.map { $0.mask.position ?? emptyMaskPosition },
+        classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.mask.position != nil },
         names: samples.map(\.name), groupIndices: [], foldIndices: samples.compactMap(\.fold),
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
         viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? versions.map(\.uses) : nil,
@@ -235,14 +235,14 @@ struct DatasetBuilder {
     return DatasetSummary.Split(
       split: split, imageCounts: indices.balanced.map(\.count), imageCountsBeforeBalancing: indices.all.map(\.count),
       patientCount: Set(samples.map(\.patient)).count,
-      withoutMaskCount: samples.count { $0.maskContent == .missing },
-      emptyMaskCount: samples.count { [.nothing, .unmappedValues].contains($0.maskContent) })
+      withoutMaskCount: samples.count { $0.mask.content == .missing },
+      emptyMaskCount: samples.count { [.nothing, .unmappedValues].contains($0.mask.content) })
   }
 
   private var insideFractions: [DatasetSummary.Spread?] {
-    let byClass = Dictionary(grouping: images.samples.filter { $0.maskPosition != nil }, by: \.classIndex)
+    let byClass = Dictionary(grouping: images.samples.filter { $0.mask.position != nil }, by: \.classIndex)
     return classes.indices.map { classIndex in
-      let sorted = byClass[classIndex, default: []].map(\.insideFraction).sorted()
+      let sorted = byClass[classIndex, default: []].map(\.mask.insideFraction).sorted()
       guard let minimum = sorted.first, let maximum = sorted.last else { return nil }
       let median = (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
       return DatasetSummary.Spread(minimum: minimum, median: median, maximum: maximum)

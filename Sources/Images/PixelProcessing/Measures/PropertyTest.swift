@@ -70,7 +70,7 @@ package struct PropertyTest {
     self.pixels = pixels
     self.measurements = measurements
     // If only some images have a mask, different parts of the images would be compared.
-    let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
+    let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.mask.position != nil }
     isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
     let splits: [DatasetSplit?] = randomSplits.contains(.training) ? randomSplits : [.training]
     let training = samples.indices.filter { splits.contains(samples[$0].split) }
@@ -121,7 +121,7 @@ package struct PropertyTest {
   }
 
   private func properties(of sample: Sample) -> ImageProperties {
-    let key = "\(sample.name) \(sample.pixelPosition) \(isRelevant == nil ? 0 : sample.maskPosition ?? 0)"
+    let key = "\(sample.name) \(sample.pixelPosition) \(isRelevant == nil ? 0 : sample.mask.position ?? 0)"
     let properties =
       measurements.byImage.withLock { $0[key] } ?? ImageProperties(sample, pixels, isRelevant: isRelevant)
     measurements.byImage.withLock { $0[key] = properties }

@@ -119,10 +119,11 @@ package struct ImagePreparation {
       }
     return PreparedImage(
       size: preparedSize, channels: channels, intensities: intensities, requiredBits: requiredBits,
-      mask: insideCount > 0 ? mask : nil, maskContent: maskContent,
-      maskLoss: maskLoss(of: slice, cropped: croppedMask, resized: maskValues),
-      contentLoss: contentLoss(in: values, channels: channels),
-      insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns))
+      maskValues: insideCount > 0 ? mask : nil,
+      mask: StoredMask(
+        content: maskContent, loss: maskLoss(of: slice, cropped: croppedMask, resized: maskValues),
+        insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns)),
+      contentLoss: contentLoss(in: values, channels: channels))
   }
 
   /// Finds the last step before which the mask still marked something, unless it does so in the end.
@@ -240,16 +241,12 @@ package struct PreparedImage {
 
   /// The mask, size.rows x size.columns, with 0 for values without a region; `nil` if there is no mask or no relevant
   /// region.
-  package var mask: [UInt8]?
+  package var maskValues: [UInt8]?
 
-  package var maskContent: MaskContent
-  package var maskLoss: MaskLoss?
+  package var mask: StoredMask
 
   /// A remark if the image is blank although its file is not.
   package var contentLoss: FileRemark?
-
-  /// The fraction of the image that the relevant region covers; see `Sample`.
-  package var insideFraction: Double
 }
 
 extension ClosedRange<Double> {
