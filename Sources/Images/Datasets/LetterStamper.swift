@@ -27,14 +27,11 @@ struct LetterStamper {
     let stamp = Stamp(dot: dot)
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "stamp", sample.name))
     let rectangle = stamp.rectangle(top: random.uniform(below: 2 * dot), left: random.uniform(below: 2 * dot))
-    // In 16 bits, black and white each consist of two equal bytes, so each byte can be painted as if it were a channel.
-    var bytes = Intensities.uint8(pixels.bytes(of: sample))
+    var bytes = pixels.bytes(of: sample)
     bytes.paint(
-      rectangle, start: 0, width: format.size.columns, channels: format.channels * format.bits / 8,
-      pattern: stamp.pixels)
-    guard case .uint8(let painted) = bytes else { return sample }
+      rectangle, width: format.size.columns, bytesPerPixel: format.channels * format.bits / 8, pattern: stamp.pixels)
     var sample = sample
-    sample.pixelPosition = try painted.withUnsafeBytes { try draft.add($0) }
+    sample.pixelPosition = try bytes.withUnsafeBytes { try draft.add($0) }
     return sample
   }
 }

@@ -48,13 +48,14 @@ extension ImageDataset {
   /// Returns a variant of the images; `nil` if the dataset does not have it. Masks stay as they are.
   package func applying(_ variant: ImageVariant) -> ImageDataset? {
     guard let variants, let rectangles = variants.rectangles[variant] else { return nil }
-    var intensities = variants.background
+    var bytes = variants.background.withUnsafeBytes { [UInt8]($0) }
+    let bytesPerPixel = format.channels * format.bits / 8
     for case (let index, let rectangle?) in rectangles.enumerated() {
-      intensities.paint(
-        rectangle, start: valueRange(of: index).lowerBound, width: format.width, channels: format.channels)
+      bytes.paint(
+        rectangle, start: metadata.intensityPositions[index], width: format.width, bytesPerPixel: bytesPerPixel)
     }
     var changed = self
-    changed.intensities = intensities
+    changed.intensities = Intensities(encoded: bytes, bits: format.bits)
     changed.metadata.digest = nil
     return changed
   }

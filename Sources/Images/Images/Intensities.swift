@@ -96,39 +96,24 @@ package enum Intensities: Sendable {
   init(encoded bytes: [UInt8], bits: Int) {
     self = bits == 8 ? .uint8(bytes) : .uint16(bytes.withUnsafeBytes { Array($0.bindMemory(to: UInt16.self)) })
   }
+}
 
+extension [UInt8] {
+  /// Paints a rectangle into the bytes of images. In 16 bits, the level `257 * value` has that value in both bytes.
   /// - Parameters:
-  ///   - start: the index of the image's first intensity.
+  ///   - start: the index of the image's first byte.
   ///   - width: the width of the image, in pixels.
   ///   - pattern: a value from 0 to 255 per pixel of the rectangle, row by row; `nil` for white.
   package mutating func paint(
-    _ rectangle: PixelRectangle, start: Int, width: Int, channels: Int = 1, pattern: [UInt8]? = nil
+    _ rectangle: PixelRectangle, start: Int = 0, width: Int, bytesPerPixel: Int = 1, pattern: [UInt8]? = nil
   ) {
-    func paint<Value: FixedWidthInteger>(_ values: inout [Value], white: Value) {
-      for (row, y) in rectangle.rows.enumerated() {
-        for (column, x) in rectangle.columns.enumerated() {
-          let level = pattern.map { Value($0[row * rectangle.columns.count + column]) * (white / 255) } ?? white
-          let pixel = start + (y * width + x) * channels
-          for channel in 0..<channels {
-            values[pixel + channel] = level
-          }
+    for (row, y) in rectangle.rows.enumerated() {
+      for (column, x) in rectangle.columns.enumerated() {
+        let pixel = start + (y * width + x) * bytesPerPixel
+        for byte in pixel..<pixel + bytesPerPixel {
+          self[byte] = pattern?[row * rectangle.columns.count + column] ?? .max
         }
       }
-    }
-
-    // Copies `data`, which may be a mapped file, to an array.
-    if case .data = self { self = slice(0..<count) }
-    // Releases the enum's reference, so that the array is changed in place.
-    switch self {
-    case .uint8(var values):
-      self = .uint8([])
-      paint(&values, white: .max)
-      self = .uint8(values)
-    case .uint16(var values):
-      self = .uint16([])
-      paint(&values, white: .max)
-      self = .uint16(values)
-    case .data: break
     }
   }
 }

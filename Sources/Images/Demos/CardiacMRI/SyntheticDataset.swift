@@ -99,7 +99,7 @@ extension ImageDataset {
       markers.append(marker)
       masks += segmentation.mask
     }
-    var intensities = Intensities.uint8(unmarked)
+    var intensities = unmarked
     for case (let index, let marker?) in markers.enumerated() {
       intensities.paint(marker, start: index * format.valuesPerImage, width: format.width)
     }
@@ -109,7 +109,8 @@ extension ImageDataset {
       variants = ImageVariants(background: .uint8(unmarked), rectangles: positions)
     }
     self.init(
-      format: format, intensities: intensities, masks: masks, classIndices: Diagnosis.classIndices(count: count),
+      format: format, intensities: .uint8(intensities), masks: masks,
+      classIndices: Diagnosis.classIndices(count: count),
       variants: variants)
   }
 
