@@ -123,7 +123,7 @@ package struct Segment: Codable, Sendable, Equatable {
 /// Images of one size with their classes and masks. The pixels of a large dataset are in a file that is mapped into
 /// memory: all processes of a machine, and all copies and subsets, share them.
 package struct ImageDataset: Sendable {
-  package private(set) var format: ImageFormat
+  package internal(set) var format: ImageFormat
 
   /// The pixels of all images. They may be in any order, with other data between them; see `valueRange(of:)`.
   package internal(set) var intensities: Intensities
@@ -234,10 +234,6 @@ package struct ImageDataset: Sendable {
     precondition(indices.count == (names == nil ? 0 : count), "expected one group per image, or none")
     format.groups = names
     metadata.groupIndices = indices
-  }
-
-  mutating func setPositiveClass(_ index: Int) {
-    format.positiveClass = index
   }
 
   /// Sets the patients of the images.

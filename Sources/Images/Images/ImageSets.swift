@@ -83,9 +83,9 @@ package struct ImageSets: Sendable {
   /// - Precondition: these sets were not selected from others.
   package func withPositiveClass(_ index: Int) -> ImageSets {
     var sets = self
-    sets.training.setPositiveClass(index)
-    sets.validation.setPositiveClass(index)
-    sets.test.setPositiveClass(index)
+    sets.training.format.positiveClass = index
+    sets.validation.format.positiveClass = index
+    sets.test.format.positiveClass = index
     return sets
   }
 
@@ -130,7 +130,13 @@ package struct ImageSets: Sendable {
   /// - Parameter splits: one for each image of `all`.
   private func assigning(_ splits: [DatasetSplit], fold: Int) -> ImageSets {
     let all = all
-    let positions = Dictionary(grouping: splits.indices.filter { all.isUsed($0, for: splits[$0]) }) { splits[$0] }
+    let used = splits.indices.filter { all.isUsed($0, for: splits[$0]) }
+    return selecting(Dictionary(grouping: used) { splits[$0] }, fold: fold)
+  }
+
+  /// Returns the sets whose splits have the images at some indices of `all`.
+  private func selecting(_ positions: [DatasetSplit: [Int]], fold: Int) -> ImageSets {
+    let all = all
 
     func images(_ split: DatasetSplit) -> ImageDataset {
       all.subset(positions[split] ?? [])
@@ -212,13 +218,7 @@ package struct ImageSets: Sendable {
     return sets
   }
 
-  package var encoded: Data {
-    var bytes = training.encoded
-    for images in [validation, test] {
-      bytes.append(images.encoded)
-    }
-    return bytes
-  }
+  package var encoded: Data { [training, validation, test].reduce(into: Data()) { $0.append($1.encoded) } }
 
   /// The SHA-256 of the digest and the `patientStructure` of each of the three sets, and of the omitted images if there
   /// are any.
@@ -254,20 +254,14 @@ extension ImageSets {
     return Array(first..<first + self[split].count)
   }
 
-  /// Returns the split of `original` that has the image at a position, and the index of the image in it.
-  private func location(of position: Int) -> (split: DatasetSplit, index: Int) {
-    var index = position
-    for split in [DatasetSplit.training, .validation] {
-      guard index >= original[split].count else { return (split, index) }
-      index -= original[split].count
-    }
-    return (.test, index)
-  }
-
   /// Returns the image at a position, as a dataset of its own.
   package func image(at position: Int) -> ImageDataset {
-    let (split, index) = location(of: position)
-    return original[split].subset([index])
+    var index = position
+    for images in [original.training, original.validation] {
+      guard index >= images.count else { return images.subset([index]) }
+      index -= images.count
+    }
+    return original.test.subset([index])
   }
 
   /// Returns the original sets with the images at some positions as the training set, and without validation images.
@@ -278,13 +272,7 @@ extension ImageSets {
 
   /// Returns the same selection of the images of other sets, whose splits are parts of one file.
   package func selected(from other: ImageSets) -> ImageSets {
-    guard let origin else { return other }
-    let all = other.all
-    var sets = ImageSets(
-      training: all.subset(positions(of: .training)), validation: all.subset(positions(of: .validation)),
-      test: all.subset(positions(of: .test)))
-    sets.origin = Origin(other, fold: origin.fold, origin.positions)
-    return sets
+    origin.map { other.selecting($0.positions, fold: $0.fold) } ?? other
   }
 
   /// Returns the original sets with other pixels and masks.

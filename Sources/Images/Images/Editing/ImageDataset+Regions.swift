@@ -5,6 +5,18 @@ extension ImageDataset {
   /// The diameter of the ellipse, as a fraction of the sides of the box.
   private static let ellipseDiameter = 0.85
 
+  /// Whether each pixel of an image is outside an object mask or inside an artifact mask. Without a mask, none is.
+  package func irrelevantPixels(of image: Int) -> [Bool] {
+    guard hasMask[image] else { return [Bool](repeating: false, count: format.pixelsPerImage) }
+    return mask(of: .inside, image: image).map { !$0 }
+  }
+
+  package func hasIrrelevantPixels(_ image: Int) -> Bool {
+    guard hasMask[image] else { return false }
+    let isInside = format.membership(of: .inside)
+    return mask(of: image).contains { !isInside[Int($0)] }
+  }
+
   /// Returns the irrelevant region of an image, with a margin for what its mask may have missed.
   ///
   /// An artifact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object,

@@ -136,20 +136,6 @@ package struct RegionEditor {
   }
 }
 
-extension ImageDataset {
-  /// Whether each pixel of an image is outside an object mask or inside an artifact mask. Without a mask, none is.
-  package func irrelevantPixels(of image: Int) -> [Bool] {
-    guard hasMask[image] else { return [Bool](repeating: false, count: format.pixelsPerImage) }
-    return mask(of: .inside, image: image).map { !$0 }
-  }
-
-  package func hasIrrelevantPixels(_ image: Int) -> Bool {
-    guard hasMask[image] else { return false }
-    let isInside = format.membership(of: .inside)
-    return mask(of: image).contains { !isInside[Int($0)] }
-  }
-}
-
 extension Array {
   /// The pixels of an image, moved by half of its height and width and wrapped around at its edges. For a region, this
   /// is a control of the same shape and size.
