@@ -121,13 +121,14 @@ import Testing
   }
 
   @Test func `inverse of a reorientation restores a slice`() throws {
-    let own = try #require(try Volume(data: Self.image.file, file: "own").orientation)
+    let own = try #require(try Volume(FileBytes(Self.image.file, file: "own")).orientation)
     let slice: [UInt8] = [1, 2, 3, 4, 5, 6]
     var results: Set<[UInt8]> = []
     for variant in 0..<8 {
       let isReversed = [variant & 1 != 0, variant & 2 != 0, false]
       let stored = Self.image.rearranged(axes: variant < 4 ? [0, 1, 2] : [1, 0, 2], isReversed: isReversed)
-      let reorientation = try #require(try Volume(data: stored.file, file: "stored").orientation).reorientation(to: own)
+      let reorientation = try #require(try Volume(FileBytes(stored.file, file: "stored")).orientation).reorientation(
+        to: own)
       let reoriented = reorientation.apply(to: slice, rows: 2, columns: 3)
       results.insert(reoriented)
       #expect(

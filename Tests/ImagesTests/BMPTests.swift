@@ -33,7 +33,7 @@ private struct GoldenBitmap: Decodable {
       #expect((image.height, image.width, image.channels) == (3, 5, golden.channels), "\(golden.file)")
       #expect(image.values == golden.values, "\(golden.file)")
       guard let indices = golden.indices else { continue }
-      let mask = try ImageDecoder.readMask(url)
+      let mask = try ImageDecoder.readMask(FileBytes(contentsOf: url))
       #expect(mask.values == indices, "\(golden.file)")
       #expect(mask.palette?.isEmpty == false, "\(golden.file)")
     }
@@ -44,7 +44,7 @@ private struct GoldenBitmap: Decodable {
     // A jump by 3 columns and 1 row, a run that is longer than the row, and the end.
     let skipping = file.prefix(54 + 4 * 4) + [0, 2, 3, 1, 9, 2, 0, 1]
     let expected: [Float] = [0, 0, 0, 0, 0, 0, 0, 0, 2, 2, 0, 0, 0, 0, 0]
-    #expect(try ImageDecoder.readMask(skipping, file: "file").values == expected)
+    #expect(try ImageDecoder.readMask(FileBytes(skipping, file: "file")).values == expected)
   }
 
   @Test func `truncated files are rejected`() throws {

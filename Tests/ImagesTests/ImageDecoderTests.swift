@@ -97,7 +97,7 @@ private struct GoldenImage: Decodable, Sendable {
 
     let twelveBits = file("P5 2 1 4095\n", [15, 255, 0, 1])
     #expect(try ImageDecoder.read(twelveBits, file: "file").values == [65_535, 16])
-    #expect(try ImageDecoder.readMask(twelveBits, file: "file").values == [4095, 1])
+    #expect(try ImageDecoder.readMask(FileBytes(twelveBits, file: "file")).values == [4095, 1])
     expectError("the file ends too early") { _ = try ImageDecoder.read(twelveBits.dropLast(), file: "file") }
     expectError("found 1 bytes after it") { _ = try ImageDecoder.read(twelveBits + [0], file: "file") }
     for size in ["0 1", "-2 1", "2 x", "99999999999999999999 1"] {
@@ -117,8 +117,8 @@ private struct GoldenImage: Decodable, Sendable {
   @Test(arguments: ["panorama.png", "panorama.tif"])
   func `reduced masks have the values of single pixels`(name: String) throws {
     let url = try Golden.url("formats/\(name)")
-    let full = try ImageDecoder.readMask(url)
-    let reduced = try ImageDecoder.readMask(url, minSize: (2, 1000))
+    let full = try ImageDecoder.readMask(FileBytes(contentsOf: url))
+    let reduced = try ImageDecoder.readMask(FileBytes(contentsOf: url), minSize: (2, 1000))
     #expect((full.height, full.width, reduced.height, reduced.width) == (17, 8200, 3, 1025))
     let centers: [Float] = [4, 12, 16].flatMap { (row: Int) -> [Float] in
       let first: Int = row * 8200 + 4
@@ -166,7 +166,7 @@ private struct GoldenImage: Decodable, Sendable {
     let masks: [GoldenImage] = try Golden.cases("formats/masks")
     #expect(masks.count == 3)
     for golden in masks {
-      let mask = try ImageDecoder.readMask(Golden.url("formats/\(golden.file)"))
+      let mask = try ImageDecoder.readMask(FileBytes(contentsOf: Golden.url("formats/\(golden.file)")))
       #expect(mask.height == golden.height && mask.width == golden.width, "\(golden.file)")
       #expect(mask.channels == golden.channels, "\(golden.file)")
       #expect(mask.values == golden.values.map { Float($0) }, "\(golden.file)")
@@ -174,10 +174,10 @@ private struct GoldenImage: Decodable, Sendable {
   }
 
   @Test func `palettes and compression are known`() throws {
-    let mask = try ImageDecoder.readMask(Golden.url("P2.png"))
+    let mask = try ImageDecoder.readMask(FileBytes(contentsOf: Golden.url("P2.png")))
     #expect(mask.palette.map { $0.count % 3 == 0 && $0.count >= 9 } == true)
     #expect(!mask.isJPEG)
-    let colors = try ImageDecoder.readMask(Golden.url("formats/mask.jpg"))
+    let colors = try ImageDecoder.readMask(FileBytes(contentsOf: Golden.url("formats/mask.jpg")))
     #expect(colors.isJPEG && colors.palette == nil && colors.channels == 3)
     let red = colors.values[3 * (5 * 24 + 6)..<3 * (5 * 24 + 6) + 3]
     #expect(zip(red, [255, 0, 0]).allSatisfy { abs($0 - $1) < 20 })
@@ -199,7 +199,7 @@ private struct GoldenImage: Decodable, Sendable {
     for (name, reason) in cases {
       let url = try Golden.url("formats/\(name)")
       expectError(reason, file: url.path) { _ = try ImageDecoder.read(url) }
-      expectError(reason, file: url.path) { _ = try ImageDecoder.readMask(url) }
+      expectError(reason, file: url.path) { _ = try ImageDecoder.readMask(FileBytes(contentsOf: url)) }
     }
   }
 
@@ -255,7 +255,7 @@ private struct GoldenImage: Decodable, Sendable {
           let image = try ImageDecoder.read(url)
           let frameSize = image.height * image.width * image.channels
           #expect(image.values.count == image.frameCount * frameSize, "\(name) \(number)")
-          _ = try ImageDecoder.readMask(url)
+          _ = try ImageDecoder.readMask(FileBytes(contentsOf: url))
         }
       } catch {
         let isOneLine = !"\(error)".contains { $0.isNewline }

@@ -12,13 +12,13 @@ import Testing
       zip.size = UInt32(size)
       let file = try zip.file()
       #expect(file.count < 20_000)
-      let archive = try NumPyArchive(data: file, file: "file")
+      let archive = try NumPyArchive(FileBytes(file, file: "file"))
       expectError(reason, file: "file: a") { _ = try archive.array("a") }
     }
     var wide = BuiltZip(contents: array)
     wide.size = .max
     wide.extra = Data([1, 0, 8, 0]) + UInt64(1 << 50).littleEndianBytes
-    let archive = try NumPyArchive(data: wide.file(), file: "file")
+    let archive = try NumPyArchive(FileBytes(wide.file(), file: "file"))
     expectError("expected at most 2147483648 bytes of compressed contents", file: "file: a") {
       _ = try archive.array("a")
     }
@@ -28,10 +28,10 @@ import Testing
     var zip = BuiltZip(contents: array + Data(count: 10_000_000))
     zip.size = UInt32(array.count)
     let file = try zip.file()
-    let archive = try NumPyArchive(data: file, file: "file")
+    let archive = try NumPyArchive(FileBytes(file, file: "file"))
     expectError("found more bytes than stated in the header", file: "file: a") { _ = try archive.array("a") }
     zip.size = nil
-    let honest = try NumPyArchive(data: zip.file(), file: "file")
+    let honest = try NumPyArchive(FileBytes(zip.file(), file: "file"))
     expectError("expected 24 bytes for the shape (2, 3), found 10000024", file: "file: a") {
       _ = try honest.array("a")
     }
@@ -39,22 +39,22 @@ import Testing
 
   @Test func `arrays that claim gigabytes are rejected`() throws {
     let claim = builtNPY(type: "<f8", shape: "(1000000, 1000, 1000)", body: 1000)
-    expectError("expected 8000000000000 bytes") { _ = try NumPyArray(data: claim, file: "file") }
-    let archive = try NumPyArchive(data: BuiltZip(contents: claim).file(), file: "file")
+    expectError("expected 8000000000000 bytes") { _ = try NumPyArray(FileBytes(claim, file: "file")) }
+    let archive = try NumPyArchive(FileBytes(BuiltZip(contents: claim).file(), file: "file"))
     expectError("expected 8000000000000 bytes", file: "file: a") { _ = try archive.array("a") }
   }
 
   @Test func `volumes that claim gigabytes are rejected`() throws {
     let claim = BuiltNIfTI(dimensions: [3, 16384, 16384, 1, 1, 1, 1, 1], type: 64)
     let file = claim.file()
-    expectError("expected 2147484000 bytes, found 400") { _ = try Volume(data: file, file: "file") }
+    expectError("expected 2147484000 bytes, found 400") { _ = try Volume(FileBytes(file, file: "file")) }
     let zipped = try compressed(file, window: 31)
-    expectError("claims to contain 2147483648 bytes") { _ = try Volume(data: zipped, file: "file") }
+    expectError("claims to contain 2147483648 bytes") { _ = try Volume(FileBytes(zipped, file: "file")) }
     let more = try compressed(BuiltNIfTI().file() + Data(count: 10_000_000), window: 31)
     #expect(more.count < 12_000)
-    expectError("found more bytes than stated in the header") { _ = try Volume(data: more, file: "file") }
+    expectError("found more bytes than stated in the header") { _ = try Volume(FileBytes(more, file: "file")) }
     let late = try compressed(BuiltNIfTI(offset: 0x1p24).file(), window: 31)
-    expectError("claims to contain 16776868 bytes") { _ = try Volume(data: late, file: "file") }
+    expectError("claims to contain 16776868 bytes") { _ = try Volume(FileBytes(late, file: "file")) }
   }
 
   @Test func `images with more data than stated are rejected`() throws {
@@ -76,12 +76,14 @@ import Testing
     for position in [whole.count - 1, whole.count - 5, 2] {
       var file = whole
       file[position] ^= 0x55
-      expectError("the compressed data are damaged") { _ = try Volume(data: file, file: "file") }
+      expectError("the compressed data are damaged") { _ = try Volume(FileBytes(file, file: "file")) }
     }
-    expectError("3 bytes after the compressed data") { _ = try Volume(data: whole + Data([1, 2, 3]), file: "file") }
-    #expect(try Volume(data: whole + Data(count: 100), file: "file").sliceCount == 2)
+    expectError("3 bytes after the compressed data") {
+      _ = try Volume(FileBytes(whole + Data([1, 2, 3]), file: "file"))
+    }
+    #expect(try Volume(FileBytes(whole + Data(count: 100), file: "file")).sliceCount == 2)
     // The start of another member, and nothing else.
-    expectError("truncated") { _ = try Volume(data: whole + Data([0x1F, 0x8B]), file: "file") }
+    expectError("truncated") { _ = try Volume(FileBytes(whole + Data([0x1F, 0x8B]), file: "file")) }
   }
 }
 
@@ -89,7 +91,8 @@ import Testing
 @Suite struct PathTests {
   /// A reader per format.
   static let readers: [@Sendable (URL) throws -> Void] = [
-    { _ = try ImageDecoder.read($0) }, { _ = try ImageDecoder.readMask($0) }, { _ = try NumPyArray(contentsOf: $0) },
+    { _ = try ImageDecoder.read($0) }, { _ = try ImageDecoder.readMask(FileBytes(contentsOf: $0)) },
+    { _ = try NumPyArray(contentsOf: $0) },
     { _ = try NumPyArchive(contentsOf: $0) }, { _ = try Volume(contentsOf: $0) },
   ]
 

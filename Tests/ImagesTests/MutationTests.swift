@@ -44,13 +44,13 @@ enum Format: String, CaseIterable {
     case .png: return try ImageDecoder.read(data, file: "file").values.count
     case .pngPalette:
       return try ImageDecoder.read(data, file: "file").values.count
-        + ImageDecoder.readMask(data, file: "file").values.count
-    case .npy, .npyTexts: return try elements(NumPyArray(data: data, file: "file"))
+        + ImageDecoder.readMask(FileBytes(data, file: "file")).values.count
+    case .npy, .npyTexts: return try elements(NumPyArray(FileBytes(data, file: "file")))
     case .npzStored, .npzDeflated, .npzWide:
-      let archive = try NumPyArchive(data: data, file: "file")
+      let archive = try NumPyArchive(FileBytes(data, file: "file"))
       return try archive.names.reduce(0) { try $0 + elements(archive.array($1)) }
     case .nii, .niiGzip:
-      let volume = try Volume(data: data, file: "file")
+      let volume = try Volume(FileBytes(data, file: "file"))
       var count = 0
       for frame in 0..<volume.frameCount {
         for slice in 0..<volume.sliceCount {

@@ -6,7 +6,7 @@ import Testing
   private let contents = NumPyWriter.npy(shape: [2, 3], floats: [1, 2, 3, 4, 5, 6])
 
   private func read(_ zip: BuiltZip) throws -> [Double] {
-    try NumPyArchive(data: zip.file(), file: "file").array("a").numbers()
+    try NumPyArchive(FileBytes(zip.file(), file: "file")).array("a").numbers()
   }
 
   @Test(arguments: [0, 8] as [UInt16]) func `unmodified test file is valid`(_ method: UInt16) throws {
@@ -16,10 +16,10 @@ import Testing
   @Test func `array names are in file order, without extension`() throws {
     let archive = try NumPyArchive(contentsOf: Golden.url("wide.npz"))
     #expect(archive.names == ["first", "second"])
-    let other = try NumPyArchive(data: BuiltZip(name: "notes.txt", contents: contents).file(), file: "file")
+    let other = try NumPyArchive(FileBytes(BuiltZip(name: "notes.txt", contents: contents).file(), file: "file"))
     #expect(other.names.isEmpty)
     expectError("no array 'a'; the archive contains none") { _ = try other.array("a") }
-    #expect(try NumPyArchive(data: BuiltZip.end(count: 0, size: 0, start: 0), file: "file").names.isEmpty)
+    #expect(try NumPyArchive(FileBytes(BuiltZip.end(count: 0, size: 0, start: 0), file: "file")).names.isEmpty)
   }
 
   @Test func `errors name the array`() throws {
@@ -28,7 +28,7 @@ import Testing
     expectError("no array 'x\u{FFFD}y'; the archive contains 'first', 'second'", file: url.path) {
       _ = try archive.array("x\ny")
     }
-    let invalid = try NumPyArchive(data: BuiltZip(contents: Data("text".utf8)).file(), file: "file")
+    let invalid = try NumPyArchive(FileBytes(BuiltZip(contents: Data("text".utf8)).file(), file: "file"))
     expectError("expected a NumPy array", file: "file: a") { _ = try invalid.array("a") }
     expectError("expected numbers, found strings", file: "\(try Golden.url("stored.npz").path): bytes") {
       _ = try NumPyArchive(contentsOf: Golden.url("stored.npz")).array("bytes").numbers()
@@ -82,10 +82,11 @@ import Testing
     let start = body.count - 51
 
     func expectRejection(_ reason: String, _ end: Data) {
-      expectError(reason) { _ = try NumPyArchive(data: body + end, file: "file") }
+      expectError(reason) { _ = try NumPyArchive(FileBytes(body + end, file: "file")) }
     }
 
-    #expect(try NumPyArchive(data: body + BuiltZip.end(count: 1, size: 51, start: start), file: "x").names == ["a"])
+    #expect(
+      try NumPyArchive(FileBytes(body + BuiltZip.end(count: 1, size: 51, start: start), file: "x")).names == ["a"])
     expectRejection("does not fit before its end", BuiltZip.end(count: 65534, size: 51, start: start))
     expectRejection("does not fit before its end", BuiltZip.end(count: 1, size: 4_000_000_000, start: start))
     expectRejection("does not fit before its end", BuiltZip.end(count: 1, size: 51, start: 4_000_000_000))
@@ -97,13 +98,13 @@ import Testing
     var second = BuiltZip.end(count: 1, size: 51, start: start)
     second[4] = 1
     expectRejection("multi-part zip files are not supported", second)
-    expectError("expected a zip file, found other contents") { _ = try NumPyArchive(data: Data(), file: "file") }
+    expectError("expected a zip file, found other contents") { _ = try NumPyArchive(FileBytes(Data(), file: "file")) }
   }
 
   @Test func `archive may end with a comment`() throws {
     var file = try BuiltZip(contents: contents).file()
     file.replaceSubrange(file.count - 2..<file.count, with: Data([4, 0]) + Data("PK\u{5}\u{6}".utf8))
-    #expect(try NumPyArchive(data: file, file: "file").array("a").numbers() == [1, 2, 3, 4, 5, 6])
+    #expect(try NumPyArchive(FileBytes(file, file: "file")).array("a").numbers() == [1, 2, 3, 4, 5, 6])
   }
 }
 
@@ -119,7 +120,7 @@ import Testing
       let numbers = (0..<shape.reduce(1, *)).map { Double($0) }
       let data = NumPyWriter.npy(shape: shape, floats: numbers.map { Float($0) })
       #expect((data.count - 4 * numbers.count) % 64 == 0)
-      let array = try NumPyArray(data: data, file: "file")
+      let array = try NumPyArray(FileBytes(data, file: "file"))
       #expect(array.shape == shape)
       #expect(try array.numbers() == numbers)
     }

@@ -50,7 +50,7 @@ import Testing
         try check(NumPyArchive(contentsOf: url).array(name), golden)
       } else {
         try check(NumPyArray(contentsOf: url), golden)
-        try check(NumPyArray(data: Golden.data(golden.file), file: "x"), golden)
+        try check(NumPyArray(FileBytes(Golden.data(golden.file), file: "x")), golden)
       }
     }
   }
@@ -77,35 +77,36 @@ import Testing
   @Test func `invalid strings are rejected`() throws {
     let surrogate = builtNPY(type: "<U1", shape: "(1,)", body: 0) + UInt32(0xD800).littleEndianBytes
     expectError("expected a Unicode character in string 0, found the code 55296") {
-      _ = try NumPyArray(data: surrogate, file: "file").strings()
+      _ = try NumPyArray(FileBytes(surrogate, file: "file")).strings()
     }
     let bytes = builtNPY(type: "|S2", shape: "(2,)", body: 2) + Data([0xC3, 0x28])
     expectError("expected UTF-8 in string 1, found other bytes") {
-      _ = try NumPyArray(data: bytes, file: "file").strings()
+      _ = try NumPyArray(FileBytes(bytes, file: "file")).strings()
     }
   }
 
   @Test func `large integers are rounded once`() throws {
     // Just above the middle of two floats. Rounding to a double first would round it down.
     let number = Int64(1) << 60 + Int64(1) << 36 + 1
-    let array = try NumPyArray(data: NumPyWriter.npy(shape: [1], type: "<i8", number.littleEndianBytes), file: "file")
+    let array = try NumPyArray(
+      FileBytes(NumPyWriter.npy(shape: [1], type: "<i8", number.littleEndianBytes), file: "file"))
     #expect(try array.numbers(at: 0) == [0x1p60 + 0x1p37])
     #expect(Float(Double(number)) == 0x1p60)
   }
 
   @Test func `nonzero bools are 1`() throws {
     let file = builtNPY(type: "|b1", shape: "(3,)", body: 0) + Data([0, 1, 255])
-    #expect(try NumPyArray(data: file, file: "file").numbers() == [0, 1, 1])
+    #expect(try NumPyArray(FileBytes(file, file: "file")).numbers() == [0, 1, 1])
   }
 }
 
 @Suite struct NumPyHeaderTests {
   @Test func `unmodified test file is valid`() throws {
-    #expect(try NumPyArray(data: builtNPY(), file: "file").numbers() == [0, 0])
+    #expect(try NumPyArray(FileBytes(builtNPY(), file: "file")).numbers() == [0, 0])
     let python2 = builtNPY(shape: "(2L, 1L)")
-    #expect(try NumPyArray(data: python2, file: "file").shape == [2, 1])
+    #expect(try NumPyArray(FileBytes(python2, file: "file")).shape == [2, 1])
     let other = builtNPY(header: "{ \"shape\":(2 ,1),'descr':'>i2' ,\n 'fortran_order':True}", body: 4)
-    #expect(try NumPyArray(data: other, file: "file").shape == [2, 1])
+    #expect(try NumPyArray(FileBytes(other, file: "file")).shape == [2, 1])
   }
 
   @Test(arguments: [
@@ -117,13 +118,13 @@ import Testing
   ])
   func `invalid headers are rejected`(_ header: String) {
     expectError("expected 'descr', 'fortran_order' and 'shape'", "\(header.prefix(70))") {
-      _ = try NumPyArray(data: builtNPY(header: header, body: 8), file: "file")
+      _ = try NumPyArray(FileBytes(builtNPY(header: header, body: 8), file: "file"))
     }
   }
 
   @Test func `structured elements are rejected`() {
     let header = "{'descr': ('<f4', (2,)), 'fortran_order': False, 'shape': (2,)}"
-    expectError("structured") { _ = try NumPyArray(data: builtNPY(header: header, body: 8), file: "file") }
+    expectError("structured") { _ = try NumPyArray(FileBytes(builtNPY(header: header, body: 8), file: "file")) }
   }
 
   @Test(arguments: [
@@ -137,7 +138,7 @@ import Testing
     ("(\(String(repeating: "1, ", count: 65))2)", "expected a shape that fits in a file"),
   ])
   func `invalid shapes are rejected`(_ shape: String, _ reason: String) {
-    expectError(reason, "\(shape.prefix(70))") { _ = try NumPyArray(data: builtNPY(shape: shape), file: "file") }
+    expectError(reason, "\(shape.prefix(70))") { _ = try NumPyArray(FileBytes(builtNPY(shape: shape), file: "file")) }
   }
 
   @Test(arguments: [
@@ -145,33 +146,33 @@ import Testing
   ])
   func `invalid types are rejected`(_ type: String) {
     expectError("found elements of type '\(type)'", "\(type)") {
-      _ = try NumPyArray(data: builtNPY(type: type), file: "file")
+      _ = try NumPyArray(FileBytes(builtNPY(type: type), file: "file"))
     }
   }
 
   @Test func `elements of size 0 are rejected`() throws {
     for type in ["<U0", "|S0"] {
       expectError("found strings of length 0") {
-        _ = try NumPyArray(data: builtNPY(type: type, shape: "(1000000000000,)", body: 0), file: "file")
+        _ = try NumPyArray(FileBytes(builtNPY(type: type, shape: "(1000000000000,)", body: 0), file: "file"))
       }
     }
-    #expect(try NumPyArray(data: builtNPY(type: "<U0", shape: "(0,)", body: 0), file: "file").strings() == [])
+    #expect(try NumPyArray(FileBytes(builtNPY(type: "<U0", shape: "(0,)", body: 0), file: "file")).strings() == [])
   }
 
   @Test func `unsupported versions and lengths are rejected`() {
     for version in [0, 4, 255] as [UInt8] {
       expectError("expected format 1 to 3 of NumPy's files, found \(version)") {
-        _ = try NumPyArray(data: builtNPY(header: "{}", version: version), file: "file")
+        _ = try NumPyArray(FileBytes(builtNPY(header: "{}", version: version), file: "file"))
       }
     }
     let start = Data([0x93] + Array("NUMPY".utf8))
     expectError("expected a NumPy header of at most 65536 bytes, found 4294967295") {
-      _ = try NumPyArray(data: start + Data([2, 0, 255, 255, 255, 255]) + Data(count: 100), file: "file")
+      _ = try NumPyArray(FileBytes(start + Data([2, 0, 255, 255, 255, 255]) + Data(count: 100), file: "file"))
     }
     expectError("the file ends too early") {
-      _ = try NumPyArray(data: start + Data([1, 0, 255, 255]) + Data(count: 100), file: "file")
+      _ = try NumPyArray(FileBytes(start + Data([1, 0, 255, 255]) + Data(count: 100), file: "file"))
     }
-    expectError("expected a NumPy array, found other contents") { _ = try NumPyArray(data: Data(), file: "file") }
+    expectError("expected a NumPy array, found other contents") { _ = try NumPyArray(FileBytes(Data(), file: "file")) }
   }
 
   @Test func `arrays beyond the limit are rejected only when read at once`() throws {

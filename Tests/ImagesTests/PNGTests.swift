@@ -28,7 +28,7 @@ import Testing
   @Test func `mask values are palette indices or stored gray values`() throws {
     let cases: [Case] = try Golden.cases("png")
     for golden in cases {
-      let mask = try ImageDecoder.readMask(Golden.url(golden.file))
+      let mask = try ImageDecoder.readMask(FileBytes(contentsOf: Golden.url(golden.file)))
       #expect(mask.height == golden.height && mask.width == golden.width, "\(golden.file)")
       #expect(mask.channels == (golden.labels == nil ? 3 : 1), "\(golden.file)")
       if let labels = golden.labels { #expect(mask.values == labels, "\(golden.file)") }
@@ -53,13 +53,13 @@ import Testing
     png.before = [("PLTE", Data(repeating: 9, count: 3 * 6))]
     let file = try png.file()
     expectError("expected palette indices below 6, found larger ones") {
-      _ = try ImageDecoder.readMask(file, file: "file")
+      _ = try ImageDecoder.readMask(FileBytes(file, file: "file"))
     }
     png.before = [("PLTE", Data(repeating: 9, count: 3 * 7))]
-    #expect(try ImageDecoder.readMask(png.file(), file: "file").values == [1, 2, 3, 4, 5, 6])
+    #expect(try ImageDecoder.readMask(FileBytes(png.file(), file: "file")).values == [1, 2, 3, 4, 5, 6])
     png.before.append(("tRNS", Data(count: 300)))
     let transparent = try png.file()
-    expectError("the PNG file is damaged: ") { _ = try ImageDecoder.readMask(transparent, file: "file") }
+    expectError("the PNG file is damaged: ") { _ = try ImageDecoder.readMask(FileBytes(transparent, file: "file")) }
     png.before = []
     let bare = try png.file()
     expectError("the PNG file is damaged: ") { _ = try ImageDecoder.read(bare, file: "file") }

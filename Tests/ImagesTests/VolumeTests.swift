@@ -30,7 +30,7 @@ import Testing
   }
 
   @Test func `unmodified test file is valid`() throws {
-    let volume = try Volume(data: BuiltNIfTI().file(), file: "file")
+    let volume = try Volume(FileBytes(BuiltNIfTI().file(), file: "file"))
     #expect(volume.slice(1, frame: 0) == (12..<24).map { Float($0) })
     #expect(distances(volume) == [1.5, 1.25, 8])
   }
@@ -50,9 +50,9 @@ import Testing
       var built = BuiltNIfTI()
       change(&built)
       let file = built.file()
-      expectError(reason) { _ = try Volume(data: file, file: "file") }
+      expectError(reason) { _ = try Volume(FileBytes(file, file: "file")) }
       let zipped = try compressed(file, window: 31)
-      expectError(reason) { _ = try Volume(data: zipped, file: "file") }
+      expectError(reason) { _ = try Volume(FileBytes(zipped, file: "file")) }
     }
 
     for count in [-1, 0, 1, 8, .max] as [Int16] {
@@ -85,10 +85,10 @@ import Testing
   @Test func `file size must match the header`() throws {
     for voxels in [23, 25] {
       let file = BuiltNIfTI(voxels: voxels).file()
-      expectError("expected 400 bytes, found \(file.count)") { _ = try Volume(data: file, file: "file") }
+      expectError("expected 400 bytes, found \(file.count)") { _ = try Volume(FileBytes(file, file: "file")) }
       let zipped = try compressed(file, window: 31)
       expectError("found \(voxels == 23 ? "fewer" : "more bytes than stated in the header")") {
-        _ = try Volume(data: zipped, file: "file")
+        _ = try Volume(FileBytes(zipped, file: "file"))
       }
     }
   }
@@ -96,7 +96,7 @@ import Testing
   @Test func `values are scaled by slope and intercept`() throws {
     func first(_ slope: Float, _ intercept: Float) throws -> [Float] {
       let file = BuiltNIfTI(slope: slope, intercept: intercept).file()
-      return Array(try Volume(data: file, file: "file").slice(0, frame: 0).prefix(3))
+      return Array(try Volume(FileBytes(file, file: "file")).slice(0, frame: 0).prefix(3))
     }
 
     #expect(try first(2, 1) == [1, 3, 5])
@@ -131,9 +131,9 @@ import Testing
 
   @Test func `negative and missing voxel distances are accepted`() throws {
     let negative = BuiltNIfTI(spacing: [-1, -2, 3, -4, 0, 0, 0, 0]).file()
-    #expect(try distances(Volume(data: negative, file: "file")) == [2, 3, 4])
+    #expect(try distances(Volume(FileBytes(negative, file: "file"))) == [2, 3, 4])
     let plane = BuiltNIfTI(dimensions: [2, 4, 6, 0, 0, 0, 0, 0], spacing: [1, 2, 3, 0, 0, 0, 0, 0]).file()
-    let volume = try Volume(data: plane, file: "file")
+    let volume = try Volume(FileBytes(plane, file: "file"))
     #expect(distances(volume) == [2, 3, 1])
     #expect(volume.sliceCount == 1 && volume.frameCount == 1)
   }

@@ -71,17 +71,17 @@ extension Unicode.Scalar {
 }
 
 /// The bytes of a file, or of a part of it, with its name for errors.
-struct FileBytes: Sendable {
+package struct FileBytes: Sendable {
   let data: Data
   let file: String
 
-  init(_ data: Data, file: String) {
+  package init(_ data: Data, file: String) {
     self.data = data
     self.file = file
   }
 
   /// Maps a file into memory: only the parts that are read take memory. The file must not shrink meanwhile.
-  init(contentsOf url: URL) throws(ImageFileError) {
+  package init(contentsOf url: URL) throws(ImageFileError) {
     let path = url.path
 
     func failure(_ reason: String) -> ImageFileError {

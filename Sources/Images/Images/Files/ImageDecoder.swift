@@ -106,13 +106,14 @@ package enum ImageDecoder {
   /// that are more than half transparent are 0.
   /// - Parameter minSize: large masks may be reduced to this size.
   package static func readMask(
-    _ url: URL, minSize: (height: Int, width: Int) = (0, 0)
+    _ bytes: FileBytes, minSize: (height: Int, width: Int) = (0, 0)
   ) throws(ImageFileError) -> DecodedImage {
-    try mask(FileBytes(contentsOf: url), minSize)
-  }
-
-  package static func readMask(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
-    try mask(FileBytes(data, file: file))
+    let image = try decode(bytes, minSize, keepsIndices: true)
+    let half = Float(image.whiteLevel ?? 1) / 2
+    var mask = image.withoutAlpha { value, alpha in alpha > half ? value.rounded() : 0 }.upright
+    // Colors of 16 bits are divided by 257, since 65,535 = 257 x 255.
+    if mask.channels == 3, mask.whiteLevel == 65_535 { mask.values = mask.values.map { ($0 / 257).rounded() } }
+    return mask
   }
 
   /// Keeps freed memory for the next image, which saves a third of the time.
@@ -134,17 +135,6 @@ package enum ImageDecoder {
       // The result is rounded to the values that the type can store.
       return Float(image.whiteLevel == nil ? blended : blended.rounded())
     }.upright
-  }
-
-  private static func mask(
-    _ bytes: FileBytes, _ minSize: (height: Int, width: Int) = (0, 0)
-  ) throws(ImageFileError) -> DecodedImage {
-    let image = try decode(bytes, minSize, keepsIndices: true)
-    let half = Float(image.whiteLevel ?? 1) / 2
-    var mask = image.withoutAlpha { value, alpha in alpha > half ? value.rounded() : 0 }.upright
-    // Colors of 16 bits are divided by 257, since 65,535 = 257 x 255.
-    if mask.channels == 3, mask.whiteLevel == 65_535 { mask.values = mask.values.map { ($0 / 257).rounded() } }
-    return mask
   }
 
   private static func decode(

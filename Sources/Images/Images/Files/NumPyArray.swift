@@ -24,12 +24,7 @@ package struct NumPyArray: ImageFileFormat {
     try self.init(FileBytes(contentsOf: url))
   }
 
-  /// - Parameter file: its name in errors.
-  package init(data: Data, file: String) throws(ImageFileError) {
-    try self.init(FileBytes(data, file: file))
-  }
-
-  init(_ bytes: FileBytes) throws(ImageFileError) {
+  package init(_ bytes: FileBytes) throws(ImageFileError) {
     header = try NumPyHeader(bytes)
     self.bytes = try bytes.slice(header.start, count: bytes.count - header.start)
   }
@@ -148,11 +143,7 @@ package struct NumPyArchive: Sendable {
     try self.init(FileBytes(contentsOf: url))
   }
 
-  package init(data: Data, file: String) throws(ImageFileError) {
-    try self.init(FileBytes(data, file: file))
-  }
-
-  private init(_ bytes: FileBytes) throws(ImageFileError) {
+  package init(_ bytes: FileBytes) throws(ImageFileError) {
     self.bytes = bytes
     var names: [String] = []
     var entries: [String: ZipEntry] = [:]

@@ -69,11 +69,7 @@ package struct Volume: ImageFileFormat {
     try self.init(FileBytes(contentsOf: url))
   }
 
-  package init(data: Data, file: String) throws(ImageFileError) {
-    try self.init(FileBytes(data, file: file))
-  }
-
-  private init(_ bytes: FileBytes) throws(ImageFileError) {
+  package init(_ bytes: FileBytes) throws(ImageFileError) {
     let (fields, inflater) = try Self.header(of: bytes)
     extents = try fields.extents()
     spacing = try fields.spacing(extents)

@@ -96,7 +96,7 @@ extension PixelStack {
     case .image(let url):
       let location = maskLocation(url)
       var mask = try withErrorLocation(location) {
-        try ImageDecoder.readMask(url, minSize: (size.rows, size.columns))
+        try ImageDecoder.readMask(FileBytes(contentsOf: url), minSize: (size.rows, size.columns))
       }
       if let segmentation = DICOMSegmentation(mask) { return try masks(of: segmentation, location) }
       if let part, mask.frameCount == part.fileFrameCount { mask = mask.selecting(frames: part.frames) }
