@@ -11,7 +11,4 @@ package struct ColumnNames {
 
   /// The placeholders and table columns without a built-in meaning; see `ManifestEntry.cells`.
   package var others: [String] = []
-
-  /// Those of `others` that are only in the paths, and not in a table.
-  package var placeholders: [String] = []
 }

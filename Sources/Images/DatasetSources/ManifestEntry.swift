@@ -63,7 +63,7 @@ extension [ManifestEntry] {
   package var hasMasks: Bool { contains { $0.mask != nil } }
 
   /// Sets a property of the entries that meet a condition.
-  mutating func set<Value>(
+  package mutating func set<Value>(
     _ property: WritableKeyPath<Element, Value>, to value: Value, where condition: (Element) -> Bool = { _ in true }
   ) {
     for index in indices where condition(self[index]) {

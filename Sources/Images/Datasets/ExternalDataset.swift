@@ -132,14 +132,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
+    let wanted = training.label.map { [$0] } ?? model.labels
     let listed = try DatasetLister(settings).labeledImages(
-      defaultPatterns: model.patientPatterns,
-      knownLabels: training.label.map { [$0] } ?? model.labels, countsUnlisted: PathKind(of: path) == .directory)
+      defaultPatterns: model.patientPatterns, knownLabels: wanted, countsUnlisted: PathKind(of: path) == .directory)
     var manifest = try MaskLabeler(settings)?.labeled(listed) ?? listed
     manifest.foundLayout = stated
     if let policy {
       manifest = try MaskAssignment(to: manifest, settings).manifest
-      let wanted = training.label.map { [$0] } ?? model.labels
       guard wanted.contains(where: manifest.labels.contains) else {
         throw DatasetError(path, "no image has the label \(wanted.map(quoted).list("or"))")
       }
@@ -155,14 +154,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
-      throw missingClassesError(model)
+      throw DatasetError(path, "no images of the classes \(model.format.classes.quotedList())")
     }
     return maskFolder == nil ? manifest : try MaskAssignment(to: manifest, settings).manifest
-  }
-
-  private func missingClassesError(_ model: Preprocessing) -> DatasetError {
-    DatasetError(
-      path, "no images of the classes \(model.format.classes.prefix(20).map(quoted).joined(separator: ", "))")
   }
 }
 

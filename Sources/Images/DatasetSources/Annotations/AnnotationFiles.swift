@@ -29,7 +29,7 @@ package struct AnnotationFiles {
   /// The files of each format, and the names of the images that they annotate.
   private var contentsByFormat: [String: (files: [String], images: Set<String>)] = [:]
 
-  private let path: String
+  let path: String
 
   /// The path of the annotations or, if several formats describe the same image, the file or folder of each format.
   package var sources: [String] {

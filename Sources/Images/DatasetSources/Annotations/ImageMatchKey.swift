@@ -1,13 +1,10 @@
 /// The key that matches masks to images: a lowercase path without its extension or generic folders such as `images`.
 package struct ImageMatchKey: Hashable {
-  static let imageFolders: Set = ["images", "imgs", "jpegimages"]
-
-  static let annotationFolders: Set = [
-    "annotations", "labels", "mask", "masks", "segmentationclass", "segmentationobject",
-  ]
-
   /// The folder names that matching ignores, so that `train/images/1.png` matches `train/labels/1.txt`.
-  private static let ignoredFolders = imageFolders.union(annotationFolders).union([".", ".."])
+  private static let ignoredFolders: Set = [
+    ".", "..", "annotations", "images", "imgs", "jpegimages", "labels", "mask", "masks", "segmentationclass",
+    "segmentationobject",
+  ]
 
   var name: String
 

@@ -75,7 +75,7 @@ package struct MaskAssignment {
     let labels =
       settings.labelPolicy.map { manifest.labels(ofCategories: files.categories, by: $0, besides: listed) } ?? [:]
     let values = settings.maskValues.assignValues(to: files.categories)
-    let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
+    let matched = try MatchedAnnotations(files, entries: manifest.entries)
     let shapesByImage = matched.shapesByImage(values: values) { category in
       // Beside objects of labels, others count only if the study file lists them: they may be other findings.
       labels[category].map { [$0] } ?? (labels.isEmpty || listed.contains(category) ? nil : [])

@@ -1,10 +1,9 @@
 import Documents
 
-/// The annotations at the path `location`, matched to the images of a dataset.
+/// The annotations of a file or a folder, matched to the images of a dataset.
 struct MatchedAnnotations {
   private let files: AnnotationFiles
   private let matcher: ImageMatcher
-  private let location: String
 
   /// Each image that has objects with an area, with the image of the dataset if there is one.
   private let pairs: [(annotated: AnnotatedImage, image: ImageMatcher.Image?)]
@@ -13,18 +12,17 @@ struct MatchedAnnotations {
   private let unlistedNames: Set<String>
 
   /// - Throws: `DatasetError` if no annotated image is in the dataset.
-  init(_ files: AnnotationFiles, entries: [ManifestEntry], location: String) throws {
+  init(_ files: AnnotationFiles, entries: [ManifestEntry]) throws {
     self.files = files
-    self.location = location
     matcher = ImageMatcher(entries)
     // Images without objects take part, so that no other annotation of the same name is taken for theirs.
-    let matches = try matcher.images(for: files.images.map(\.matchKeys), location: location)
+    let matches = try matcher.images(for: files.images.map(\.matchKeys), location: files.path)
     pairs = zip(files.images, matches).filter(\.0.hasOutlines).map { ($0, $1) }
     unlistedNames = Set(Set(matcher.images).subtracting(matches.compactMap(\.self)).map(\.path.name))
     guard pairs.contains(where: { $0.image != nil }) else {
       let examples =
         "the annotations name \(quoted(pairs[0].annotated.paths[0])), but the dataset has \(matcher.exampleName)"
-      throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
+      throw DatasetError(files.path, "no annotated image is in the dataset: \(examples)")
     }
   }
 
@@ -38,9 +36,7 @@ struct MatchedAnnotations {
 
   /// Returns the objects whose categories have a mask value, for each image that has any.
   /// - Parameter labels: returns `MaskShape.labels` for a category.
-  func shapesByImage(values: [String: UInt8], labels: (String) -> [String]?) -> [(
-    image: ImageMatcher.Image, shapes: [MaskShape]
-  )] {
+  func shapesByImage(values: [String: UInt8], labels: (String) -> [String]?) -> [(ImageMatcher.Image, [MaskShape])] {
     var shapes: [ImageMatcher.Image: [MaskShape]] = [:]
     for case (let annotated, let image?) in pairs {
       for object in annotated.objects {
@@ -57,7 +53,7 @@ struct MatchedAnnotations {
   /// - Throws: the error of a damaged file that is not named after an image, since it may annotate any image.
   func update(_ manifest: inout DatasetManifest) throws {
     for (file, error) in files.damagedFiles {
-      guard let image = try matcher.images(for: [[ImageMatchKey(file)]], location: location)[0] else { throw error }
+      guard let image = try matcher.images(for: [[ImageMatchKey(file)]], location: files.path)[0] else { throw error }
       manifest.setMask(.unusable(error.caused(by: .damagedMask)), of: image)
     }
     let lines = [manifest.layoutDescription].compactMap(\.self) + files.formatNotes.sorted()
@@ -88,6 +84,6 @@ struct MatchedAnnotations {
     }
     let withoutArea = files.images.filter { $0.objects.contains { $0.outline == nil } }.map(\.paths[0])
     manifest.notes.add(.remark, "Images with points, lines or tags, which are in no mask", files: withoutArea)
-    manifest.notes.add(.unused, "Files in \(location) without annotations", files: files.unrecognizedFiles)
+    manifest.notes.add(.unused, "Files in \(files.path) without annotations", files: files.unrecognizedFiles)
   }
 }

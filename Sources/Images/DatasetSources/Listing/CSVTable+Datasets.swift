@@ -116,7 +116,7 @@ extension CSVTable {
   /// For example, the cells `0,1` in the columns `cat,dog` become `dog`.
   mutating func mergeOneHotColumns(mapping: [String: String] = [:]) {
     let hasLabel =
-      mapping[FieldName.label] != nil || columns.contains { TableColumns.isAlias($0, for: FieldName.label) }
+      mapping[FieldName.label] != nil || TableColumns.suggestion(for: FieldName.label, among: columns) != nil
     guard !hasLabel, let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, mapping: mapping) else {
       return
     }

@@ -147,9 +147,6 @@ extension DatasetLayout {
 
   package var isACDC: Bool { table?.file == .acdcInfo }
 
-  /// Whether `masks` may match no file. The test set of the ACDC dataset may come without masks.
-  var masksAreOptional: Bool { isACDC }
-
   /// The path of the table if it lists the files, and otherwise `root`.
   package var path: String { isTableOnly ? table?.path ?? root : root }
 }

@@ -34,7 +34,6 @@ extension ImageListing {
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.labelColumns = labelColumns?.names ?? []
     manifest.labelValues = labelColumns?.values.sorted() ?? []
-    manifest.columnNames.placeholders = layout.customFields.filter { table?.columns[$0] == nil }
     manifest.notes += labelColumns?.notes ?? labelList.notes
     // A row per box has only the label of that box.
     if let labelColumns, table?.columns[FieldName.box] == nil {

@@ -113,8 +113,16 @@ package struct ImageListing {
     return records.allSatisfy { $0.values[FieldName.label] == nil }
   }
 
-  func values(of field: String) -> FieldValues {
-    FieldValues(values: records.map { $0.values[field] })
+  /// Summarizes the values of a field, such as `benign (20), malignant (22)`, or the number and the range of many.
+  private func summary(of field: String) -> String {
+    let maxListed = 8
+    let counts = Dictionary(grouping: records.compactMap { $0.values[field] }, by: \.self).mapValues(\.count)
+    let values = ClassName.sorted(Set(counts.keys))
+    let names = values.map { $0.isEmpty ? "empty" : DocumentField.truncated($0) }
+    let sizes = values.compactMap { counts[$0] }
+    guard names.count > maxListed else { return zip(names, sizes).map { "\($0) (\($1))" }.joined(separator: ", ") }
+    let sizeRange = [sizes.min(), sizes.max()].compactMap(\.self).uniqued().map(String.init).joined(separator: " to ")
+    return "\(names.count) values from \(names[0]) to \(names[names.count - 1]) (\(sizeRange) each)"
   }
 
   /// Lines for the user with the patterns, and the values of each field with their numbers of files.
@@ -124,7 +132,7 @@ package struct ImageListing {
     let files = counts.filter { $0.count > 0 }.map { $0.count.counted($0.noun) }.joined(separator: " and ")
     let maskedCount = records.count { !$0.masks.isEmpty }
     let fields = (layout.perImageFields + FieldName.attributes).uniqued()
-    let rows = fields.map { ["  {\($0)}", values(of: $0).description] }.filter { !$0[1].isEmpty }
+    let rows = fields.map { ["  {\($0)}", summary(of: $0)] }.filter { !$0[1].isEmpty }
     // The table of labels counts their own masks.
     let title =
       maskedCount == 0 && layout.labelRule.policy != nil ? "\(files):" : "\(files), \(maskedCount) with a mask:"

@@ -140,7 +140,8 @@ struct PatternSearch {
   /// Throws unless the pattern of the masks, and some pattern of the images, have matched a file.
   private func requireMatches(examplePath: String?) throws {
     let example = examplePath.map { "there are paths such as \(quoted($0))" } ?? "there are no files"
-    if let masks = layout.masks, !layout.masksAreOptional, !matchesByPath.values.contains(where: \.isMask) {
+    // The test set of the ACDC dataset may come without masks.
+    if let masks = layout.masks, !layout.isACDC, !matchesByPath.values.contains(where: \.isMask) {
       throw DatasetError(layout.root, "`masks`: \(quoted(masks.text)) matches no file; \(example)")
     }
     if matchesByPath.values.contains(where: { !$0.isMask }) { return }

@@ -23,10 +23,6 @@ package enum TableColumns {
     names.firstIndex(of: name) ?? names.firstIndex { $0.lowercased() == name.lowercased() }
   }
 
-  static func isAlias(_ name: String, for field: String) -> Bool {
-    suggestion(for: field, among: [name]) != nil
-  }
-
   /// Returns the index of the column whose name is the most likely alias of a field.
   static func suggestion(for field: String, among names: [String]) -> Int? {
     let normalized = names.map(normalized)

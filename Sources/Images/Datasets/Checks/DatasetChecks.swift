@@ -15,14 +15,11 @@ final class DatasetChecks {
   let summary: DatasetSummary
   private var warnings: [DatasetWarning] = []
 
-  init(
-    _ settings: DatasetSettings, _ manifest: DatasetManifest, _ images: StoredImages, _ related: RelatedImages,
-    _ summary: DatasetSummary
-  ) {
-    self.settings = settings
-    self.manifest = manifest
-    self.images = images
-    self.related = related
+  init(_ dataset: DatasetBuilder, _ summary: DatasetSummary) {
+    settings = dataset.settings
+    manifest = dataset.manifest
+    images = dataset.images
+    related = dataset.related
     self.summary = summary
   }
 

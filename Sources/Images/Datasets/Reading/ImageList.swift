@@ -72,11 +72,9 @@ package struct ImageList {
   }
 
   private mutating func keepImages(of classes: [String], in dataset: ExternalDataset, warn: (String) -> Void) {
-    let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
-      entries[$0].label
-    }
-    for (label, indices) in unknown.sorted(by: { $0.key < $1.key }) {
-      let count = indices.count.counted("image")
+    let unknown = Dictionary(grouping: entries.map(\.label).filter { !classes.contains($0) }, by: \.self)
+    for (label, members) in unknown.sorted(by: { $0.key < $1.key }) {
+      let count = members.count.counted("image")
       let images = "\(count) of the class \(quoted(label))"
       guard let name = ClassName.matching(label, among: classes) else {
         let nearest = SpellingSuggestion.nearest(to: label, among: classes).map { " (it knows \(quoted($0)))" }
@@ -88,9 +86,7 @@ package struct ImageList {
         continue
       }
       warn("\(dataset.path): \(images) are treated as \(quoted(name))")
-      for index in indices {
-        entries[index].label = name
-      }
+      entries.set(\.label, to: name) { $0.label == label }
     }
     entries.removeAll { !classes.contains($0.label) }
   }
@@ -172,9 +168,7 @@ package struct ImageList {
 
   /// Removes the masks, so that they are not read.
   package mutating func removeMasks() {
-    for index in entries.indices {
-      entries[index].mask = nil
-    }
+    entries.set(\.mask, to: nil)
   }
 
   /// - Parameter folder: the prefix for the names of the images.

@@ -119,7 +119,7 @@ struct DatasetBuilder {
       maskValues: settings.maskValues.resolving(images.maskEncoding), measurements: measurements)
     var summary = summary(splits, format, properties)
     let codings = screenColumns(into: &summary, properties)
-    summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
+    summary.warnings = DatasetChecks(self, summary).run()
     let used = versionsBySplit.dropLast().joined().map(\.sample)
     return DatasetMetadata(
       format: format, splits: metadata, columns: codings.map { $0.column(of: used) }, summary: summary)
