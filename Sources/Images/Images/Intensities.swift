@@ -84,13 +84,9 @@ package enum Intensities: Sendable {
 
   /// White stays white. Each value is repeated `copies` times, which gives gray images several channels.
   package func converted(bits: Int, copies: Int) -> Intensities {
-    func repeated<Value>(_ values: [Value]) -> [Value] {
-      copies == 1 ? values : values.flatMap { repeatElement($0, count: copies) }
-    }
-
-    guard bits == 16 else { return .uint8(repeated(bytes(in: 0..<count))) }
-    return withValues(
-      uint8: { .uint16(repeated($0.map { UInt16($0) * 257 })) }, uint16: { .uint16(repeated(Array($0))) })
+    guard bits == 16 else { return .uint8(bytes(in: 0..<count).repeatingEach(copies)) }
+    let values = withValues(uint8: { $0.map { UInt16($0) * 257 } }, uint16: { Array($0) })
+    return .uint16(values.repeatingEach(copies))
   }
 
   init(encoded bytes: [UInt8], bits: Int) {
@@ -125,11 +121,11 @@ extension Intensities: Equatable {
   }
 }
 
-extension [Float] {
+extension Array where Element: Numeric {
   /// Returns each value several times in a row, which gives a gray image several channels.
-  func repeatingEach(_ copies: Int) -> [Float] {
+  func repeatingEach(_ copies: Int) -> [Element] {
     guard copies > 1 else { return self }
-    var repeated = [Float](repeating: 0, count: count * copies)
+    var repeated = [Element](repeating: 0, count: count * copies)
     for copy in 0..<copies {
       for index in indices {
         repeated[index * copies + copy] = self[index]

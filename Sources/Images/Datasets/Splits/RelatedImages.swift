@@ -176,26 +176,3 @@ extension Sample {
     return patient == other.patient && (file === other.file || pixelPosition != other.pixelPosition)
   }
 }
-
-/// Returns, for each node in `0..<count`, the smallest node of its connected component in the graph whose edges are
-/// `pairs`.
-private func connectedComponents(count: Int, pairs: [(Int, Int)]) -> [Int] {
-  var parents = Array(0..<count)
-
-  func root(of number: Int) -> Int {
-    var node = number
-    while parents[node] != node {
-      // Skipping a parent keeps later searches short.
-      parents[node] = parents[parents[node]]
-      node = parents[node]
-    }
-    return node
-  }
-
-  for (first, second) in pairs {
-    let a = root(of: first)
-    let b = root(of: second)
-    parents[max(a, b)] = min(a, b)
-  }
-  return (0..<count).map(root)
-}

@@ -76,30 +76,15 @@ extension [Bool] {
 
   /// Returns the pixels of each connected component of the region.
   package func connectedParts(width: Int) -> [[Int]] {
-    var isUnvisited = self
-    var parts: [[Int]] = []
-    for start in indices where isUnvisited[start] {
-      var pixels: [Int] = []
-
-      func visit(_ pixel: Int) {
-        guard indices.contains(pixel), isUnvisited[pixel] else { return }
-        isUnvisited[pixel] = false
-        pixels.append(pixel)
-      }
-
-      visit(start)
-      var next = 0
-      while next < pixels.count {
-        let pixel = pixels[next]
-        next += 1
-        visit(pixel - width)
-        visit(pixel + width)
-        if pixel % width > 0 { visit(pixel - 1) }
-        if pixel % width < width - 1 { visit(pixel + 1) }
-      }
-      parts.append(pixels)
+    let pixels = indices.filter { self[$0] }
+    let horizontal = pixels.filter { $0 % width > 0 && self[$0 - 1] }.map { ($0 - 1, $0) }
+    let vertical = pixels.filter { $0 >= width && self[$0 - width] }.map { ($0 - width, $0) }
+    let firstPixels = connectedComponents(count: count, pairs: horizontal + vertical)
+    var parts = [[Int]](repeating: [], count: count)
+    for pixel in pixels {
+      parts[firstPixels[pixel]].append(pixel)
     }
-    return parts
+    return parts.filter { !$0.isEmpty }
   }
 
   /// The set pixels, and all pixels at most `margin` rows and columns away from one.
