@@ -1,4 +1,3 @@
-import Documents
 import Images
 
 /// The images of a dataset, before any pixels are read.

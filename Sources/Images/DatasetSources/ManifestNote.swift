@@ -1,5 +1,3 @@
-import Documents
-
 /// A message for the user about the files of a dataset, as one or more sentences.
 package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolation {
   package enum Kind: Sendable {

@@ -1,5 +1,3 @@
-import Documents
-
 /// The conventions of datasets that give an image several labels. Each label is a binary task of its own.
 package enum MultiLabel {
   /// The number of patients with a label, and of those without it, that its experiment needs.

@@ -1,5 +1,4 @@
 import DatasetSources
-import Documents
 
 extension DatasetChecks {
   /// Warns about patient names that occur at several sites. Such a name counts as one patient, since a patient can be

@@ -1,5 +1,4 @@
 import DatasetSources
-import Documents
 import Foundation
 import Images
 

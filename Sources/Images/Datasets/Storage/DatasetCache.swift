@@ -1,6 +1,5 @@
 import Files
 import Foundation
-import Images
 
 /// A disk cache of prepared datasets. Its files are memory-mapped, so that all processes on a machine share them. The
 /// key of a dataset is its `PreparedDataset.fileDigest` and, if it was prepared on this machine, also its `datasetKey`.
