@@ -49,6 +49,14 @@ import Testing
     }
   }
 
+  @Test func `column of a metadata table states the masks, also if they are in the folder masks`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "images/N.png", masks: "masks/outline of N.png")
+      try set.writeTable(header: "image,mask,label", row: "images/N.png,masks/outline of N.png,C", to: "metadata.csv")
+      expectLesions(try set.folder.prepareByConvention(), images: "images/N.png")
+    }
+  }
+
   @Test(arguments: [
     ("image,male,female", "C/N.png,D,E", "metadata.csv"), ("image,label", "N.png,C", "benign/metadata.csv"),
   ])

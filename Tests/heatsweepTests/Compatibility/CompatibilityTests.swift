@@ -79,8 +79,8 @@ extension EndToEndTests {
       let sandbox = try Fixture.masks.sandbox(of: release)
       try sandbox.succeed("export", "output", "--arm", "recommended", "--output", "new.heatsweep")
       try expectSingleLineError(try sandbox.start(["predict", "baseline.onnx", "external"]), ["--format heatsweep"])
-      // A study that has started from such a file still needs its weights.
-      try sandbox.succeed("layers", "baseline.onnx")
+      // A study that has started from such a file of 3.0 still needs its weights.
+      if release == .version3 { try sandbox.succeed("layers", "baseline.onnx") }
       let models = [
         (["output", "--arm", "baseline"], "baseline.csv"), (["output", "--arm", "recommended"], "recommended.csv"),
         (["recommended.heatsweep"], "heatsweep.csv"), (["new.heatsweep"], "heatsweep.csv"),
@@ -168,7 +168,8 @@ extension EndToEndTests {
       let studies = sandbox.root.appending(path: "studies")
       let names = try FileManager.default.contentsOfDirectory(atPath: studies.path)
       try #require(names.count > 10)
-      let withRemovedFeatures = ["decoy.yaml", "default-weights.yaml", "pretraining.yaml", "stamps.yaml"]
+      let withRemovedFeatures =
+        release == .version3 ? ["decoy.yaml", "default-weights.yaml", "pretraining.yaml", "stamps.yaml"] : []
       for name in names where !withRemovedFeatures.contains(name) {
         let text = sandbox.text("studies/\(name)").replacing(": sigmoid_cross", with: ": normalized_sigmoid_cross")
         _ = try StudyFile(text: text, name: name).unresolved

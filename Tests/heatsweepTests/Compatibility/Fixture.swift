@@ -18,7 +18,8 @@ enum Fixture: String {
   /// A cross-validation on scans with masks and patients, with an external test and exported models.
   case masks
 
-  /// A study with sites, groups, a finished search and many settings of arms, without images and models.
+  /// A study with sites, groups, a finished search and many settings of arms, without images and models. Since 4.0,
+  /// it also has the center as a region.
   case settings
 
   /// The reference of the manual, the shipped study files and a host file.

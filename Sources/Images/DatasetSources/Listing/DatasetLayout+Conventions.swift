@@ -23,12 +23,14 @@ extension DatasetLayout {
   /// it may have the patients or the right labels.
   /// - Parameter files: the paths of the files below the folder.
   package static func conventional(of folder: String, files: [String]) -> DatasetLayout? {
-    if let layout = metadataTable(in: folder) {
+    if var layout = metadataTable(in: folder) {
       // With `hasSeveralLabels`, no column `label` is derived from columns of 0 and 1.
       let table = try? layout.table.map {
         try MetadataTable(
           $0, in: layout.rootFolder, placeholders: [], fileFields: FieldName.files, hasSeveralLabels: true)
       }
+      // A column states the masks, whatever the files in the folder are called.
+      layout.hasMaskFolder = table?.columns[FieldName.mask] == nil
       return table?.listsFiles == true && table?.columns[FieldName.label] != nil ? layout : nil
     }
     guard !files.contains(where: { $0.hasSuffix("/" + metadataFileName) }) else { return nil }
