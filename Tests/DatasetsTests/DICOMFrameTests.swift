@@ -49,6 +49,17 @@ import Testing
     }
   }
 
+  @Test func `file with a missing frame is named, wherever it is among the files`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<6 {
+        let frames = (0..<(number == 3 ? 5 : 6)).map { Self.frame(10 * $0 + number, at: Double($0 % 3)) }
+        try folder.write(SmallDICOM(frames: frames).file, to: "\(number % 2)/\(number).dcm")
+      }
+      #expect(try folder.prepare("root: .\nimages: '{label}/{patient}.dcm'").hasWarning("3.dcm: frames are missing"))
+    }
+  }
+
   @Test func `stacks are volumes of their own, even if one continues the other`() throws {
     var frames = (0..<6).map { Self.frame(10 * $0, at: Double($0)) }
     for index in 3..<6 {

@@ -84,6 +84,15 @@ import TrialResults
     #expect(try report(for: .incomplete).trialsAtChance.isEmpty)
   }
 
+  @Test func `external test of a single class says so, and clears no model`() throws {
+    var mixed = try study(.init(skills: [0, 4], seed: 3))
+    let atChance = mixed.report().trialsAtChance
+    mixed.addExternalTest("ill", [4, 4], of: Array(stride(from: 1, to: 20, by: 2)))
+    let report = mixed.report()
+    #expect(report.trialsAtChance == atChance && report.conclusions[0].nextStep == .testExternally)
+    #expect(report.warnings.contains { $0.text.hasPrefix("“ill” has a single class") })
+  }
+
   @Test(arguments: Screen.allCases) func `screen is that of its golden file`(screen: Screen) throws {
     let text = try report(for: screen).summary(directory: "out", studyFile: "study.yaml").map { $0 + "\n" }.joined()
     let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden/\(screen.rawValue).txt")

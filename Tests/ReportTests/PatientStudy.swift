@@ -206,8 +206,9 @@ struct PatientStudy {
     }
   }
 
-  private mutating func addExternalTest(_ name: String, _ skills: [Double]) {
-    let images = Self.images(of: Array(0..<shape.patientCount), shape)
+  /// - Parameter patients: `nil` for as many as the study has.
+  mutating func addExternalTest(_ name: String, _ skills: [Double], of patients: [Int]? = nil) {
+    let images = Self.images(of: patients ?? Array(0..<shape.patientCount), shape)
     let difficulties = (0..<shape.patientCount).map { _ in random.normal() }
     var byTrial: [String: [Float]] = [:]
     for trial in records.filter(\.isIncluded).map(\.trial) {

@@ -97,9 +97,14 @@ import TrialResults
     let expected = logOdds.sorted(by: >).prefix(20).map { NumberText.percent(1 / (1 + exp(-$0))) }
     #expect(try errorRows(in: html).map { $0[2] } == expected)
     #expect(!html.contains(/\d+-\d+\.png/))
+    for row in try errorRows(in: html) {
+      let result = try #require(study.records.first { $0.trial.id == row[3] }?.result)
+      let image = try #require(Int(row[4]))
+      #expect(result.predictions[image] != result.trueClasses[image])
+    }
   }
 
-  /// Returns the class, the predicted class and the probability of each of the most confident errors.
+  /// Returns the class, the predicted class, the probability and any key of each of the most confident errors.
   private func errorRows(in html: String) throws -> [[String]] {
     let table = try #require(html.components(separatedBy: "</b>The most confident errors").dropFirst().first)
     return table.components(separatedBy: "</table>")[0].components(separatedBy: "<tr").dropFirst(2).map { row in

@@ -125,7 +125,7 @@ import Testing
           [UInt8](repeating: 90, count: 30 * side), width: side, to: folder.appending(path: "dog/\(number).png"))
       }
       let draft = try StudyDraft(folder: folder, directory: directory)
-      #expect(draft.notes.contains { $0.hasPrefix("one class has images of only \(side) pixels") })
+      #expect(draft.notes.contains { $0.hasPrefix("in one class, the median image has only \(side) pixels") })
       let source = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0].source
       #expect(source.customDataset?.settings.maxResolution == (side == 100 ? 100 : nil))
     }

@@ -78,7 +78,11 @@ extension EndToEndTests {
       try sandbox.succeed("predict", "output", "scans/images.csv", "--output", "p.csv")
       let first = try #require(try sandbox.rows("p.csv").first)
       #expect(first["patient"] == "patient0" && first["patient_predicted"] == nil)
-      #expect(try !sandbox.succeed("predict", "output", "scans/images.csv").output.contains("\npatient "))
+      let printed = try sandbox.succeed("predict", "output", "scans/images.csv")
+      #expect(!printed.output.contains("\npatient ") && printed.errors.contains("patients get no class"))
+      try sandbox.succeed("export", "output", "--output", "model.onnx")
+      let file = try Data(contentsOf: url("model.onnx"))
+      #expect(file.contains(Data("cutoffs".utf8)) && !file.contains(Data("patient_cutoffs".utf8)))
     }
 
     @Test func `views are pooled in the same way whatever the other arms are`() throws {

@@ -81,7 +81,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
         ? .trainMoreModels(field: "final_trials", count: 10) : .trainMoreModels(field: field, count: max(2 * count, 10))
     }
     guard experiment.source.customDataset != nil else { return .useOwnImages }
-    guard task.testSet.name != nil else { return .testExternally }
+    guard task.testSet.name != nil, task.testSet.chance != nil else { return .testExternally }
     return .predict(arm: task.betterArm)
   }
 }

@@ -50,14 +50,16 @@ package struct StudyReport: Sendable {
     return labels.first { $0.name == conclusions[0].findings[0].experiment } ?? labels[0]
   }
 
-  /// The IDs of the compared models of the arms that are not significantly better than chance on the latest test set;
-  /// empty while trials are pending.
+  /// The IDs of the compared models of the arms that are not significantly better than chance on the latest test set,
+  /// or on the study's own if that has a single class; empty while trials are pending.
   package var trialsAtChance: [String] {
     let labels =
       analysis.counts.pending > 0
       ? [] : analysis.tasks.flatMap { task in task.experiments.map { ($0, task.testSet(of: $0)) } }
-    return labels.flatMap { label, set -> [String] in
-      guard let set, set.chance != nil else { return [] }
+    return labels.flatMap { label, latest -> [String] in
+      guard let set = [latest, label.testSets[0]].compactMap(\.self).first(where: { $0.chance != nil }) else {
+        return []
+      }
       return set.arms.filter { !label.isAboveChance($0.name, on: set) }.flatMap(\.included).map(\.trial.id)
     }
   }

@@ -56,7 +56,7 @@ extension DatasetChecks {
     }
     // If preparation has emptied many masks, their small size is the problem, and `checkMaskLosses` reports it.
     guard !areManyMasksLost else { return }
-    let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
+    let example = settings.annotations == nil ? "values, such as `irrelevant: [255]`" : "categories"
     warn(
       isSerious: true,
       "Masks cover \(String(format: "%.1f", 100 * mean)) % of an image on average.",

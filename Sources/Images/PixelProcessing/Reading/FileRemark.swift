@@ -7,7 +7,7 @@ package struct FileRemark: Sendable, Equatable {
   package enum Topic: Hashable, Sendable {
     case header, maskHeader, slicing, orientation, plane, channels, color, transparency, spacing, size
     case intensities, window, singleImage, padding
-    case ignoredChannel, lostContrast, lostContent, volumes, frames
+    case ignoredChannel, lostContrast, lostContent, volumes, frames, missingFrames
 
     /// One of `DICOMHeader.unusedStatements`.
     case statement(String)

@@ -178,13 +178,15 @@ package enum StackReader {
 
   private static func volumes(in image: DecodedImage, _ location: String) throws -> [PixelStack] {
     guard let volumes = image.dicom?.volumes, volumes.count > 1 else { return [try stack(image, location)] }
-    var text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
-    if image.dicom?.hasIncompleteRepetitions == true { text += "; frames are missing, so a volume may mix time points" }
+    let text = "its \(image.frameCount) frames are read as \(volumes.count) volumes, by their stacks and positions"
     return try volumes.map { frames in
       var stack = try stack(image.selecting(frames: frames), location)
       stack.isVolume = true
       stack.part = (frames, image.frameCount)
       stack.remarks.append(FileRemark(.volumes, text))
+      if image.dicom?.hasIncompleteRepetitions == true {
+        stack.remarks.append(FileRemark(.missingFrames, "frames are missing, so a volume may mix time points"))
+      }
       return stack
     }
   }

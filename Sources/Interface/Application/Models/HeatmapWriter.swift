@@ -71,8 +71,7 @@ package struct HeatmapWriter {
     let explainedIndex = explainedClass.flatMap(pipeline.classes.firstIndex)
     let slices = range.map { volumes?.slices[$0] }
     // If each slice has a class of its own, its heatmap explains that one.
-    let classifiesPatients = pipeline.models[0].patientRule != nil
-    let predicted = zip(slices, predicted).map { classifiesPatients ? $0?.classIndex ?? $1 : $1 }
+    let predicted = zip(slices, predicted).map { pipeline.classifiesPatients ? $0?.classIndex ?? $1 : $1 }
     let requests = methods(for: pipeline).map { method in
       let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
       return HeatmapRequest(method, classes: defaultClasses.map { defaultClass in explainedIndex ?? defaultClass })

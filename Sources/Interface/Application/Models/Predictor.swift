@@ -198,9 +198,12 @@ extension Pipeline {
     }
 
     let ofImages = sentence(operatingPoint)
-    let ofPatients = sentence(patientOperatingPoint)
     // The table of several labels has no predictions for patients.
-    guard ofPatients != ofImages, classifiesPatients, preprocessing.label == nil else { return [ofImages] }
-    return [ofImages, "for a patient, \(ofPatients)"]
+    guard preprocessing.label == nil else { return [ofImages] }
+    guard classifiesPatients else {
+      return [ofImages, "patients get no class, since the images of a training patient differ in class"]
+    }
+    let ofPatients = sentence(patientOperatingPoint)
+    return ofPatients == ofImages ? [ofImages] : [ofImages, "for a patient, \(ofPatients)"]
   }
 }

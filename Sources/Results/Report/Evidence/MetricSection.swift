@@ -74,7 +74,8 @@ struct MetricSection {
       }
     }
     return Table(
-      caption: "Each class against all others, per image of the \(set.arms[0].testSetTitle).",
+      caption:
+        "Each class against all others, per image of the \(set.arms[0].testSetTitle), as the mean of the models.",
       columns: [.text("class"), .text("arm")] + Table.Column.metrics(shown, in: source), rows: rows)
   }
 
@@ -85,7 +86,10 @@ struct MetricSection {
     let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
     let errors = folds.flatMap { records -> [Misclassification] in
       let sets = records.compactMap { arm.tested($0) }
-      return (sets.first?.files ?? []).indices.compactMap { Misclassification(image: $0, in: sets.map(\.predictions)) }
+      guard let first = records.first(where: { arm.tested($0) != nil }) else { return [] }
+      return sets[0].imageIndices.enumerated().compactMap { position, image in
+        Misclassification(image: position, in: sets.map(\.predictions), key: [first.trial.id, "\(image)"])
+      }
     }
     return errors.table(
       maxCount: max(20 / arm.source.labelCount, 3), className: arm.source.className(at:),

@@ -8,9 +8,12 @@ struct Misclassification {
   /// The mean of the models' logits, one per class.
   let logits: [Float]
 
+  /// The `trial_id` and the `image` of a row of `images.csv` that names the file; empty if there is no such table.
+  let key: [String]
+
   /// Returns `nil` unless more than half of the models misclassify the image.
   /// - Parameter sets: the predictions of one or more models for the same images.
-  init?(image: Int, in sets: [ClassifierPredictions]) {
+  init?(image: Int, in sets: [ClassifierPredictions], key: [String] = []) {
     let trueClass = sets[0].trueClasses[image]
     let wrong = sets.map { $0.predictedClasses[image] }.filter { $0 != trueClass }
     guard 2 * wrong.count > sets.count else { return nil }
@@ -19,6 +22,7 @@ struct Misclassification {
     predictedClass = wrong.max { logits[$0] < logits[$1] } ?? wrong[0]
     self.trueClass = trueClass
     self.logits = logits
+    self.key = key
   }
 
   /// The log-odds of the predicted class.
@@ -34,10 +38,11 @@ extension [Misclassification] {
     let rows = ranked.prefix(maxCount).map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
       let classes = [error.trueClass, error.predictedClass].map(className)
-      return (classes + [NumberText.percent(probability)]).map { RichText($0) }
+      return (classes + [NumberText.percent(probability)] + error.key).map { RichText($0) }
     }
+    let keys: [Table.Column] = first?.key.isEmpty == false ? [.text("trial_id"), .number("image")] : []
     return Table(
       caption: "\(caption) Check the labels of these images.",
-      columns: [.text("class"), .text("predicted"), .number("probability")], rows: rows)
+      columns: [.text("class"), .text("predicted"), .number("probability")] + keys, rows: rows)
   }
 }

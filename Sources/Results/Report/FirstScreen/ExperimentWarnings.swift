@@ -136,6 +136,9 @@ struct ExperimentWarnings {
       let unit = source.customDataset?.settings.folds == .sites ? "sites" : "folds"
       texts.append("The \(phrase(metric, on: nil)) leaves out \(total - folds.count) of \(total) \(unit), \(reason).")
     }
+    for name in testSets.filter({ $0.chance == nil }).compactMap(\.name) {
+      texts.append("\(name.inQuotes) has a single class, so that a model which always predicts it gets all right.")
+    }
     let planned = experiment.comparisons.filter { $0.role == .primary && !$0.metric.scope.contains(.external) }
     for metric in planned.map(\.metric).uniqued() where experiment.choice != nil && !experiment.hasValues(metric) {
       texts.append("The arms cannot be compared in \(metric.phrase(in: source)), since no model has a value.")

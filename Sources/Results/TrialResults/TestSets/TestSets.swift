@@ -43,9 +43,11 @@ package struct TestSets: Sendable {
     /// The indices in `images` of the images that have an element in `predictions`; `nil` if all images have one.
     fileprivate var counted: [Int]?
 
-    /// The file name of each prediction's image. This is meaningful only for predictions per image, and not per
+    /// The index in `images` of each prediction's image. This is meaningful only for predictions per image, and not per
     /// patient.
-    package var files: [String] { counted?.map { images.files[$0] } ?? images.files }
+    package var imageIndices: [Int] { counted ?? Array(images.files.indices) }
+
+    package var files: [String] { imageIndices.map { images.files[$0] } }
 
     /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
     fileprivate(set) var patientPredictions: ClassifierPredictions?

@@ -95,7 +95,7 @@ extension StudyDraft {
       models may recognize this class by its blur. `max_resolution: \(resolution)` would prevent that, but remove most \
       details
       """
-    return "one class has images of only \(resolution) pixels; \(consequence)"
+    return "in one class, the median image has only \(resolution) pixels; \(consequence)"
   }
 
   private var downsamplingNote: String? {

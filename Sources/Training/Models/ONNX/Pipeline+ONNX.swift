@@ -55,7 +55,7 @@ extension Pipeline {
     metadata["classes"] = try json(classes)
     metadata["views"] = try json(views)
     metadata["cutoffs"] = try json(operatingPoint.cutoffs)
-    metadata["patient_cutoffs"] = try json(patientOperatingPoint.cutoffs)
+    if classifiesPatients { metadata["patient_cutoffs"] = try json(patientOperatingPoint.cutoffs) }
     metadata["warnings"] = try json(warnings)
     return try graph.encoded(metadata: metadata)
   }
