@@ -72,6 +72,13 @@ import Testing
     }
   }
 
+  @Test func `volume is named if single images were scaled by their own values`() throws {
+    try withModel(trainedOn: [Self.floats { 10 * $0 - 1400 }], "npy") { model in
+      let volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })
+      #expect(try model.read(volume.file, "nii").remarks.lines.contains { $0.contains("is scaled as a whole volume") })
+    }
+  }
+
   @Test func `single images and padding are named if volumes were scaled by their own values`() throws {
     // Hounsfield units from -1000 to 250.
     var volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })

@@ -91,6 +91,14 @@ import Testing
     }
   }
 
+  @Test func `patient that a table states may have any number of files`() throws {
+    try withModel("C/kN/V.png", "{label}/{patient}/{view}.png") { set, model in
+      try set.write(images: "new/k1/N.png")
+      try set.writeTable(header: "image,patient,view", row: "k1/N.png,k1,a", to: "new/list.csv")
+      #expect(try read(["new/list.csv"], in: set, model).images.imagesByPatient.map(\.count) == [12])
+    }
+  }
+
   @Test(arguments: ["{label}/{patient}.png", "{label}/{patient}/*"])
   func `names of the folder and of those above it never make files one patient`(pattern: String) throws {
     try LesionFolder.with { set in

@@ -78,6 +78,7 @@ extension EndToEndTests {
       try sandbox.succeed("predict", "output", "scans/images.csv", "--output", "p.csv")
       let first = try #require(try sandbox.rows("p.csv").first)
       #expect(first["patient"] == "patient0" && first["patient_predicted"] == nil)
+      #expect(try sandbox.rows("output/images.csv").allSatisfy { $0["patient_predicted"] == nil })
       let printed = try sandbox.succeed("predict", "output", "scans/images.csv")
       #expect(!printed.output.contains("\npatient ") && printed.errors.contains("patients get no class"))
       try sandbox.succeed("export", "output", "--output", "model.onnx")

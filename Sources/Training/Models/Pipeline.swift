@@ -66,12 +66,8 @@ package struct Pipeline: Codable, Sendable {
   /// The rule for images. That for patients may differ.
   package var operatingPoint: OperatingPoint { OperatingPoint(meanOf: models.map(\.rule.operatingPoint)) }
 
-  /// Whether a patient has a class. That is not so if the classes differed among the images of a training patient,
-  /// which has left the models without a rule for patients.
-  package var classifiesPatients: Bool {
-    let format = preprocessing.format
-    return models.allSatisfy { $0.patientRule != nil } || (format.patients.maxFileCount <= 1 && !format.hasVolumes)
-  }
+  /// Whether all models classify patients.
+  package var classifiesPatients: Bool { models.allSatisfy { $0.classifiesPatients(of: preprocessing.format) } }
 
   package var patientOperatingPoint: OperatingPoint {
     OperatingPoint(meanOf: models.map { ($0.patientRule ?? $0.rule).operatingPoint })

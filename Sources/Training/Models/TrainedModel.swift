@@ -103,6 +103,13 @@ package struct TrainedModel: Codable, Sendable {
     return [Float](meanOf: byBranch)
   }
 
+  /// Returns whether a patient gets a class. That is not so if the classes differed among the images of a training or
+  /// validation patient, which has left the model without a `patientRule`.
+  /// - Parameter format: that of the training images.
+  package func classifiesPatients(of format: ImageFormat) -> Bool {
+    patientRule != nil || (format.patients.maxFileCount <= 1 && !format.hasVolumes)
+  }
+
   /// Returns whether a patient with images of these views is classified as the training patients were.
   package func knowsView(among views: [String]) -> Bool {
     branches.allSatisfy { $0.patientClassifier?.knowsView(among: views) ?? true }

@@ -285,12 +285,9 @@ final class RandomStudyRun {
     // A model that has learned nothing has all images on its threshold, where rounding decides.
     let values = pairs.compactMap { $0.1[probabilities[0]].flatMap(Double.init) }
     if values.allSatisfy({ abs($0 - values[0]) < 10 * tolerance }) { columns.removeLast(2) }
-    let isMixed = Dictionary(grouping: pairs.map(\.1)) { $0["patient"] }.values.contains { rows in
-      Set(rows.map { $0["class"] }).count > 1
-    }
     for (found, expected) in pairs {
-      // `predict` has no columns of the patient for an image without one, or if classes belong to images.
-      let hasPatient = withPatients && expected["patient"] != "" && (!isMixed || found["patient_predicted"] != nil)
+      // `predict` has no columns of the patient for an image without one.
+      let hasPatient = withPatients && expected["patient"] != ""
       // Rounding also decides between two classes that are tied.
       let own = probabilities.compactMap { expected[$0].flatMap(Double.init) }.sorted(by: >)
       let isTied = own[0] - own[1] < tolerance

@@ -126,6 +126,12 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     if hasOnlyVolumes, !file.stack.isVolume {
       let text = "is a single image and is scaled on its own, and the training files were scaled as whole volumes"
       remarks.append(FileRemark(.singleImage, text))
+    } else if !hasOnlyVolumes, file.stack.isVolume {
+      let text = """
+        is scaled as a whole volume, and training files were scaled as single images, which gives other gray levels; \
+        list the files of a DICOM series in a table, with a row for each
+        """
+      remarks.append(FileRemark(.singleImage, text))
     }
     // Before version 4, the padding of training files counted for their percentiles.
     if file.stack.padding(ofSlice: 0)?.contains(Float(minima.lowerBound)) == true {

@@ -25,6 +25,9 @@ package struct ImageList {
   /// The file of each row of the input, in its order: of a table's row, of an argument, or of an image in a folder.
   package private(set) var inputNames: [String] = []
 
+  /// The patients that a column of a table states.
+  private var tablePatients: Set<Patient> = []
+
   enum Purpose {
     /// The entries have ground-truth classes. Images that a table lists may be missing.
     case test
@@ -184,6 +187,7 @@ package struct ImageList {
       unusableFiles += manifest.missingFiles
     }
     omissions += manifest.notes(ofKinds: .mergedPatients)
+    if manifest.columnNames.patient != nil { tablePatients.formUnion(manifest.entries.map(\.patient)) }
     let firstRow = inputNames.count
     let names = manifest.rowNames.isEmpty ? manifest.entries.map(\.name) : manifest.rowNames
     inputNames += names.map { $0.hasPrefix("/") ? $0 : prefix + $0 }
@@ -206,7 +210,7 @@ package struct ImageList {
     }
     let needs = model.format.patients
     if let problem = needs.missingViewsProblem(in: entries)
-      ?? (rule == .unstated ? model.mergingProblem(in: entries) : nil)
+      ?? (rule == .unstated ? model.mergingProblem(in: entries.filter { !tablePatients.contains($0.patient) }) : nil)
     {
       throw DatasetError(location, problem)
     }

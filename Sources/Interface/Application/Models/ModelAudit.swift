@@ -129,7 +129,9 @@ package struct ModelAudit {
   /// Returns the predictions for the patients; `nil` unless there are patients, and each has a single class.
   private func patientPredictions(_ decisions: Pipeline.Decisions) -> ClassifierPredictions? {
     let patients = images.imagesByPatient
-    guard images.hasPatients, patients.allSatisfy({ Set($0.map { images.classIndices[$0] }).count == 1 }) else {
+    guard images.hasPatients, pipeline.classifiesPatients,
+      patients.allSatisfy({ Set($0.map { images.classIndices[$0] }).count == 1 })
+    else {
       return nil
     }
     return ClassifierPredictions(

@@ -201,7 +201,7 @@ extension Pipeline {
     // The table of several labels has no predictions for patients.
     guard preprocessing.label == nil else { return [ofImages] }
     guard classifiesPatients else {
-      return [ofImages, "patients get no class, since the images of a training patient differ in class"]
+      return [ofImages, "patients get no class, since the images of a patient of the study differ in class"]
     }
     let ofPatients = sentence(patientOperatingPoint)
     return ofPatients == ofImages ? [ofImages] : [ofImages, "for a patient, \(ofPatients)"]

@@ -36,8 +36,9 @@ package struct ChunkPredictions: Codable, Sendable {
       try progress(range.upperBound)
     }
     return predictionsByModel.enumerated().map { index, predictions in
-      ChunkPredictions(
-        logits: ClassLogits(of: predictions.images), patientDecisions: PatientDecisions(predictions.patients),
+      let patients = models[index].classifiesPatients(of: images.format) ? predictions.patients : []
+      return ChunkPredictions(
+        logits: ClassLogits(of: predictions.images), patientDecisions: PatientDecisions(patients),
         oodLevels: oodLevels[index], regionOverlaps: overlaps[index])
     }
   }

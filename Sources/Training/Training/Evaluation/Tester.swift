@@ -94,7 +94,7 @@ package struct Tester {
     }
     result.logits = ClassLogits(of: predictions.images)
     result.operatingPoint = model.rule.operatingPoint
-    result.patientDecisions = PatientDecisions(predictions.patients)
+    if model.classifiesPatients(of: images.format) { result.patientDecisions = PatientDecisions(predictions.patients) }
     result.hasPatientClassifier = model.hasPatientClassifier
   }
 
