@@ -201,7 +201,9 @@ extension Pipeline {
     // The table of several labels has no predictions for patients.
     guard preprocessing.label == nil else { return [ofImages] }
     guard classifiesPatients else {
-      return [ofImages, "patients get no class, since the images of a patient of the study differ in class"]
+      return [
+        ofImages, "patients get no class, since the study's patients did not each have several images of one class",
+      ]
     }
     let ofPatients = sentence(patientOperatingPoint)
     return ofPatients == ofImages ? [ofImages] : [ofImages, "for a patient, \(ofPatients)"]

@@ -76,10 +76,13 @@ package struct TestSets: Sendable {
       return subset
     }
 
-    /// The same test set with one prediction per patient; `nil` if any patient has images of different classes. If
-    /// `patientPredictions` is `nil`, the predictions per image are returned unchanged, as in `heatsweep predict`.
+    /// The same test set with one prediction per patient; `nil` if any patient has images of different classes.
+    /// Without `patientPredictions`, the images stand for their patients, unless a named patient has several.
     fileprivate var byPatient: Tested? {
-      guard let patientPredictions else { return self }
+      guard let patientPredictions else {
+        let names = images.patientNames.filter { !$0.isEmpty }
+        return Set(names).count == names.count ? self : nil
+      }
       let groups = Dictionary(grouping: patients.indices) { patients[$0] }.sorted { $0.key < $1.key }
       guard groups.allSatisfy({ Set($0.value.map { predictions.trueClasses[$0] }).count == 1 }),
         let counted = patientPredictions.subset(groups.map { $0.value[0] })

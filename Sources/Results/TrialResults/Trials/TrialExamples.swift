@@ -161,7 +161,9 @@ package struct TrialExamples: Sendable, Equatable {
   /// class each.
   package mutating func appendSlices(of input: BatchedImages, by model: TrainedModel) throws {
     let images = input.images
-    guard images.format.hasVolumes, images.hasPatientClasses else { return }
+    guard images.format.hasVolumes, images.hasPatientClasses, model.classifiesPatients(of: images.format) else {
+      return
+    }
     let patients = images.imagesByPatient.sorted { $0[0] < $1[0] }
     let byClass = images.format.classes.indices.map { label in
       patients.indices.filter { images.classIndices[patients[$0][0]] == label }

@@ -9,7 +9,7 @@ package struct ChunkPredictions: Codable, Sendable {
   /// The calibrated logits; no rows only if there are no images.
   let logits: ClassLogits?
 
-  /// The prediction for each image's patient; no rows unless the images have patient IDs.
+  /// The prediction for each image's patient; no rows unless there are patients, and the model classifies them.
   let patientDecisions: PatientDecisions?
 
   /// How far each image is out of distribution; no rows unless the model has an out-of-distribution detector.
@@ -59,7 +59,7 @@ package struct ChunkPredictions: Codable, Sendable {
       logits?.imageCount == images.count && logits?.classCount == images.format.classes.count
     }
 
-    guard hasExpectedShape(logits), (patientDecisions != nil) == images.hasPatients else { return false }
+    guard hasExpectedShape(logits), patientDecisions == nil || images.hasPatients else { return false }
     if let patientDecisions, !(hasExpectedShape(patientDecisions.logits) && patientDecisions.isValid) { return false }
     guard oodLevels.isEmpty || oodLevels.count == images.count else { return false }
     guard regionOverlaps.isEmpty || regionOverlaps.count == images.count else { return false }
