@@ -43,7 +43,9 @@ import Testing
     let disk = try SmallDisk(at: sweep.directory, kilobytes: 2000)
     defer { withExtendedLifetime(sweep) { disk.unmount() } }
     let coordinator = try sweep.start(workers: localWorkers, endpoint: sweep.endpoint)
-    try eventually("the coordinator runs") { coordinator.errors.contains("fixture: 1 trial") }
+    // That is the last file which a coordinator needs in order to start.
+    let endpoint = sweep.directory.appending(path: "endpoint")
+    try eventually("the coordinator runs") { (try? Data(contentsOf: endpoint))?.isEmpty == false }
     if localWorkers > 0 { _ = try sweep.waitingProcess("t0") }
     let filler = sweep.directory.appending(path: "filler")
     #expect(throws: (any Error).self) { try Data(count: 2_048_000).write(to: filler) }
