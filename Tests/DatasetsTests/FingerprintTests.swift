@@ -75,7 +75,8 @@ import Testing
   @Test func `volume is named if single images were scaled by their own values`() throws {
     try withModel(trainedOn: [Self.floats { 10 * $0 - 1400 }], "npy") { model in
       let volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })
-      #expect(try model.read(volume.file, "nii").remarks.lines.contains { $0.contains("is scaled as a whole volume") })
+      let remarks = try model.read(volume.file, "nii").remarks.lines
+      #expect(remarks.contains { $0.contains("is scaled as a whole volume") })
     }
   }
 
