@@ -64,7 +64,8 @@ struct PromisedOutput {
         return nil
       }
       // Since 4.0, the column `epochs` has the setting.
-      guard let new = later.values[path.hasPrefix("epochs[") ? "finished_\(path)" : path] ?? later.values[path] else {
+      let wasRenamed = path.hasPrefix("epochs[") && values["finished_\(path)"] == nil
+      guard let new = later.values[wasRenamed ? "finished_\(path)" : path] ?? later.values[path] else {
         return "\(path) is missing"
       }
       if let a = Double(old), let b = Double(new), abs(a - b) <= tolerance * max(abs(a), 1) { return nil }
