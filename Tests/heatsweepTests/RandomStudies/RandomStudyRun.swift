@@ -142,8 +142,11 @@ final class RandomStudyRun {
     guard file.text.contains(list.forward) else { return }
     let before = try StudyDirectory(sandbox.output).report()
     try sandbox.write(file.text.replacing(list.forward, with: list.reversed), to: "study.yaml")
-    try succeed(["run", "study.yaml", "--workers", "1", "--output", "output"] + cacheOptions)
-    let after = try StudyDirectory(sandbox.output).report()
+    // A study can only grow, so that another order needs another output directory.
+    let output = sandbox.root.appending(path: "reversed")
+    defer { try? FileManager.default.removeItem(at: output) }
+    try succeed(["run", "study.yaml", "--workers", "1", "--output", output.path] + cacheOptions)
+    let after = try StudyDirectory(output).report()
     let verdicts = [before, after].map { $0.analysis.tasks[0].verdicts.map(Difference.init).sorted { $0.arm < $1.arm } }
     try require(
       before.finding == after.finding && verdicts[0] == verdicts[1],
