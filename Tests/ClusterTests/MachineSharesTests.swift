@@ -115,6 +115,12 @@ struct MachineSharesTests {
     #expect(grant.startCount == 3 && grant.competition != nil)
   }
 
+  @Test mutating func `study that only waits is not said to use the machine`() {
+    _ = ask("a", running: 0, ready: 9, isRequired: false)
+    #expect(ask("b", running: 0, ready: 8).competition != nil)
+    #expect(ask("a", running: 9, ready: 0, isRequired: false).competition == nil)
+  }
+
   @Test mutating func `load of other users limits all studies together`() {
     #expect(ask("a", running: 0, ready: 8, maxWorkers: 6).startCount == 6)
     _ = ask("b", running: 2, ready: 0)

@@ -35,7 +35,7 @@ package struct MachineShares: Codable, Sendable {
     /// Whether the study's workers have to exit when their trials end.
     package var mustYield = false
 
-    /// A clause that names the largest other study, if the machine is too small for both.
+    /// A clause that names the largest other study, if that has workers and the machine is too small for both.
     package var competition: String?
 
     package init() {}
@@ -106,7 +106,7 @@ package struct MachineShares: Codable, Sendable {
     grant.mustYield = waiting.contains {
       total + $0.unitsPerWorker > min(limit, capacity) && ($0.rank < own.units || !demand.hasPendingTrials)
     }
-    if lacksWorkers || total > capacity, let largest = others.max(by: { $0.units < $1.units }) {
+    if lacksWorkers || total > capacity, let largest = others.max(by: { $0.units < $1.units }), largest.units > 0 {
       grant.competition = "\(largest.study) is using its \(reservation.resource.rawValue)"
     }
     if own.units > 0 || own.waitingSince != nil { claims[id] = own }
