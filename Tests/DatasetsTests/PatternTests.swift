@@ -395,10 +395,8 @@ import Testing
   @Test func `one-hot columns are the label beside a known column in another case`() throws {
     try ImageFolder.withNoise(["1.png", "2.png"]) { folder in
       try folder.write("image,Split,cat,dog\n1.png,train,1,0\n2.png,test,0,1\n", to: "labels.csv")
-      #expect(
-        try DatasetLister(settings("table: labels.csv", in: folder.url)).manifest().entries.map(\.label) == [
-          "cat", "dog",
-        ])
+      let manifest = try DatasetLister(settings("table: labels.csv", in: folder.url)).manifest()
+      #expect(manifest.entries.map(\.label) == ["cat", "dog"])
     }
   }
 

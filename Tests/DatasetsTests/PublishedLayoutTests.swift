@@ -262,10 +262,8 @@ import Testing
       try set.writeTable(header: "scan,Edema,Mass", row: "N.png,D,1", to: "findings.csv")
       let yaml = "table: findings.csv\ncolumns: {image: scan}"
       #expect(set.folder.message(yaml)?.hasSuffix("or `labels: [NAME, ...]` if each label has a column") == true)
-      #expect(
-        try DatasetLister(settings("\(yaml)\nlabels: [Edema, Mass]", in: set.url)).manifest().labels == [
-          "Edema", "Mass",
-        ])
+      let manifest = try DatasetLister(settings("\(yaml)\nlabels: [Edema, Mass]", in: set.url)).manifest()
+      #expect(manifest.labels == ["Edema", "Mass"])
     }
   }
 }

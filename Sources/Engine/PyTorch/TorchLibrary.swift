@@ -7,7 +7,9 @@ typealias TensorHandle = OpaquePointer
 
 /// The functions of PyTorch's stable C interface (`torch/csrc/stable/c/shim.h` and
 /// `torch/csrc/inductor/aoti_torch/c/shim.h`, PyTorch 2.10 and newer) that heatsweep needs, found at run time: no
-/// header, and nothing to link. They can be called on any thread, and return 0 if they succeeded.
+/// header, and nothing to link. They return 0 if they succeeded.
+///
+/// It is `@unchecked Sendable`, since its properties are constants, and PyTorch allows these calls on any thread.
 final class TorchLibrary: @unchecked Sendable {
   typealias Status = Int32
   typealias NewTensor = UnsafeMutablePointer<TensorHandle?>

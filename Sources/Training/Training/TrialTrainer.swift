@@ -145,7 +145,7 @@ package struct TrialTrainer {
     }
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
-      tester.willEvaluate("test images with swapped \(trial.experiment.source.region.surroundings)s")
+      tester.willEvaluate("test images with swapped \(trial.experiment.source.region.backgroundNoun)s")
       try swapTest(on: test, donors: validator.donors.training, preparation)
         .run(tester.classifier, into: &result, &examples)
     }

@@ -74,14 +74,14 @@ package final class DatasetStore: Sendable {
     let listed = try DatasetLister(stated).manifest()
     if listed.entries.isEmpty { try UnusableFiles(listed.unusableFiles).check(skipping: false) }
     let masked = try MaskAssignment(to: listed, stated)
-    let (manifest, settings) = (masked.manifest, masked.settings)
+    let settings = masked.settings
 
     func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {
-      try DatasetWriter(manifest, settings: settings, seed: seed).write(to: draft, progress: progress)
+      try DatasetWriter(masked.manifest, settings: settings, seed: seed).write(to: draft, progress: progress)
     }
 
     let cached = try fromCache { cache in
-      let key = datasetKey(settings, manifest, seed: seed, build: cache.build())
+      let key = datasetKey(settings, masked.manifest, seed: seed, build: cache.build())
       return try cache.dataset(key: key, progress: progress, write: write)
     }
     if let cached { return try cached.applying(settings) }

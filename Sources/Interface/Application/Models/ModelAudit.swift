@@ -187,7 +187,7 @@ package struct ModelAudit {
     }
     let test = try SwapTest(
       on: (images, locate), training: nil, centerBox: region.centerBox, objectCount: SwapTest.maxObjectCount, seed: 1)
-    progress.update("Swapping the \(region.surroundings)s")
+    progress.update("Swapping the \(region.backgroundNoun)s")
     try test.run(pipeline, into: &result, &examples)
   }
 }

@@ -220,9 +220,8 @@ package struct PredictionTable {
       return TextTable(inInputOrder(cells: cells), textColumns: 2).description
     }
     let byPatient = Dictionary(grouping: rows, by: \.patient)
-    let patients = rows.filter { $0.patientPredicted != nil }.compactMap(\.patient).uniqued().compactMap {
-      byPatient[$0]
-    }
+    let classified = rows.filter { $0.patientPredicted != nil }.compactMap(\.patient).uniqued()
+    let patients = classified.compactMap { byPatient[$0] }
     var tables = [inInputOrder(cells: Column.cells(Self.imageColumns + furtherHeatmapColumns, of: rows))]
     // Patients have their own threshold, so that even a patient with one image can get another class than that image.
     let addsInformation = patients.contains { $0.count > 1 || $0[0].patientPredicted != $0[0].predicted }

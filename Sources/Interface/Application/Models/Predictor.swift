@@ -201,9 +201,8 @@ extension Pipeline {
     // The table of several labels has no predictions for patients.
     guard preprocessing.label == nil else { return [ofImages] }
     guard classifiesPatients else {
-      return [
-        ofImages, "patients get no class, since the study's patients did not each have several images of one class",
-      ]
+      let reason = "the model has learned from one slice per patient, or from patients whose images differ in class"
+      return [ofImages, "patients get no class: \(reason)"]
     }
     let ofPatients = sentence(patientOperatingPoint)
     return ofPatients == ofImages ? [ofImages] : [ofImages, "for a patient, \(ofPatients)"]

@@ -148,7 +148,7 @@ package struct AuditReport {
     let accuracies = [audit.accuracy.value, gap.before, gap.after]
     let table = Table(
       caption: """
-        Accuracy on \(testSet.inQuotes), and on some of its images with the \(audit.region.surroundings) of \
+        Accuracy on \(testSet.inQuotes), and on some of its images with the \(audit.region.backgroundNoun) of \
         another image. On real images from other sources, it may be far lower or higher.
         """,
       columns: [.text("model")]
@@ -197,7 +197,7 @@ package struct AuditReport {
   }
 
   private func sentences(about finding: Audit.Finding) -> [String] {
-    let surroundings = audit.region.surroundings
+    let background = audit.region.backgroundNoun
     switch finding {
     case .inference(let finding):
       let (assumed, better) = MetricUnit.fraction.texts(finding.assumedAccuracy, finding.accuracy)
@@ -217,9 +217,9 @@ package struct AuditReport {
     case .background(let gap):
       let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"
       return [
-        "The model \(claim) on the \(surroundings).",
+        "The model \(claim) on the \(background).",
         """
-        It gets \(NumberText.percent(gap.before)) right if the \(surroundings) agrees with the class, and \
+        It gets \(NumberText.percent(gap.before)) right if the \(background) agrees with the class, and \
         \(NumberText.percent(gap.after)) if it points to another class (swap accuracy).
         """,
       ] + (audit.region.centerBox == nil ? [] : (gap.isLarge ? [BorderText.meaning] : []) + [BorderText.limit])

@@ -18,17 +18,17 @@ struct SwapFigure {
   func figure() throws -> Figure? {
     let labeled = swaps.compactMap { example in example.swap.map { (example: example, label: $0) } }
     guard !labeled.isEmpty else { return nil }
-    let surroundings = region.surroundings
+    let noun = region.backgroundNoun
     let panels = try labeled.map(\.example.image).uniqued().map { image in
       let versions = labeled.filter { $0.example.image == image }
       let items = try versions.map { example, label in
         let outcome = label.predictedClass == label.trueClass ? "right" : "wrong"
         let prediction = "\(outcome): \(className(label.predictedClass))"
-        let background = label.backgroundClass.map { "\(surroundings) of \(className($0))" } ?? "original"
+        let background = label.backgroundClass.map { "\(noun) of \(className($0))" } ?? "original"
         return try ImageGrid.Item(
           example.pixels, format, label: prediction, description: "test image \(image), \(background), \(prediction)")
       }
-      let title = "\(className(versions[0].label.trueClass)): original, own class’s \(surroundings), another’s"
+      let title = "\(className(versions[0].label.trueClass)): original, own class’s \(noun), another’s"
       return ImageGrid(title: title, format: format, items: items, columns: 3, imageWidth: 168).panel
     }
     let rows = labeled.map { example, label -> [String] in
@@ -36,10 +36,10 @@ struct SwapFigure {
       return ["\(example.image)"] + indices.map { $0.map { format.classes[$0] } ?? "" }
     }
     return Figure(
-      name: "swap", title: "Swapped \(surroundings)s",
+      name: "swap", title: "Swapped \(noun)s",
       caption: """
         images of the swap test, with the predictions of \(model). They are the first ones in which the \
-        \(surroundings) misleads it, if there are any.
+        \(noun) misleads it, if there are any.
         """,
       panels: panels, data: DataTable(columns: ["image", "class", "background", "predicted"], rows: rows))
   }

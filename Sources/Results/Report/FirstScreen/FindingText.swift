@@ -134,7 +134,7 @@ extension TaskAnalysis {
 
 extension Reliance {
   func region(in source: ImageSource) -> String {
-    metric == .swapAccuracy ? "the \(source.region.surroundings)" : source.shortcut
+    metric == .swapAccuracy ? "the \(source.region.backgroundNoun)" : source.shortcut
   }
 
   /// Returns a sentence with the accuracies when the region agrees with the class and when it points to another class.

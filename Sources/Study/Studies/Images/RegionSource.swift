@@ -47,6 +47,6 @@ package enum RegionSource: Codable, Sendable, Equatable {
 
   package var centerBox: CenterBox? { if case .center(let box) = self { box } else { nil } }
 
-  /// The name of what lies outside the region.
-  package var surroundings: String { centerBox == nil ? "background" : "border" }
+  /// The word for what lies outside the region.
+  package var backgroundNoun: String { centerBox == nil ? "background" : "border" }
 }
