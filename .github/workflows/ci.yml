@@ -23,7 +23,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      # `scripts/test`, and then `scripts/test --integration`.
+      # `scripts/lint`, `scripts/test`, and then `scripts/test --integration`.
       - run: .ci/run
       # As an archive, since names of artifacts' files cannot contain colons.
       - run: scripts/manual manual && tar --create --gzip --file manual.tar.gz manual
