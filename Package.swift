@@ -131,7 +131,7 @@ let sweep = group(
       name: "DashboardPage",
       resources: [
         "page.html", "style.css", "helpers.js", "progress.js", "charts.js", "plots.js", "tables.js",
-        "logs.js", "search.js",
+        "logs.js", "search.js", "token.js",
         "results.js", "heatmaps.js", "connection.js", "masks.html", "masks.css", "masks.js",
       ].map { .embedInCode($0) }),
     .target(

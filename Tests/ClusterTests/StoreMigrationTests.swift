@@ -87,7 +87,7 @@ import Testing
       _ = try StudyStore(StoredStudy(directory: directory, format: format))
     }
     try expectStudy(with: "p!", in: Self.later)
-    #expect(try Database(reading: file.path).value("SELECT note FROM result") == "migrated")
+    #expect(try Database.read(file.path) { try $0.value("SELECT note FROM result") } == "migrated")
     let error = #expect(throws: HeatsweepError.self) { try StoredStudy(directory: self.directory) }
     #expect(error?.description.contains("is from a newer heatsweep") == true)
   }
@@ -97,7 +97,7 @@ import Testing
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     let store = try StudyStore(directory: directory, sweep: Self.sweep("new"), format: Self.later)
     #expect(try store.trials()[0].plan.payload == Data("new".utf8))
-    #expect(try Database(reading: file.path).value("SELECT count(note) FROM result") == 0)
+    #expect(try Database.read(file.path) { try $0.value("SELECT count(note) FROM result") } == 0)
   }
 
   @Test func `killed migration leaves the earlier version, and can be repeated`() async throws {
@@ -126,6 +126,6 @@ import Testing
       #expect(throws: HeatsweepError.self) { try StudyStore(study) },
     ]
     #expect(errors.allSatisfy { $0?.description.contains("is damaged") == true })
-    #expect(try Database(reading: file.path).value("PRAGMA user_version") == StoreFormat.current.version)
+    #expect(try Database.read(file.path) { try $0.value("PRAGMA user_version") } == StoreFormat.current.version)
   }
 }

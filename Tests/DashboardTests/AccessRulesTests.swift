@@ -20,13 +20,13 @@ struct AccessRulesTests {
 
   @Test(arguments: ["127.0.0.1:8080", "localhost:8080", "lab1:8080", "evil.example"])
   func `the token is required on every host`(host: String) {
-    let rules = AccessRules(token: .test, port: 8080)
+    let rules = AccessRules(token: .test)
     #expect(Self.status(Self.request(host: host), rules) == 401)
     #expect(Self.status(Self.request(authorized("/"), host: host), rules) == 200)
   }
 
   @Test func `exactly one Host header is required`() {
-    let rules = AccessRules(token: .test, port: 8080)
+    let rules = AccessRules(token: .test)
     #expect(Self.status(Self.request(host: nil), rules) == 400)
     let two = HTTPRequest(method: "GET", target: "/", headers: ["host": ["localhost", "evil.example"]])
     #expect(Self.status(two, rules) == 400)
@@ -34,12 +34,12 @@ struct AccessRulesTests {
 
   @Test(arguments: ["HEAD", "POST", "PUT", "DELETE", "OPTIONS", "CONNECT", "get", "PRI"])
   func `methods other than GET are rejected`(method: String) {
-    #expect(Self.status(Self.request(method: method), AccessRules(token: .test, port: 8080)) == 405)
+    #expect(Self.status(Self.request(method: method), AccessRules(token: .test)) == 405)
   }
 
-  @Test func `the token is required in the query or the cookie`() throws {
+  @Test func `the token is required in the query`() throws {
     let token = AccessToken()
-    let rules = AccessRules(token: token, port: 8080)
+    let rules = AccessRules(token: token)
     let wrong = String(token.text.dropLast()) + (token.text.hasSuffix("0") ? "1" : "0")
     for target in [
       "/", "/api/state", "/?token=", "/?token=\(wrong)", "/?token=\(token.text)0", "/?Token=\(token.text)",
@@ -47,16 +47,8 @@ struct AccessRulesTests {
     ] {
       #expect(Self.status(Self.request(target), rules) == 401, "\(target)")
     }
-    for cookie in [
-      "heatsweep-8080=\(wrong)", "heatsweep-8081=\(token.text)", "heatsweep-8080", "xheatsweep-8080=\(token.text)",
-      ";;=",
-    ] {
-      #expect(Self.status(Self.request(cookies: [cookie]), rules) == 401, "\(cookie)")
-    }
-    let byQuery = try rules.authorize(Self.request("/?a=b&token=\(token.text)", host: "lab1:8080"))
-    #expect(byQuery == ("/", true))
-    let byCookie = try rules.authorize(Self.request("/api/state?x", cookies: ["a=b; heatsweep-8080=\(token.text); c"]))
-    #expect(byCookie == ("/api/state", false))
+    #expect(Self.status(Self.request(cookies: ["heatsweep-8080=\(token.text)"]), rules) == 401)
+    #expect(try rules.authorize(Self.request("/?a=b&token=\(token.text)", host: "lab1:8080")) == "/")
     // The first of repeated fields counts.
     #expect(Self.status(Self.request("/?token=\(wrong)&token=\(token.text)"), rules) == 401)
   }

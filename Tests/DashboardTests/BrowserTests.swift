@@ -422,10 +422,29 @@ struct BrowserTests {
     try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
     #expect(try browser.evaluate("location.href") == server.bareURL)
-    #expect(try browser.evaluate("document.cookie") == "", "scripts cannot read it")
+    #expect(browser.consoleErrors == [])
+    try browser.open("about:blank")
+    try browser.waitUntil("location.href === 'about:blank'")
     try browser.open(server.bareURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
-    #expect(browser.consoleErrors == [])
+    #expect(try browser.evaluate("location.href") == server.bareURL)
+    #expect(browser.consoleErrors.filter { !$0.contains("401") } == [])
+  }
+
+  @Test func `another port of the host gets no token`() throws {
+    let servers = try (0..<2).map { _ in try DashboardServer(at: WebAddress("127.0.0.1:0")) }
+    defer { for server in servers { server.close() } }
+    for server in servers {
+      server.open(SyntheticSweep().study, token: .test)
+    }
+    let browser = try BrowserPage(width: 1280)
+    try browser.open(servers[0].testURL)
+    try browser.waitUntil("document.getElementById('name')?.textContent === 'synthetic'")
+    #expect(try browser.cookieCount() == 0)
+    // The other server would accept the same token.
+    try browser.open(servers[1].bareURL)
+    try browser.waitUntil("document.readyState === 'complete' && document.body.innerText.includes('wrong token')")
+    #expect(try browser.evaluate("localStorage.length") == 0)
   }
 
   @Test func `HTML in texts from workers is shown as text`() throws {

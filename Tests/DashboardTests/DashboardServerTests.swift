@@ -77,12 +77,7 @@ import Testing
     }
     let page = try RawHTTPClient.request(server.port, "/?token=\(token.text)", host: "lab1")
     #expect(page.status == 200)
-    let cookie = try #require(page.headers["set-cookie"])
-    #expect(cookie.contains("; HttpOnly") && cookie.contains("; SameSite=Strict"))
-    let pair = String(cookie.prefix { $0 != ";" })
-    #expect(
-      try RawHTTPClient.request(server.port, "/api/state", host: "lab1", headers: ["Cookie: \(pair)"]).status == 200)
-    #expect(cookie.contains("; Max-Age=2592000;"), "a bookmark works after the browser was closed")
+    #expect(page.headers["set-cookie"] == nil, "a cookie would go to all ports of the host")
   }
 
   @Test(arguments: [

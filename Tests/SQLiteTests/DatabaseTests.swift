@@ -73,7 +73,7 @@ struct DatabaseTests {
 
   @Test func `opening a missing file for reading does not create it`() throws {
     let path = FileManager.default.temporaryDirectory.appending(path: "none-\(UUID().uuidString)").path
-    #expect(throws: Database.Failure.self) { try Database(reading: path) }
+    #expect(throws: Database.Failure.self) { try Database.read(path) { _ in } }
     #expect(!FileManager.default.fileExists(atPath: path))
   }
 }

@@ -161,6 +161,11 @@ package final class BrowserPage {
   /// Console messages, uncaught exceptions and failed requests.
   package var consoleErrors: [String] { browser.consoleErrors(in: session) }
 
+  /// Returns the number of cookies, including those that scripts cannot read.
+  package func cookieCount() throws -> Int? {
+    (try browser.call("Storage.getCookies", ["browserContextId": context])["cookies"] as? [Any])?.count
+  }
+
   package func open(_ address: String) throws {
     try call("Page.navigate", ["url": address])
   }

@@ -174,12 +174,13 @@ extension EndToEndTests {
       }
     }
 
-    @Test func `stored network address of the dashboard is not reused`() throws {
+    @Test func `stored network address and token of the dashboard are not reused`() throws {
       try SecretFile.write(String(repeating: "a", count: 64), to: sandbox.file("web-token").path)
       try SecretFile.write(#"{"address":"0.0.0.0:0","machine":"other"}"#, to: sandbox.file("web-address").path)
       let run = try start("status output --web")
       try eventually("the dashboard is served: \(run.errors)") { run.output.contains("dashboard: ") }
-      #expect(sandbox.text("output/web-address").contains("127.0.0.1:"))
+      #expect(run.output.contains("dashboard: http://127.0.0.1:"), "\(run.output)")
+      #expect(try PrintedLink(of: run).token != String(repeating: "a", count: 64), "its sender knows that token")
     }
   }
 }

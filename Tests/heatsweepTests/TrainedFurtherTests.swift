@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import Models
 import Studies
 import StudyRuns
 import TestKit
@@ -57,15 +58,42 @@ extension EndToEndTests {
       }
     }
 
+    @Test func `exported files do not reveal their images, and later tests say so`() throws {
+      _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
+      let first = try StudyDirectory(sandbox.root.appending(path: "first"))
+      let model = try first.model(of: first.records[0])
+      let hashes = try #require(
+        model.trainingImages.metadata[ImageHashes.key]?.split(separator: "/").max { $0.count < $1.count })
+      for file in ["first.heatsweep", "first.safetensors", "first.onnx"] {
+        try sandbox.succeed("export", "first", "--output", file)
+        let contents = try Data(contentsOf: sandbox.root.appending(path: file))
+        #expect([ImageHashes.key, "\(hashes)"].allSatisfy { contents.range(of: Data($0.utf8)) == nil }, "\(file)")
+      }
+      let exported = try Pipeline(contentsOf: sandbox.root.appending(path: "first.heatsweep")).models[0].rule
+      let thresholds = try [model.rule, exported].map {
+        try #require($0.withSensitivity(0.5, positiveClass: 1)?.operatingPoint.threshold(ofClass: 1))
+      }
+      #expect(thresholds[1] < thresholds[0] && thresholds[1] > 0.77 * thresholds[0], "no exact probability of an image")
+
+      let notice = "Training images among these cannot be left out"
+      #expect(try sandbox.succeed("test", "first.heatsweep", "renamed").errors.contains(notice))
+      #expect(try !sandbox.succeed("test", "first", "new").errors.contains(notice))
+      let start = "\(Self.layers)\nweights: first.safetensors"
+      let second = try text(of: "run", "second", start: start, data: "folder: new, patients: none")
+      #expect(second.contains("It is unknown whether the initial weights first.safetensors"), "\(second)")
+      #expect(try sandbox.succeed("test", "second", "renamed").errors.contains(notice))
+    }
+
     @Test func `training images of a model are named among later test images`() throws {
       _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
       let trainingCount = first.study.experiments[0].images.training
       let leak = "were trained on \(trainingCount) of the 20 test images."
       let files = ["first.heatsweep", "first.safetensors"]
-      for file in files + ["first.onnx"] {
-        try sandbox.succeed("export", "first", "--output", file)
+      for file in files {
+        try sandbox.succeed("export", "first", "--output", file, "--with-image-hashes")
       }
+      try sandbox.succeed("export", "first", "--output", "first.onnx")
       let secrets = try secrets(of: first)
       let weights = first.weightsFile(of: first.records[0].trial).path
       for start in (files + [weights]).map({ "\(Self.layers)\nweights: \($0)" }) + ["model: first.heatsweep"] {
@@ -86,7 +114,7 @@ extension EndToEndTests {
       let external = try sandbox.succeed("test", "second", "renamed")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 
-      try sandbox.succeed("export", "second", "--output", "second.heatsweep")
+      try sandbox.succeed("export", "second", "--output", "second.heatsweep", "--with-image-hashes")
       let third = try text(
         of: "run", "third", start: "model: second.heatsweep", data: "folder: old, patients: none, split: {folds: 3}")
       let warning = "The results may be far too good: the initial weights second.heatsweep \(leak)"

@@ -55,10 +55,10 @@ def click(editor, log, rows, count, generator):
             raise SystemExit(log.read_text())
         time.sleep(0.5)
     origin, token = link.groups()
-    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def send(change):
-        return browser.open(urllib.request.Request(f"{origin}/api/change?{change}", b"", {"Origin": origin})).read()
+        return browser.open(urllib.request.Request(f"{origin}/api/change?{change}&{token}", b"", {"Origin": origin})).read()
 
     page = browser.open(f"{origin}/?{token}").read().decode()
     samples = json.loads(re.search(r'id="data">([^<]*)', page)[1])["samples"]

@@ -47,12 +47,22 @@ struct ExportCommand: ParsableCommand {
       """))
   var output: String?
 
+  @Flag(
+    help: """
+      Add the hashes of the training images to a .heatsweep or safetensors file, so that 'test' can leave them out. \
+      Whoever has the file and an image can then tell whether the model was trained on it.
+      """)
+  var withImageHashes = false
+
   /// The format that the options select; `nil` for the default one.
   private var selectedFormat: Format? {
     format ?? output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
   }
 
   func validate() throws {
+    if withImageHashes, selectedFormat != .heatsweep, selectedFormat != .safetensors {
+      throw ValidationError("--with-image-hashes needs --format heatsweep or safetensors")
+    }
     if selectedFormat == .tensorboard, !selection.isEmpty {
       throw ValidationError("--format tensorboard exports all trials; remove --trial, --arm and --experiment")
     }
@@ -89,9 +99,10 @@ struct ExportCommand: ParsableCommand {
     let file: URL
     if ensembles.count == 1 {
       try requireFormat()
-      file = try ModelExport(ensembles[0], of: results).write(as: format, to: output)
+      file = try ModelExport(ensembles[0], of: results, withImageHashes: withImageHashes).write(as: format, to: output)
     } else {
-      file = try ModelExport.write(labels: ensembles, of: results, as: format, to: output)
+      file = try ModelExport.write(
+        labels: ensembles, of: results, as: format, to: output, withImageHashes: withImageHashes)
     }
     selection.logSelection(ensembles, in: results)
     writeOutput(file.path)

@@ -27,11 +27,9 @@ struct ModelSelectionOptions: ParsableArguments {
   }
 
   /// Returns the trials of the selected ensemble, or of one per label. By default, they are of the arm that the report
-  /// recommends, and an outdated report is written again so that it names the same arm.
+  /// recommends.
   func ensembles(in results: StudyDirectory) throws -> [[TrialRecord]] {
     guard trial.isEmpty else { return [try results.ensembleMembers(trials: trial)] }
-    // Errors are ignored, since the directory may be read-only.
-    if arm == nil { try? results.updateReport() }
     return try results.ensembles(experiment: experiment, arm: arm)
   }
 

@@ -33,6 +33,9 @@ package struct StudyReport: Sendable {
   /// All warnings, the most important first.
   package let warnings: [Warning]
 
+  /// The trials that only the tables list.
+  private let replacedRecords: [TrialRecord]
+
   let examples: ModelExamples
   let testSets: TestSets
   let remarks: Remarks
@@ -85,7 +88,7 @@ package struct StudyReport: Sendable {
   ///   - warnings: warnings about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    examples: ModelExamples = ModelExamples(),
+    replacedRecords: [TrialRecord] = [], examples: ModelExamples = ModelExamples(),
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], warnings: [Warning] = [],
     versions: SoftwareVersions, hosts: [(name: String, trials: Int, lostAttempts: Int)] = [],
     expectsMoreResults: Bool = false, resultsDigest: String = ""
@@ -98,6 +101,7 @@ package struct StudyReport: Sendable {
       study: study, records: records, testSets: testSets, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
     firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
+    self.replacedRecords = testSets.completing(replacedRecords)
     self.examples = examples
     let dataWarnings = datasets.warnings.map {
       DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
@@ -150,13 +154,14 @@ package struct StudyReport: Sendable {
   }
 
   private func writeTables(to directory: URL) throws {
-    let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
+    let records = analysis.records + replacedRecords
+    let results = ResultsTable(records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
     try directory.writeFile("results.csv", text: results.csv)
-    let classes = ResultsTable.byClass(analysis.records)
+    let classes = ResultsTable.byClass(records)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
-    try ResultsTable.writeCurves(of: analysis.records, to: directory)
+    try ResultsTable.writeCurves(of: records, to: directory)
     let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
-    let images = ImageTable(analysis.records, testSets: testSets, means: means)
+    let images = ImageTable(records, testSets: testSets, means: means)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
         try images.forEachPart { try append(Data($0.utf8)) }

@@ -1,3 +1,5 @@
+import Foundation
+
 /// The last steps of a classifier, from its logits to a decision: a calibration and an operating point.
 package struct DecisionRule: Codable, Sendable, Equatable {
   package let calibration: Calibration
@@ -6,7 +8,7 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   /// `heldOut[c]` has the calibrated probabilities of class `c` for the held-out observations of class `c`, in
   /// ascending order. They are stored so that a threshold for another sensitivity can be chosen later. The array is
   /// empty if there are more than two classes.
-  private let heldOut: [[Float]]
+  private var heldOut: [[Float]]
 
   /// The maximum number of probabilities that are stored per class. If a class has more observations, evenly spaced
   /// quantiles are stored instead.
@@ -58,6 +60,16 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     var rule = self
     let point = OperatingPoint(sensitivity: sensitivity, positives: heldOut[positiveClass])
     rule.operatingPoint = positiveClass == 1 ? point : point.reversed
+    return rule
+  }
+
+  /// The rule with the log-odds of `heldOut` rounded down to quarters, since an exact probability identifies its image.
+  /// The threshold for a sensitivity can only fall by that.
+  package var withRoundedObservations: DecisionRule {
+    var rule = self
+    rule.heldOut = heldOut.map { probabilities in
+      probabilities.map { min($0, 1 / (1 + exp(-(4 * log($0 / (1 - $0))).rounded(.down) / 4))) }
+    }
     return rule
   }
 

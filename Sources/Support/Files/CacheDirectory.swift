@@ -134,7 +134,7 @@ package struct CacheDirectory: Sendable {
   /// - Parameter isContinued: whether to keep the part of the file that another process has written.
   /// - Throws: `FileError` if the directory cannot be used.
   package func acquire(_ key: String, isContinued: Bool = false) throws -> DraftFile? {
-    try url.createDirectories(mode: 0o700)
+    try url.createDirectories()
     let path = path(key, "partial")
     if let draft = try DraftFile.acquire(path: path, isContinued: isContinued) {
       draft.touch()

@@ -78,11 +78,13 @@ extension URL {
     ((try? FileManager.default.attributesOfFileSystem(forPath: path))?[.systemFreeSize] as? NSNumber)?.intValue
   }
 
-  /// Creates the directory and its missing parents.
+  /// Creates the directory and its missing parents, closed to other users. Existing ones stay as they are.
+  /// - Parameter depth: the number of levels by which it lies below an output directory. These get the usual mode, so
+  ///   that the mode of the output directory alone decides who may read it.
   /// - Throws: `HeatsweepError` with the path.
-  package func makeDirectory(mode: mode_t = 0o755) throws {
+  package func makeDirectory(depth: Int = 0) throws {
     do {
-      try createDirectories(mode: mode)
+      try createDirectories(depth: depth)
     } catch {
       if error.isDiskFull { throw HeatsweepError.diskFull(at: path) }
       throw HeatsweepError("\(path): cannot create the directory: \(error.reason)")
@@ -90,11 +92,12 @@ extension URL {
   }
 
   /// Foundation sets the mode in a second step, so another process could see a private directory that is still open.
-  func createDirectories(mode: mode_t) throws(FileError) {
+  func createDirectories(depth: Int = 0) throws(FileError) {
+    let mode: mode_t = depth > 0 ? 0o755 : 0o700
     if mkdir(path, mode) == 0 { return }
     var code = errno
     if code == ENOENT, pathComponents.count > 1 {
-      try URL(filePath: (path as NSString).deletingLastPathComponent).createDirectories(mode: mode)
+      try URL(filePath: (path as NSString).deletingLastPathComponent).createDirectories(depth: depth - 1)
       if mkdir(path, mode) == 0 { return }
       code = errno
     }

@@ -62,7 +62,7 @@ package enum BackgroundProcess {
 
   /// Lets the process that has started this one exit. All further output is appended to a file.
   package static func leaveTerminal(log path: String) throws {
-    try URL(filePath: path).deletingLastPathComponent().makeDirectory()
+    try URL(filePath: path).deletingLastPathComponent().makeDirectory(depth: 1)
     let log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
     guard log >= 0 else { throw FileError(path: path, action: "open", code: errno) }
     defer { close(log) }

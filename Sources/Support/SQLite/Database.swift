@@ -32,23 +32,28 @@ package final class Database {
     try self.init(name: path ?? ":memory:", flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
   }
 
-  /// Opens a file for reading, which needs no permission to write.
+  /// Calls `body` with a connection for reading, which creates no file, and needs no permission to write.
   ///
   /// SQLite creates the write-ahead log of a file even to read it. That fails in a read-only directory, and the log of
-  /// another user would lock the owner out. Without a log, no process has the file open, and it is read as it is; the
-  /// connection then sees no later changes.
-  package convenience init(reading path: String) throws {
-    let directory = URL(filePath: path).deletingLastPathComponent().path
-    // Even a reader creates the index of the log, which takes 32 KiB.
-    var disk = statvfs()
-    let isFull = statvfs(directory, &disk) == 0 && disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < 64 << 10
-    let isWritable = access(path, W_OK) == 0 && access(directory, W_OK) == 0 && !isFull
-    guard !isWritable, access("\(path)-wal", F_OK) != 0 else {
-      try self.init(name: path, flags: SQLITE_OPEN_READONLY)
-      return
+  /// another user would lock the owner out. So a file without pages in its log is read as it is, without locks, and
+  /// `body` is called again if a writer has changed the file meanwhile.
+  package static func read<Value>(_ path: String, _ body: (Database) throws -> Value) throws -> Value {
+    func version(of path: String) -> (size: Int, seconds: Int, nanoseconds: Int) {
+      var status = stat()
+      _ = stat(path, &status)
+      return (status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec)
     }
-    let address = URL(filePath: path).absoluteURL.absoluteString
-    try self.init(name: "\(address)?immutable=1", flags: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)
+
+    let address = "\(URL(filePath: path).absoluteURL.absoluteString)?immutable=1"
+    while true {
+      let before = version(of: path)
+      // A reader with locks refuses a rollback journal, with which a later writer would delete the files that it names.
+      guard ["wal", "journal"].allSatisfy({ version(of: "\(path)-\($0)").size == 0 }) else {
+        return try body(Database(name: path, flags: SQLITE_OPEN_READONLY))
+      }
+      let result = Result { try body(Database(name: address, flags: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)) }
+      if version(of: path) == before { return try result.get() }
+    }
   }
 
   /// Creates a database in memory with the contents of another one.

@@ -58,7 +58,7 @@ final class EventFile {
   /// This program's event files in a directory, which is created if it does not exist.
   private static func names(in directory: URL) throws -> [String] {
     do {
-      try directory.makeDirectory()
+      try directory.makeDirectory(depth: 1)
       return try FileManager.default.contentsOfDirectory(atPath: directory.path).filter {
         $0.hasPrefix(prefix) && $0.hasSuffix(suffix)
       }

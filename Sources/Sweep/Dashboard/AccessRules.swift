@@ -3,27 +3,20 @@ import Glibc
 
 /// Decides which requests may see the dashboard, independently of sockets.
 package struct AccessRules: Sendable {
-  /// The lifetime of the cookie in seconds, 30 days. A bookmark has no token, and needs the cookie.
-  private static let cookieLifetime = 30 * 24 * 3600
-
-  /// The token that every request needs, also on a loopback address, which all users of a machine can reach.
+  /// The token that every request needs, also on a loopback address, which all users of a machine can reach. It is
+  /// never put into a cookie, which browsers send to all ports of a host.
   let token: AccessToken
-
-  /// The name of the cookie. It contains the port, since browsers share cookies between the ports of a host.
-  let cookieName: String
 
   /// Whether POST requests are allowed, if they come from the page itself.
   private let acceptsChanges: Bool
 
-  package init(token: AccessToken, port: Int, acceptsChanges: Bool = false) {
+  package init(token: AccessToken, acceptsChanges: Bool = false) {
     self.token = token
     self.acceptsChanges = acceptsChanges
-    cookieName = "heatsweep-\(port)"
   }
 
-  /// - Returns: the path without the query, and whether the response must set the cookie because the token came in the
-  ///   query.
-  package func authorize(_ request: HTTPRequest) throws(HTTPError) -> (path: String, setsCookie: Bool) {
+  /// - Returns: the path without the query.
+  package func authorize(_ request: HTTPRequest) throws(HTTPError) -> String {
     let isChange = acceptsChanges && request.method == "POST"
     guard request.method == "GET" || isChange else { throw HTTPError(status: 405, reason: "only GET is supported") }
     let hosts = request.headers["host", default: []]
@@ -36,20 +29,9 @@ package struct AccessRules: Sendable {
       throw HTTPError(status: 403, reason: "changes are only accepted from the page itself")
     }
     let (path, query) = Self.pathAndQuery(of: request.target)
-    if let given = query["token"], token.matches(given) { return (path, true) }
-    let cookies = request.headers["cookie", default: []].flatMap { field -> [Substring] in
-      field.split(separator: ";").map { $0.drop { $0 == " " } }
-    }
-    let hasValidCookie = cookies.contains { cookie in
-      cookie.hasPrefix("\(cookieName)=") && token.matches(cookie.dropFirst(cookieName.count + 1))
-    }
-    if hasValidCookie { return (path, false) }
+    if let given = query["token"], token.matches(given) { return path }
     throw HTTPError(
       status: 401, reason: "missing or wrong token: open the full address that heatsweep prints, with its token")
-  }
-
-  var cookie: String {
-    "\(cookieName)=\(token.text); Path=/; Max-Age=\(Self.cookieLifetime); HttpOnly; SameSite=Strict"
   }
 
   /// The first of repeated fields counts.

@@ -122,6 +122,8 @@ final class ClientConnection {
     MHD_get_connection_values(handle, .HEADER_KIND, addHeader, UnsafeMutableRawPointer(handle))
     do {
       return send(try response())
+    } catch let error where error.status == 401 && request.headers["accept"]?.first?.hasPrefix("text/html") == true {
+      return send(DashboardHub.lockedPage(saying: error.reason))
     } catch {
       return send(.plainText(error.status, error.reason))
     }
@@ -131,16 +133,14 @@ final class ClientConnection {
     // The page never sends a body.
     guard !request.hasBody else { throw HTTPError(status: 413, reason: "request bodies are not supported") }
     guard let rules = hub.rules else { return .notReady }
-    let (path, setsCookie) = try rules.authorize(request)
+    let path = try rules.authorize(request)
     guard hub.hasRoom else {
       throw HTTPError(status: 503, reason: "too many connections; close another page of this study")
     }
     hasAccess = true
     // This is a stream of server-sent events (WHATWG HTML, section 9.2).
     if path == "/api/events", hub.page == nil { return HTTPResponse(status: 200, contentType: "text/event-stream") }
-    var response = request.method == "POST" ? try hub.change(request.target) : hub.response(path: path)
-    if setsCookie { response.headers["set-cookie"] = rules.cookie }
-    return response
+    return request.method == "POST" ? try hub.change(request.target) : hub.response(path: path)
   }
 
   // MARK: Output

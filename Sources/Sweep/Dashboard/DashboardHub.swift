@@ -172,6 +172,16 @@ final class DashboardHub {
     return .plainText(200, try page.change(fields))
   }
 
+  /// Returns the page for a browser without the token, which it may have stored when the link was opened.
+  static func lockedPage(saying reason: String) -> HTTPResponse {
+    let scripts = [DashboardPage.tokenScript, "retryWithStoredToken();"]
+    let html =
+      "<!doctype html><title>heatsweep</title><p>\(reason)</p>" + scripts.map { "<script>\($0)</script>" }.joined()
+    var response = document(html, scripts: scripts, styles: [])
+    response.status = 401
+    return response
+  }
+
   /// Returns a page that may contain only its own styles and scripts. The report, which the dashboard opens as a
   /// `blob:` URL, inherits this policy.
   private static func document(_ html: String, scripts: [String], styles: [String]) -> HTTPResponse {

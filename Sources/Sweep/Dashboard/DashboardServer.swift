@@ -29,7 +29,7 @@ package final class DashboardServer: Sendable {
 
   /// Shows a study in place of any earlier one.
   package func open(_ study: DashboardStudy, token: AccessToken, reportStyle: String = "", logs: StudyLogs? = nil) {
-    let rules = AccessRules(token: token, port: port)
+    let rules = AccessRules(token: token)
     post {
       $0.state = DashboardState(study: study)
       $0.rules = rules
@@ -39,7 +39,7 @@ package final class DashboardServer: Sendable {
   }
 
   package func open(_ page: EditablePage, token: AccessToken) {
-    let rules = AccessRules(token: token, port: port, acceptsChanges: true)
+    let rules = AccessRules(token: token, acceptsChanges: true)
     post {
       $0.page = page
       $0.rules = rules

@@ -9,12 +9,16 @@ package enum DashboardPage {
   /// The contents of the `<script>` elements, allowed in the same way.
   package static var scripts: [String] { scriptsByName.map(\.value) }
 
+  /// The script that all pages need for their token.
+  package static let tokenScript = text(PackageResources.token_js)
+
   private static let scriptsByName = [
     "helpers.js": PackageResources.helpers_js, "progress.js": PackageResources.progress_js,
     "charts.js": PackageResources.charts_js, "plots.js": PackageResources.plots_js,
     "tables.js": PackageResources.tables_js, "results.js": PackageResources.results_js,
     "heatmaps.js": PackageResources.heatmaps_js, "connection.js": PackageResources.connection_js,
     "logs.js": PackageResources.logs_js, "search.js": PackageResources.search_js,
+    "token.js": PackageResources.token_js,
   ].mapValues(text)
 
   package static let html = document(PackageResources.page_html, styles: ["style.css": style], scripts: scriptsByName)

@@ -3,10 +3,11 @@ import Foundation
 /// The page on which a user corrects masks.
 package enum MaskPage {
   package static let styles = [DashboardPage.style, DashboardPage.text(PackageResources.masks_css)]
-  package static let script = DashboardPage.text(PackageResources.masks_js)
+  package static let scripts = [DashboardPage.tokenScript, DashboardPage.text(PackageResources.masks_js)]
 
   private static let document = DashboardPage.document(
-    PackageResources.masks_html, styles: ["style.css": styles[0], "masks.css": styles[1]], scripts: ["masks.js": script]
+    PackageResources.masks_html, styles: ["style.css": styles[0], "masks.css": styles[1]],
+    scripts: ["token.js": scripts[0], "masks.js": scripts[1]]
   )
 
   /// Returns the page with the data that its script shows.

@@ -27,7 +27,7 @@ const scheduleDrawing = () => {
 const connect = () => {
   source?.close();
   lastEvent = performance.now();
-  source = new EventSource("/api/events");
+  source = new EventSource(withToken("/api/events"));
   source.addEventListener("open", () => {
     [isConnected, lostSince, reconnectDelay] = [true, null, 500];
     setHidden(byID("connection"), true);
@@ -55,7 +55,7 @@ const explainLostConnection = async () => {
     ? `The study has ended (${dashboard.run_state}). This page stays usable until you close it. ${serveAgain}`
     : `Connection lost at ${new Date(lostSince).toLocaleTimeString()}. Data may be out of date; reconnecting… ${serveAgain}`;
   try {
-    const { status, body } = await fetch("/api/state");
+    const { status, body } = await fetch(withToken("/api/state"));
     body?.cancel();
     if (status === 401) text = "Open the full address that `heatsweep status` prints: it contains this page's token.";
     if (status === 503) text = "Too many connections: close another page of this study.";
@@ -69,6 +69,5 @@ setInterval(() => {
   if (isConnected && dashboard.status && dashboard.run_state === "running" && performance.now() - lastEvent > 30000) reconnect();
 }, 5000);
 
-// The token is stored in a cookie now. In the address bar it could be seen or copied by accident.
-if (location.search) history.replaceState(null, "", location.pathname);
+storeToken();
 connect();

@@ -7,7 +7,7 @@ const loadLog = async () => {
   const trial = logTrial, element = byID("log-text");
   let text;
   try {
-    text = (await (await fetch(`/api/logs/${trial}`)).text()).trimEnd();
+    text = (await (await fetch(withToken(`/api/logs/${trial}`))).text()).trimEnd();
   } catch {
     text = `The study is not reachable. To read the log, run: heatsweep logs ${dashboard.study.directory} ${trial}`;
   }

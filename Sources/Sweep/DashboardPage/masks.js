@@ -8,7 +8,7 @@ let clickCount = data.clickCount ?? 0;
 /** Sends a change to the program, and shows what is wrong. Returns the response, or `null` if the change was not accepted. */
 async function send(change) {
   try {
-    const response = await fetch(`api/change?${change}`, { method: "POST" });
+    const response = await fetch(withToken(`api/change?${change}`), { method: "POST" });
     const text = (await response.text()).trim();
     if (response.ok) return text;
     next.textContent = text;
@@ -84,6 +84,7 @@ document.getElementById("purpose").textContent = (data.marksObjects
 document.getElementById("command").hidden = data.isServed;
 document.querySelector("#command code").textContent = `${data.command} --web 8080`;
 if (data.isServed) {
+  storeToken();
   showCount();
   document.getElementById("buttons").hidden = false;
   document.getElementById("undo").addEventListener("click", () => {

@@ -32,7 +32,7 @@ package struct GPUSlots: Sendable {
   /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if all GPUs
   /// have reached their limit of workers, which `lowerWorkerLimit` lowers.
   package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
-    try directory.makeDirectory(mode: 0o700)
+    try directory.makeDirectory()
     try requireOwnDirectory()
     return try FileLock.withLock(lockPath) {
       let usage = gpus.map { gpu in (gpu: gpu, usedSlots: usedSlots(of: gpu)) }

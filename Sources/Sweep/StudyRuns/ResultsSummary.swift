@@ -21,8 +21,8 @@ struct ResultsSummary {
   let reportFile: URL?
   let origin: Origin
 
-  /// Reads the results from the report, which is written first if the study has ended without a current one.
-  init(updatingReportIn url: URL, status: StudyStatus) throws {
+  /// Reads the results from the report, or analyzes them if it is missing or outdated.
+  init(in url: URL, status: StudyStatus) throws {
     let header = try StoreHeader(directory: url)
     let summary = StoredSummary(in: url)
     let isCurrent = summary?.isCurrent(for: header, in: url) == true
@@ -31,12 +31,8 @@ struct ResultsSummary {
       contents = summary
       origin = isCurrent ? .currentReport : .earlierReport
     } else {
-      let directory = try StudyDirectory(url)
-      // The directory may be read-only. The status then says that the report is outdated.
-      try? directory.updateReport()
-      let reported = directory.currentSummary
-      contents = reported ?? StoredSummary(directory.report())
-      origin = reported == nil ? .liveAnalysis : .currentReport
+      contents = StoredSummary(try StudyDirectory(url).report())
+      origin = .liveAnalysis
     }
     let file = OutputEntry.report.url(in: url)
     reportFile = FileManager.default.fileExists(atPath: file.path) ? file : nil

@@ -32,20 +32,21 @@ extension StudyDirectory {
     let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
     // Beside the new summary, an outdated page would pass for current.
     if format == .json, hasPage, currentSummary == nil { _ = try writeReport(format: .html) }
-    let inputs = readAnalysisInputs()
-    let models = OutputEntry.models.url(in: url)
-    let examples =
-      format == .html
-      ? ModelExamples(records: records, study: study, models: models, externalTests: inputs.externalTests)
-      : ModelExamples()
-    let report = makeReport(from: inputs, examples: examples)
-    return (report, try report.write(to: url, format: format), report.missingTrials + examples.warnings)
+    let (report, warnings) = format == .html ? illustratedReport() : (report(), [])
+    return (report, try report.write(to: url, format: format), report.missingTrials + warnings)
   }
 
-  /// Writes the report if the study has ended, and the report is missing or outdated.
-  package func updateReport() throws {
-    let hasEnded = !stored.isRunning && !records.contains { $0.state == .pending }
-    if hasEnded, currentSummary == nil { _ = try writeReport() }
+  /// Returns the folder with the files of the current report, without changing the output directory. That is the
+  /// directory itself, unless the study has ended and its report is missing or outdated.
+  /// - Parameter scratch: an existing folder, into which the report is then written unless it is there already.
+  package static func currentReportFolder(of url: URL, scratch: URL) throws -> URL {
+    let header = try StoreHeader(directory: url)
+    let current = [url, scratch].first { StoredSummary(in: $0)?.isCurrent(for: header, in: url) == true }
+    guard current == nil, !header.isRunning else { return current ?? url }
+    let results = try StudyDirectory(url)
+    guard !results.records.contains(where: { $0.state == .pending }) else { return url }
+    try results.illustratedReport().report.write(to: scratch)
+    return scratch
   }
 
   /// The summary of the written report; `nil` if it is missing or outdated.
@@ -75,16 +76,31 @@ extension StudyDirectory {
     }
   }
 
-  /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated, as in a read-only directory.
-  package func updateDashboardConclusion() -> DashboardConclusion? {
-    try? updateReport()
-    guard let summary = currentSummary else { return nil }
-    return try? DashboardConclusion(summary.firstScreen, report: OutputEntry.report.url(in: url))
+  /// Returns the written report for the dashboard if it is current, and otherwise makes one in memory.
+  package func dashboardConclusion() throws -> DashboardConclusion {
+    if let summary = currentSummary,
+      let html = try? String(contentsOf: OutputEntry.report.url(in: url), encoding: .utf8)
+    {
+      return DashboardConclusion(summary.firstScreen, html: html, directory: url)
+    }
+    let report = illustratedReport().report
+    return DashboardConclusion(report.firstScreen, html: try report.html(), directory: url)
+  }
+
+  /// Returns the report with its example images, and warnings about those that are missing.
+  private func illustratedReport() -> (report: StudyReport, warnings: [String]) {
+    let inputs = readAnalysisInputs()
+    let examples = ModelExamples(
+      records: records, study: study, models: OutputEntry.models.url(in: url), externalTests: inputs.externalTests)
+    return (makeReport(from: inputs, examples: examples), examples.warnings)
   }
 
   private func readAnalysisInputs() -> AnalysisInputs {
     // The digest is taken first, so that an external test that ends meanwhile makes the report outdated.
     var inputs = AnalysisInputs(digest: StoredSummary.digest(of: stored.header, in: url))
+    if let features = stored.header.removedFeatures.text {
+      inputs.warnings.append(Warning(.mixed, "The study uses \(features), so that only heatsweep 3.0 can continue it."))
+    }
     do {
       inputs.externalTests = try readExternalTests()
     } catch {
@@ -112,7 +128,8 @@ extension StudyDirectory {
     let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
     return StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
-      examples: examples, datasets: inputs.datasets, externalTests: inputs.externalTests, warnings: inputs.warnings,
+      replacedRecords: replacedRecords, examples: examples, datasets: inputs.datasets,
+      externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
   }
 }

@@ -50,9 +50,9 @@ extension StudyDirectory {
     FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, to find them again."),
     FieldDefinition(.activeHosts, "The hosts on which workers may be running, for `heatsweep stop`."),
-    FieldDefinition(.webToken, "The token of the dashboard. Only its owner can read it."),
-    FieldDefinition(.webAddress, "The address at which the dashboard was served last."),
-    FieldDefinition(.webLock, "Locked while the dashboard is served."),
+    FieldDefinition(.webToken, "The token of the dashboard of `run`. Only its owner can read it."),
+    FieldDefinition(.webAddress, "The address at which `run` has served the dashboard last."),
+    FieldDefinition(.webLock, "Locked while `run` serves the dashboard."),
   ]
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.

@@ -18,6 +18,10 @@ package struct StudyDirectory: Sendable {
   /// The record of each trial number, including the final trials of former winners.
   package let allRecords: [TrialRecord]
 
+  /// The finished trials that are not in `records`, such as the final trials of former winners, or the trials of an arm
+  /// without a search before final trials were added. They keep their models, and their rows in the tables.
+  let replacedRecords: [TrialRecord]
+
   package let stored: StoredStudy
   let analysisPlan: AnalysisPlan
 
@@ -37,6 +41,14 @@ package struct StudyDirectory: Sendable {
       TrialRecord(trials[number], storedTrials[number], in: study)
     }
     records = study.markingComparedTrials(study.withoutFormerWinners(allRecords))
+    let leftOut = stored.allTrials.dropFirst(trials.count).compactMap { [stored, study] row -> TrialRecord? in
+      guard var trial = try? stored.decodedTrial(row) else { return nil }
+      trial.number = row.number
+      return TrialRecord(relocation.relocated(trial), row, in: study)
+    }
+    let numbers = Set(records.map(\.trial.number))
+    replacedRecords = (allRecords + leftOut).filter { $0.result != nil && !numbers.contains($0.trial.number) }
+      .map(\.asReplaced)
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
@@ -111,11 +123,15 @@ package struct StudyDirectory: Sendable {
 
   /// Returns the trial whose ID or number is `name`, as in the columns `trial_id` and `trial` of `results.csv`.
   package func trial(_ name: String) throws -> TrialRecord {
+    try trial(name, among: allRecords)
+  }
+
+  private func trial(_ name: String, among candidates: [TrialRecord]) throws -> TrialRecord {
     // The IDs of trials get more digits as an arm grows.
     func unpadded(_ id: String) -> String { id.replacing(/-0+(?=\d+(?:\.final\d+)?$)/, with: "-") }
 
     guard
-      let record = allRecords.first(where: { unpadded($0.trial.id) == unpadded(name) || "\($0.trial.number)" == name })
+      let record = candidates.first(where: { unpadded($0.trial.id) == unpadded(name) || "\($0.trial.number)" == name })
     else {
       let hint = SpellingSuggestion.text(for: name, among: records.map(\.trial.id))
       throw HeatsweepError("\(url.path): has no trial '\(name)'; see results.csv for the trials' IDs\(hint)")
@@ -133,7 +149,7 @@ package struct StudyDirectory: Sendable {
 
   /// Returns a trial as `trial` does, but also throws `HeatsweepError` if it has no model.
   package func trainedTrial(_ name: String) throws -> TrialRecord {
-    let record = try trial(name)
+    let record = try trial(name, among: allRecords + replacedRecords)
     guard record.state == .done else {
       throw HeatsweepError(
         "\(url.path): the trial '\(name)' has no model: \(record.exclusionReason ?? "it is not finished")")

@@ -85,7 +85,6 @@ extension StudyOverview {
       self.directory = directory
     }
 
-    /// Returns the overview, after writing the report if the study has ended without a current one.
     package mutating func overview(of status: StudyStatus) -> StudyOverview {
       // `status` must work even if the dashboard's access token is damaged; its server reports that.
       let link = (try? WebServerState.existing(for: .study(directory)))?.runningServerLink
@@ -97,7 +96,7 @@ extension StudyOverview {
       let needsReload = !status.isRunning || (cached?.trials != status.trials && throttle.isReady)
       if let cached, !needsReload { return cached.results }
       let start = ContinuousClock.now
-      let results = try ResultsSummary(updatingReportIn: directory, status: status)
+      let results = try ResultsSummary(in: directory, status: status)
       throttle.recordWork(lasting: .now - start)
       cached = (status.trials, results)
       return results

@@ -17,7 +17,7 @@ package enum StudyRegistry {
     let isOnSlurm = SlurmJobs(directory: directory).isSubmitted
     if !isOnSlurm { unlink(slurmFolder.appending(path: sha256(path)).path) }
     for folder in isOnSlurm ? [folder, slurmFolder] : [folder] {
-      try? folder.makeDirectory(mode: 0o700)
+      try? folder.makeDirectory()
       try? DurableFile.write(path, to: folder.appending(path: sha256(path)).path)
     }
   }

@@ -89,6 +89,7 @@ package struct StudyRun: Sendable {
     self.datasets = datasets
     file = nil
     let stored = try StoredStudy(directory: directory)
+    try stored.header.removedFeatures.requireNone()
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
     trials = try stored.plannedTrials()
@@ -109,7 +110,7 @@ package struct StudyRun: Sendable {
     try DurableFile.write(try JSONEncoder.stable.encode(records), to: path)
     for experiment in study.experiments.uniqued(by: \.baseName) {
       guard let dataset = experiment.source.customDataset, dataset.settings.folds?.areGiven != true else { continue }
-      try OutputEntry.splits.url(in: directory).makeDirectory()
+      try OutputEntry.splits.url(in: directory).makeDirectory(depth: 1)
       let file = OutputEntry.splitTable(of: experiment.baseName, in: directory)
       try DurableFile.write(dataset.load(from: datasets).splitTable, to: file.path)
     }

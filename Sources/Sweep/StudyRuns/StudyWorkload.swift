@@ -40,6 +40,9 @@ final class StudyWorkload: Workload {
   /// The searches that may have weights to remove.
   private let changedSearches = Mutex(Set<ArmID>())
 
+  /// The numbers of the trials that had a result before this run. Users may rely on their models, which therefore stay.
+  private let earlierTrials = Mutex(Set<Int>())
+
   /// The images and the pretrained weights, by the names under which workers request them.
   private let images: [String: ImageSets.Source]
   private let weights: [String: WeightsFile]
@@ -80,8 +83,7 @@ final class StudyWorkload: Workload {
       $0 = Placement()
       $0.append(records.map(\.trial))
     }
-    // An earlier coordinator may have died between storing a result and removing weights.
-    changedSearches.withLock { $0 = Set(run.trials.filter { !$0.isTested }.map(\.armID)) }
+    earlierTrials.withLock { $0 = Set(stored.filter { $0.result != nil }.map(\.number)) }
     return try addFinalTrials(of: run.trials.map(\.armID).uniqued())
   }
 
@@ -102,7 +104,8 @@ final class StudyWorkload: Workload {
     guard rankingThrottle.withLock(\.isReady) else { return }
     for arm in changedSearches.withLock({ exchange(&$0, with: []) }) {
       let records = search.withLock { $0.records(of: arm) }
-      for trial in run.study.trialsWithUnneededWeights(among: records) {
+      let earlier = earlierTrials.withLock { $0 }
+      for trial in run.study.trialsWithUnneededWeights(among: records) where !earlier.contains(trial.number) {
         // Most of these files are gone already, and one that cannot be removed only takes space.
         let directory = OutputEntry.modelDirectory(ofTrial: trial.id, in: run.directory)
         unlink(directory.appending(path: TrialResult.weightsFileName).path)

@@ -7,9 +7,7 @@ extension TrialRecord {
   /// Decodes the result of a stored trial. A trial that is retried has the state of its previous result.
   package init(_ trial: Trial, _ stored: StoredTrial, in study: Study) {
     let latest = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
-    let valid = latest?.valueError(in: trial.experiment) != nil ? nil : latest
-    // The trials of a search were tested if its final trials were added later, and in version 3.0.
-    let result = trial.isTested ? valid : valid?.withoutTest
+    let result = latest?.valueError(in: trial.experiment) != nil ? nil : latest
     let stateWithoutResult: State =
       switch stored.state {
       case .done: .unreadable

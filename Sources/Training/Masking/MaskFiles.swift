@@ -164,7 +164,7 @@ package struct MaskFiles {
   {
     try ConfinedDirectory(directory).check(path)
     let url = directory.appending(path: path)
-    try url.deletingLastPathComponent().makeDirectory()
+    try url.deletingLastPathComponent().makeDirectory(depth: path.count { $0 == "/" })
     try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType).write(to: url)
   }
 }

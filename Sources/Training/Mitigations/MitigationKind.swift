@@ -143,7 +143,7 @@ extension MitigationKind: RawRepresentable {
 extension MitigationKind: Codable {
   package init(from decoder: any Decoder) throws {
     let name = try String(from: decoder)
-    if let kind = MitigationKind(rawValue: name) {
+    if let kind = MitigationKind(rawValue: name) ?? RemovedLoss.kinds.first(where: { $0.name == name }) {
       self = kind
     } else if let formula = try? Formula(name) {
       self = MitigationKind(formula: formula)

@@ -61,6 +61,17 @@ package struct Pipeline: Codable, Sendable {
   /// The images that any of the models has learned from.
   package var trainingImages: ImageHashes { ImageHashes(unionOf: models.map(\.trainingImages)) }
 
+  /// The pipeline without the values by which single training and validation images could be recognized.
+  package var withoutImageRecords: Pipeline {
+    var pipeline = self
+    for (index, model) in models.enumerated() {
+      pipeline.models[index].trainingImages = model.trainingImages.withheld
+      pipeline.models[index].rule = model.rule.withRoundedObservations
+      pipeline.models[index].patientRule = model.patientRule?.withRoundedObservations
+    }
+    return pipeline
+  }
+
   package var classes: [String] { preprocessing.format.classes }
 
   /// The rule for images. That for patients may differ.

@@ -77,6 +77,21 @@ def losses(results, trial):
     return list(zip(curve.epoch, curve.validation_loss))
 
 
+class DirectoryTests(unittest.TestCase):
+    def test_directory_with_inputs_is_closed_to_other_users(self):
+        self.assertEqual(os.stat("first").st_mode & 0o077, 0)
+
+    def test_outdated_report_is_neither_read_nor_replaced(self):
+        results = placed("grown", "outdated")
+        for name in "summary.json", "results.csv":
+            shutil.copy(f"first/{name}", "outdated")
+        before = {file: file.stat().st_mtime_ns for file in results.directory.rglob("*")}
+        self.assertCountEqual(results.results.trial_id, FIRST + ADDED)
+        self.assertEqual(results.verdict, heatsweep.load("grown").verdict)
+        self.assertIn("complete", repr(results))
+        self.assertEqual({file: file.stat().st_mtime_ns for file in results.directory.rglob("*")}, before)
+
+
 class MlflowTests(unittest.TestCase):
     def test_each_trial_has_one_run_after_interruptions_and_growth(self):
         uri = f"sqlite:///{os.path.abspath('mlflow.db')}"
@@ -88,9 +103,12 @@ class MlflowTests(unittest.TestCase):
         results = heatsweep.load(shutil.move("for-mlflow", "moved"))
         self.assertEqual(results.to_mlflow(tracking_uri=uri), ADDED)
         placed("tested", "moved")
-        self.assertEqual(sorted(results.to_mlflow(tracking_uri=uri)), sorted(FIRST + ADDED))
         with mock.patch.object(mlflow.MlflowClient, "log_artifact") as log_artifact:
-            self.assertEqual(results.to_mlflow(tracking_uri=uri), [])
+            self.assertEqual(sorted(results.to_mlflow(tracking_uri=uri)), sorted(FIRST + ADDED))
+        log_artifact.assert_not_called()
+        self.assertEqual(results.to_mlflow(tracking_uri=uri, images=True), [])
+        with mock.patch.object(mlflow.MlflowClient, "log_artifact") as log_artifact:
+            self.assertEqual(results.to_mlflow(tracking_uri=uri, images=True), [])
         log_artifact.assert_not_called()
 
         client = mlflow.MlflowClient(uri)
@@ -164,7 +182,7 @@ class WandbTests(unittest.TestCase):
         with interrupted(wandb.Run, "log", 3), self.assertRaises(KeyboardInterrupt):
             results.to_wandb()
         self.assertEqual(results.to_wandb(), FIRST[1:])
-        self.assertEqual(placed("grown", "for-wandb").to_wandb(), ADDED)
+        self.assertEqual(placed("grown", "for-wandb").to_wandb(images=True), ADDED)
         self.assertEqual(sorted(placed("tested", "for-wandb").to_wandb()), sorted(FIRST + ADDED))
         folders = sorted(os.listdir("wandb"))
         self.assertEqual(results.to_wandb(), [])
@@ -189,8 +207,7 @@ class WandbTests(unittest.TestCase):
                 curve = [(point["_step"], point["curves/validation_loss"]) for point in history]
                 self.assertEqual(curve, losses(results, row["trial_id"]))
         reports = [pathlib.Path(path).read_bytes() for run in runs for path in run["reports"]]
-        states = ["first", "grown", "tested"]
-        self.assertCountEqual(reports, [pathlib.Path(state, "report.html").read_bytes() for state in states])
+        self.assertEqual(reports, [pathlib.Path("grown/report.html").read_bytes()])
 
         shrunk(results).to_wandb()
         included = {run["name"]: run["summary"]["included"] for run in offline_runs().values() if run["group"]}

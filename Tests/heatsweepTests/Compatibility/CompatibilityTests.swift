@@ -31,19 +31,15 @@ extension EndToEndTests {
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
     private func expectSameTables(in sandbox: StudySandbox) throws {
       let files = Self.tables.map(sandbox.file)
-      // Since 4.0, the trials of a search with final trials show no test results.
-      let untested = Set(try StudyDirectory(sandbox.output).records.map(\.trial).filter { !$0.isTested }.map(\.id))
-      let promised = try files.map { try PromisedOutput($0, omitting: untested) }
+      let promised = try files.map { try PromisedOutput($0) }
       for file in files {
         try FileManager.default.removeItem(at: file)
       }
       try sandbox.succeed("report", "output", "--format", "json")
       for (file, old) in zip(files, promised) {
-        let broken = try old.brokenPromises(in: PromisedOutput(file, omitting: untested))
+        let broken = try old.brokenPromises(in: PromisedOutput(file))
         #expect(broken == [], "\(file.lastPathComponent)")
       }
-      let results = try sandbox.results()
-      #expect(untested.allSatisfy { results[$0]?["test_accuracy"] == "" && results[$0]?["validation_loss"] != "" })
     }
 
     private func expect(_ later: PromisedOutput, toKeep name: String, in sandbox: StudySandbox)
@@ -64,6 +60,12 @@ extension EndToEndTests {
       let report = try sandbox.succeed("report", "output")
       #expect(!report.errors.contains("warning"), "\(report.errors)")
       #expect(try Data(contentsOf: sandbox.file(StudyStore.fileName)) == store)
+    }
+
+    @Test(arguments: Release.allCases, [Fixture.masks, .settings])
+    func `showing a study changes no file`(release: Release, fixture: Fixture) throws {
+      let sandbox = try fixture.sandbox(of: release)
+      #expect(try sandbox.filesChangedByShowing(withModels: fixture == .masks) == [])
     }
 
     @Test(arguments: Release.allCases, ["arms.json", "rows.json"])
@@ -209,37 +211,6 @@ extension EndToEndTests {
       let grown = sandbox.text("study.yaml").replacing("trials_per_arm: 3", with: "trials_per_arm: 4")
       try sandbox.write(grown, to: "study.yaml")
       #expect(try sandbox.succeed(run + ["--mix-training-versions"]).errors.contains("8 trials, 2 new"))
-    }
-
-    // MARK: Removed features are named
-
-    @Test(
-      arguments: [
-        ("UPDATE trial SET state = 'other_shard' WHERE number = 0", "`--shard`"),
-        (replacement(of: #""earlierStages":[]"#, by: #""earlierStages":[{}]"#, in: "study", "resolved"), "refined"),
-        (replacement(of: #"{"comparison":"#, by: #"{"lateAddition":1,"comparison":"#, in: "study", "plan"), "added"),
-        (replacement(of: #""arm":"contrastive""#, by: #""arm":"gone""#, in: "study", "plan"), "removed after"),
-        (replacement(of: #"ValidationAccuracy":0"#, by: #"ValidationAccuracy":0.5"#, in: "study", "plan"), "minimum"),
-        (replacement(of: #""type":"contrastive""#, by: #""type":"hint""#, in: "study", "resolved"), "the loss `hint`"),
-        (replacement(of: #"{"cardiac":"#, by: #"{"decoys":"#, in: "study", "resolved"), "the demo with decoys"),
-        ("UPDATE result SET is_outdated = 2 WHERE trial = 0", "an edit of `evaluation`"),
-        (
-          replacement(of: #""metric":"score""#, by: #""metric":"auroc""#, in: "result", "payload").dropLast()
-            + " WHERE trial = 0", "an edit of the metric"
-        ),
-      ] as [(String, String)])
-    func `study with a removed feature is refused, and left untouched`(sql: String, feature: String) throws {
-      let sandbox = try Fixture.comparison.sandbox()
-      try sandbox.rewriteStore(sql, in: StoreFormat(firstVersion: 300, migrations: []))
-      let before = try sandbox.outputContents()
-      let commands = [
-        "run output", "run study.yaml --output output", "run output --retry 0 --queue-only", "status output",
-        "report output", "cancel output 0", "export output --output a.onnx",
-      ]
-      for command in commands {
-        try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), [feature, "heatsweep 3.0"])
-        #expect(try sandbox.outputContents() == before, "\(command)")
-      }
     }
 
     /// Makes up an earlier version, whose stored types had another key.

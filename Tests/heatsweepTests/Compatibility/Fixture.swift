@@ -27,15 +27,18 @@ enum Fixture: String {
 
   /// Returns a sandbox with the files.
   func sandbox(of release: Release = .version3) throws -> StudySandbox {
-    let archive = release.folder.appending(path: "\(rawValue).tar.gz")
     let sandbox = try StudySandbox()
-    let tar = try ProgramRun(["tar", "xzf", archive.path], in: sandbox.root, program: URL(filePath: "/usr/bin/env"))
-    try #require(try tar.waitForExit() == 0, "\(tar.errors)")
+    try sandbox.unpack(release.folder.appending(path: "\(rawValue).tar.gz"))
     return sandbox
   }
 }
 
 extension StudySandbox {
+  func unpack(_ archive: URL) throws {
+    let tar = try ProgramRun(["tar", "xzf", archive.path], in: root, program: URL(filePath: "/usr/bin/env"))
+    try #require(try tar.waitForExit() == 0, "\(tar.errors)")
+  }
+
   /// Brings the store of `output` to a format and changes it by SQL statements, as if it were written that way.
   func rewriteStore(_ sql: String, in format: StoreFormat = .current) throws {
     let next = StoreFormat(firstVersion: format.firstVersion, migrations: format.migrations + [{ try $0.execute(sql) }])

@@ -10,10 +10,9 @@ struct PromisedOutput {
 
   private var values: [String: String] = [:]
 
-  /// - Parameter omitted: the IDs of trials whose rows are left out.
-  init(csv file: URL, omitting omitted: Set<String> = []) throws {
+  init(csv file: URL) throws {
     let table = try CSVTable(path: file.path)
-    for (index, row) in table.rows.filter({ omitted.isDisjoint(with: $0.cells) }).enumerated() {
+    for (index, row) in table.rows.enumerated() {
       for (column, cell) in zip(table.columns, row.cells) {
         values["\(column)[\(index)]"] = cell
       }
@@ -28,8 +27,8 @@ struct PromisedOutput {
     add(try JSONSerialization.jsonObject(with: data), at: "")
   }
 
-  init(_ file: URL, omitting omitted: Set<String> = []) throws {
-    self = try file.pathExtension == "csv" ? Self(csv: file, omitting: omitted) : Self(json: Data(contentsOf: file))
+  init(_ file: URL) throws {
+    self = try file.pathExtension == "csv" ? Self(csv: file) : Self(json: Data(contentsOf: file))
   }
 
   private mutating func add(_ json: Any, at path: String) {
@@ -58,7 +57,7 @@ struct PromisedOutput {
     let lines = values.compactMap { path, old -> String? in
       // Since 4.0, the advice names all suspect settings, and an arm without a search is used with all of its models.
       if path.contains("change_learning_rate") { return nil }
-      if let list = path.wholeMatch(of: /(\.choices\[\d+\]\.trials)\[\d+\]/)?.1,
+      if let list = path.wholeMatch(of: /(\.(?:choices|models)\[\d+\]\.trials)\[\d+\]/)?.1,
         later.values.contains(where: { $0.hasPrefix(list) && $1 == old })
       {
         return nil

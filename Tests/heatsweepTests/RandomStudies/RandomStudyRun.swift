@@ -82,6 +82,8 @@ final class RandomStudyRun {
       let text = sandbox.text("output/\(name)")
       try require((0...9).allSatisfy { strstr(text, "patient\($0)") == nil }, "\(name) names a patient")
     }
+    let changed = try sandbox.filesChangedByShowing()
+    try require(changed.isEmpty, "showing the study changes \(changed)")
     try requireChoicesByValidation(among: records)
     let trained = records.filter { $0.state == .done && $0.trial.isTested }
     if !trained.isEmpty {

@@ -1,4 +1,5 @@
 import Foundation
+import Images
 import Networks
 import Studies
 import StudyRuns
@@ -36,6 +37,9 @@ extension EndToEndTests {
 
     /// Runs the study, and checks that the final trials repeat the winners, and give the models.
     private func run() throws -> (finals: [TrialRecord], log: String) {
+      let earlier = (try? StudyDirectory(sandbox.output))?.allRecords.compactMap(\.result) ?? []
+      let weights = try weightsFiles()
+      let tested = earlier.isEmpty ? [] : try testedModels()
       let log = try sandbox.succeed("run", "small.yaml", "--output", "output", "--workers", "2").errors
       let results = try StudyDirectory(sandbox.output)
       let searches = results.records.filter { !$0.trial.isFinal }
@@ -47,22 +51,61 @@ extension EndToEndTests {
         #expect(!searches.map(\.trial.seed).contains(record.trial.seed))
         #expect(try results.ensembleMembers(experiment: nil, arm: name).allSatisfy(\.trial.isFinal))
       }
-      if results.study.experiments[0].finalTrials != nil { try expectOnlyFinalTrialsAreTested(in: results) }
+      if results.study.experiments[0].finalTrials != nil {
+        try expectOnlyFinalTrialsAreAdded(to: results, besides: earlier)
+      }
+      #expect(try weights.isSubset(of: weightsFiles()), "finished models stay")
+      #expect(try tested.isSubset(of: testedModels()), "their results stay")
       #expect(!log.contains(/unusable|failed|refused/), "\(log)")
       return (finals, log)
     }
 
-    private func expectOnlyFinalTrialsAreTested(in results: StudyDirectory) throws {
-      for row in try sandbox.results().values {
-        let isCompared = row["final"] == "true" && row["state"] == "done"
-        #expect(row["included"] == "\(isCompared)" && (row["test_accuracy"] != "") == isCompared, "\(row)")
+    private func weightsFiles() throws -> Set<Data> {
+      guard sandbox.exists("models") else { return [] }
+      return Set(try sandbox.outputContents().filter { $0.key.hasSuffix("/weights.safetensors") }.values)
+    }
+
+    /// Returns the seed and the test loss of each tested model in `results.csv`.
+    private func testedModels() throws -> Set<[String?]> {
+      guard sandbox.exists("results.csv") else { return [] }
+      return Set(
+        try sandbox.results().values.filter { $0["test_accuracy"] != "" }.map { [$0["seed"], $0["test_loss"]] })
+    }
+
+    /// Expects that new trials of a search are not tested, and have weights only if they have won.
+    /// - Parameter earlier: the results from before the run.
+    private func expectOnlyFinalTrialsAreAdded(to results: StudyDirectory, besides earlier: [TrialResult]) throws {
+      let rows = try sandbox.results()
+      for record in results.records {
+        #expect(rows[record.trial.id]?["included"] == "\(record.trial.isFinal && record.state == .done)")
       }
       let searches = results.records.filter { !$0.trial.isFinal }
       let winners = Dictionary(grouping: searches, by: \.trial.armID).values.compactMap(results.study.winnerToRepeat)
-      let kept = searches.map(\.trial).filter {
-        FileManager.default.fileExists(atPath: results.weightsFile(of: $0).path)
+      for record in searches where !earlier.contains(where: { $0 == record.result }) {
+        let hasWeights = FileManager.default.fileExists(atPath: results.weightsFile(of: record.trial).path)
+        #expect(record.result?.test == nil && hasWeights == winners.map(\.id).contains(record.trial.id))
       }
-      #expect(Set(kept.map(\.id)) == Set(winners.map(\.id)))
+    }
+
+    @Test func `adding final trials keeps all models and results`() throws {
+      let arms = "{name: a, learning_rate: {low: 1e-4, high: 0.1}}, {name: plain}"
+      try write(arms: arms, "")
+      _ = try run()
+      try FileManager.default.createDirectory(
+        at: sandbox.root.appending(path: "new/day"), withIntermediateDirectories: true)
+      try PNGWriter.encode((0..<1024).map { UInt8($0 / 4) }, width: 32, height: 32, as: .gray)
+        .write(to: sandbox.root.appending(path: "new/day/1.png"))
+      try sandbox.succeed("test", "output", "new", "--patients", "none")
+      let before = try sandbox.results()
+      try #require(before["e-plain-00"]?["external_accuracy"]?.isEmpty == false)
+      try write(arms: arms, "final_trials: 2")
+      _ = try run()
+      let after = try sandbox.results()
+      for (id, row) in before {
+        #expect(["test_accuracy", "external_accuracy"].allSatisfy { after[id]?[$0] == row[$0] }, "\(id)")
+        #expect(after[id]?["included"] == "false")
+        try sandbox.succeed("predict", "output", "--trial", id)
+      }
     }
 
     @Test func `each arm searches in its own way, and a killed study resumes`() throws {
@@ -106,7 +149,8 @@ extension EndToEndTests {
       let last = try run().finals
       #expect(last.allSatisfy { $0.trial.winnerRound == 4 } && last[0].result?.epochs != first[0].result?.epochs)
       #expect(try run().finals == last)
-      #expect(try sandbox.results().values.count { $0["final"] == "true" } == 4)
+      #expect(try sandbox.results().values.count { $0["included"] == "true" } == 4)
+      #expect(try sandbox.results().values.count { $0["exclusion_reason"] == "replaced by other trials" } == 4)
     }
 
     @Test func `final models follow their winner as the study grows`() throws {
@@ -128,12 +172,13 @@ extension EndToEndTests {
       try sandbox.rewriteStore(
         "DELETE FROM result WHERE trial = \(number); UPDATE trial SET state = 'pending' WHERE number = \(number)")
       try sandbox.succeed("cancel", "output", "\(number)")
+      try sandbox.succeed("report", "output")
       try write(arms: Self.slowStart, trials: 5, "final_trials: 2")
       let last = try run().finals
       #expect(last.map(\.state) == [.done, .done])
       let named = last.flatMap { ["--trial", $0.trial.id] }
       #expect(try sandbox.succeed(["predict", "output"] + named).errors.contains("the ensemble of 2 models"))
-      let loser = try sandbox.run("export", "output", "--trial", "0")
+      let loser = try sandbox.run("export", "output", "--trial", "3")
       #expect(try loser.waitForExit() == 1 && loser.errors.contains("keeps only the weights of its best"))
     }
 

@@ -49,17 +49,33 @@ extension EndToEndTests {
       try #require(!sandbox.exists("study.sqlite-wal"))
     }
 
+    @Test func `new output directories are closed to other users`() throws {
+      try sandbox.succeed(Self.run + ["output", "--detach"])
+      try sandbox.succeed("status", "output", "--watch")
+      try sandbox.succeed("check", "small.yaml", "--output", "new/checked")
+      try sandbox.succeed("predict", "output", "photos/day/1.png", "--heatmaps", "maps")
+      try sandbox.succeed("export", "output", "--format", "tensorboard", "--output", "events")
+      try sandbox.succeed("export", "output", "--output", "a.heatsweep")
+      try sandbox.succeed("test", "a.heatsweep", "photos", "--patients", "none")
+      for path in ["output", "new/checked", "maps", "events", "heatsweep-audit-a-photos", "cache/datasets"] {
+        let status = try #require(sandbox.root.appending(path: path).fileStatus, "\(path)")
+        #expect(status.st_mode & 0o077 == 0, "\(path)")
+      }
+      #expect(try sandbox.finish(asColleague + ["cat", "output/report.html"]).waitForExit() != 0)
+    }
+
     @Test func `reading a study needs no write access`() throws {
       try sandbox.succeed(Self.run + ["output"])
+      try #require(chmod(sandbox.output.path, 0o755) == 0)
       let readOnly = ["unshare", "--mount", "sh", "-ec", #"mount -o bind,ro output output; exec "$@""#, "sh"]
       let commands = [
         (["status", "output"], "small: complete, 1/1"), (["logs", "output", "--follow"], "1/1 trials finished"),
         (["predict", "output", "photos/day/1.png"], "1.png"),
       ]
-      // The owner's own commands leave SQLite's empty log behind.
+      // Earlier versions have left SQLite's empty log behind.
       for hasLog in [false, true] {
-        try sandbox.succeed(["status", "output"])
-        if !hasLog { try mergeLog() }
+        try mergeLog()
+        if hasLog { try sandbox.write("", to: "output/study.sqlite-wal") }
         for (arguments, text) in commands {
           #expect(try runAsColleague(arguments).output.contains(text))
           let run = try sandbox.finish(readOnly + [ProgramRun.program.path] + arguments)
@@ -70,6 +86,7 @@ extension EndToEndTests {
 
     @Test func `colleague sees that a study is running, and leaves no files that would lock its owner out`() throws {
       try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1), to: "small.yaml")
+      try #require(mkdir(sandbox.output.path, 0o755) == 0)
       let run = try sandbox.start(SmallStudy.run)
       try sandbox.waitForTraining(of: "size-endless-00")
       #expect(try runAsColleague(["status", "output"]).output.hasPrefix("small: running, "))
@@ -86,7 +103,7 @@ extension EndToEndTests {
       try #require(chmod(sandbox.root.path, 0o1777) == 0 && chmod(sandbox.output.path, 0o777) == 0)
       let serve = ["status", "output", "--web", "0"]
       let owners = try PrintedLink(of: sandbox.start(serve))
-      #expect(try sandbox.finish(asColleague + ["cat", "output/web-token"]).waitForExit() != 0)
+      #expect(!sandbox.exists("web-token"))
       let status = try sandbox.finish(
         asColleague + ["sh", "-c", #""$0" status output | cat"#, ProgramRun.program.path])
       #expect(status.output.contains("\nNext, ") && !status.output.contains(owners.token), "\(status.errors)")

@@ -76,8 +76,8 @@ extension StudySandbox {
 
   /// Returns the contents of all files of the output directory, by path.
   func outputContents() throws -> [String: Data] {
-    // SQLite creates these two files for any reader.
-    try FileManager.default.subpathsOfDirectory(atPath: output.path).filter { !$0.contains(/-(wal|shm)$/) }
+    // Readers of a store with a write-ahead log use its shared memory.
+    try FileManager.default.subpathsOfDirectory(atPath: output.path).filter { !$0.hasSuffix("-shm") }
       .reduce(into: [:]) { $0[$1] = try? Data(contentsOf: file($1)) }
   }
 

@@ -68,16 +68,17 @@ extension EndToEndTests {
     }
 
     @Test(arguments: ["outdated", "damaged", "missing"])
-    func `directory without a current conclusion gets one`(state: String) throws {
+    func `status of a directory without a current conclusion has one, and writes none`(state: String) throws {
       let sandbox = try FinishedStudy.search.get().sandbox()
       let summary = sandbox.text("output/summary.json")
       let outdated = summary.replacing(#""results_digest" : ""#, with: #""results_digest" : "0"#)
       try sandbox.write(
         state == "outdated" ? outdated.replacing("size-a-", with: "old-") : "{", to: "output/summary.json")
       if state == "missing" { try FileManager.default.removeItem(at: sandbox.file("summary.json")) }
+      let before = try sandbox.outputContents()
       let status = try Findings(sandbox.succeed(["status", "output", "--json"]).output)
       #expect(try status.choices == Findings(summary).choices)
-      #expect(sandbox.text("output/summary.json") == summary)
+      #expect(try sandbox.outputContents() == before)
     }
 
     @Test func `export takes the choice that is stored`() throws {

@@ -47,6 +47,11 @@ def description(directory: PathLike) -> dict[str, Any]:
     return dict(json.loads(command(Wording("describe"), {}, directory)))
 
 
+def has_current_report(directory: PathLike, scratch: PathLike) -> bool:
+    """Whether the report in an output directory is the one to read. If not, the folder `scratch` now has that one."""
+    return command(Wording("locate-report"), {"scratch": os.fspath(scratch)}, directory).strip() == "output"
+
+
 def command(wording: Wording, options: Mapping[str, Any], path: PathLike) -> str:
     """Runs the command of `wording` on a path, shows its warnings meanwhile, and returns its output. Raises `Error`."""
     arguments = [program(), wording.command, *option_arguments(options), "--", os.fspath(path)]

@@ -49,4 +49,5 @@ class Inputs:
         # The directory may come from another person, whose links must not lead to the user's files.
         if self._output not in folder.resolve().parents:
             raise OSError(f"{folder}: expected a folder in {self._output}, found a link that leads out; remove it")
+        self._output.mkdir(mode=0o700, parents=True, exist_ok=True)
         folder.mkdir(parents=True, exist_ok=True)

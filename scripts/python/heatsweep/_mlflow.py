@@ -21,7 +21,7 @@ REMOVED = "removed"
 
 
 class MlflowStudy:
-    """The runs of a study in an experiment: one with the report, below it one per arm, and below these the trials.
+    """The runs of a study in an experiment: one with the finding, below it one per arm, and below these the trials.
 
     The store itself says what was sent before. The user's active run and experiment are not touched.
     """
@@ -62,7 +62,8 @@ class MlflowStudy:
                 self._client.set_tag(run.info.run_id, "included", "false")
                 self._finish(run, REMOVED)
         if top.data.tags.get(REVISION_TAG) != study.report_revision:
-            self._client.log_artifact(top.info.run_id, os.fspath(study.report))
+            if study.report:
+                self._client.log_artifact(top.info.run_id, os.fspath(study.report))
             self._client.set_tag(top.info.run_id, "mlflow.note.content", study.finding)
             self._finish(top, study.report_revision)
         return sent

@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import shutil
+import tempfile
 import textwrap
+import weakref
 from typing import TYPE_CHECKING, Any
 
-from ._commands import Error, status
+from ._commands import Error, has_current_report, status
 from ._configuration import Configuration
 from ._export import export
 from ._first_screen import first_screen_html
@@ -16,7 +19,7 @@ from ._frames import frame_of, read_frame
 from ._mlflow import MlflowStudy
 from ._prediction import Images, predict
 from ._program import PathLike
-from ._tracking import TrackedStudy
+from ._tracking import TrackedStudy, regular_file
 from ._wandb import WandbStudy
 
 if TYPE_CHECKING:
@@ -24,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def load(directory: PathLike) -> Study:
-    """Opens the output directory of a study. Its files are read whenever they are used, and so are never outdated."""
+    """Opens the output directory of a study. Its results are read whenever they are used, and nothing is written."""
     return Study(directory)
 
 
@@ -36,6 +39,7 @@ class Study:
 
     def __init__(self, directory: PathLike) -> None:
         self.directory = pathlib.Path(directory)
+        self._scratch: pathlib.Path | None = None
         if not any((self.directory / name).exists() for name in ("results.csv", "study.sqlite")):
             raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
 
@@ -110,7 +114,7 @@ class Study:
     @property
     def curves(self) -> pandas.DataFrame:
         """curves.csv: a row per model and epoch, including the finished epochs of running trials."""
-        if not (self.directory / "curves.csv").exists() and self.state in ("running", "queued"):
+        if not self._has_file("curves.csv") and self.state in ("running", "queued"):
             return frame_of([], columns=["trial_id", "experiment", "arm", "epoch"])
         return read_frame(self._file("curves.csv").read_bytes())
 
@@ -154,43 +158,56 @@ class Study:
         """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""
         return export(self.directory, path, options)
 
-    def to_mlflow(self, experiment: str | None = None, tracking_uri: str | None = None) -> list[str]:
-        """Sends the trials that have a result to MLflow, nested by arm, and the report, which contains images.
+    def to_mlflow(
+        self, experiment: str | None = None, tracking_uri: str | None = None, *, images: bool = False
+    ) -> list[str]:
+        """Sends the trials that have a result to MLflow, nested by arm, and the finding.
 
         experiment    the name of MLflow's experiment; by default that of the study
         tracking_uri  the store or server; by default the one that MLflow is set up for
+        images        whether to send report.html too, which contains images of the dataset
 
         A later call sends only what is new. Returns the IDs of the trials whose runs were added or updated.
         """
-        study = TrackedStudy.of(self)
+        study = TrackedStudy.of(self, images)
         return MlflowStudy(study, experiment or study.name, tracking_uri).send()
 
-    def to_wandb(self, project: str | None = None, **options: Any) -> list[str]:
-        """Sends the trials that have a result to W&B, grouped by arm, and the report, which contains images.
+    def to_wandb(self, project: str | None = None, *, images: bool = False, **options: Any) -> list[str]:
+        """Sends the trials that have a result to W&B, grouped by arm, and the finding.
 
         project  the name of W&B's project; by default that of the study
+        images   whether to send report.html too, which contains images of the dataset
         options  further arguments of `wandb.init`, such as entity="lab", mode="offline" or dir="runs"
 
         A later call sends only what is new. Returns the IDs of the trials whose runs were added or updated.
         """
-        study = TrackedStudy.of(self)
+        study = TrackedStudy.of(self, images)
         return WandbStudy(study, self, project or study.name, options).send()
 
-    def _file(self, name: str) -> pathlib.Path:
-        """The path of a file of the report. Raises `Error` if the directory is from a newer version."""
-        # `status` checks the version, and writes summary.json again if it is missing or outdated. The files can also
-        # be read without the program, or without an intact store.
+    def _report_folder(self) -> pathlib.Path:
+        """The output directory or, if its report is missing or outdated, a temporary folder with the current one.
+
+        Raises `Error` if the directory is from a newer version.
+        """
+        if self._scratch is None or not self._scratch.exists():
+            self._scratch = pathlib.Path(tempfile.mkdtemp(prefix="heatsweep-report-"))
+            weakref.finalize(self, shutil.rmtree, self._scratch, ignore_errors=True)
+        # The files can also be read without the program, or without an intact store.
         try:
-            status(self.directory)
+            return self.directory if has_current_report(self.directory, self._scratch) else self._scratch
         except FileNotFoundError:
             pass
         except Error as error:
             if error.exit_code == os.EX_DATAERR:
                 raise
-        if not (self.directory / name).exists():
+        return self.directory
+
+    def _has_file(self, name: str) -> bool:
+        return (self._report_folder() / name).exists()
+
+    def _file(self, name: str) -> pathlib.Path:
+        """The path of a file of the report."""
+        folder = self._report_folder()
+        if not (folder / name).exists():
             raise FileNotFoundError(f"{self.directory}: no {name}; to write it, run: heatsweep report {self.directory}")
-        # The directory may come from another person, whose links must not lead to the user's files.
-        file = (self.directory / name).resolve()
-        if self.directory.resolve() not in file.parents or not file.is_file():
-            raise OSError(f"{self.directory / name}: expected a regular file in {self.directory}; remove it")
-        return file
+        return regular_file(folder, name)

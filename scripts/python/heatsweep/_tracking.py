@@ -55,25 +55,25 @@ class TrackedStudy:
 
     name     the name in its file, which several output directories may share
     id       tells its output directory from others, also after it was moved
-    report   the path of report.html
+    report   the path of report.html; `None` unless its images may be sent
     finding  the first sentences of the report
     """
 
     name: str
     id: str
-    report: pathlib.Path
+    report: pathlib.Path | None
     finding: str
     trials: list[TrackedTrial]
 
     @classmethod
-    def of(cls, study: Study) -> TrackedStudy:
+    def of(cls, study: Study, images: bool) -> TrackedStudy:
         summary = study.summary
-        report = study._file("report.html")
+        report = study._file("report.html") if images else None
         table = study.results
         results = {row["trial_id"]: present(row) for row in table.to_dict("records")}
         curves: dict[str, dict[int, dict[str, float]]] = {}
         # A linear probe has no epochs.
-        for row in study.curves.to_dict("records") if (study.directory / "curves.csv").exists() else []:
+        for row in study.curves.to_dict("records") if study._has_file("curves.csv") else []:
             point = {f"curves/{name}": value for name, value in present(row).items() if isinstance(value, float)}
             curves.setdefault(row["trial_id"], {})[row["epoch"]] = point
         columns = list(table.columns)
@@ -98,7 +98,7 @@ class TrackedStudy:
 
     @property
     def report_revision(self) -> str:
-        return hashlib.sha256(self.report.read_bytes()).hexdigest()[:20]
+        return hashlib.sha256(self.report.read_bytes()).hexdigest()[:20] if self.report else digest(self.finding)
 
 
 def tracking_id(study: Study) -> str:
@@ -109,10 +109,18 @@ def tracking_id(study: Study) -> str:
             file.write(f"{name}-{secrets.token_hex(4)}\n")
     except FileExistsError:
         pass
-    text = study._file("tracking-id").read_text(encoding="utf-8").strip()
+    text = regular_file(study.directory, "tracking-id").read_text(encoding="utf-8").strip()
     if not re.fullmatch(r"[A-Za-z0-9_-]{1,40}", text):
         raise ValueError(f"{study.directory / 'tracking-id'}: is damaged; remove it to send the study as a new one")
     return text
+
+
+def regular_file(folder: pathlib.Path, name: str) -> pathlib.Path:
+    """The path of a file. The folder may come from another person, whose links must not lead to the user's files."""
+    file = (folder / name).resolve()
+    if folder.resolve() not in file.parents or not file.is_file():
+        raise OSError(f"{folder / name}: expected a regular file in {folder}; remove it")
+    return file
 
 
 def present(row: Mapping[Any, Any]) -> dict[str, Any]:

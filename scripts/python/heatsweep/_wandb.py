@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from ._packages import require
-from ._tracking import TrackedStudy, TrackedTrial, digest
+from ._tracking import TrackedStudy, TrackedTrial, digest, regular_file
 
 if TYPE_CHECKING:
     from ._study import Study
@@ -30,7 +30,7 @@ REMOVED = "removed"
 
 
 class WandbStudy:
-    """The runs of a study in a project: one per trial, grouped by arm, and one with the report.
+    """The runs of a study in a project: one per trial, grouped by arm, and one with the finding.
 
     Since W&B cannot be asked in offline mode, a file in the output directory lists what was sent to each destination.
     Without that file, a server still gets no second run, since the ID of a run follows from its trial.
@@ -47,7 +47,8 @@ class WandbStudy:
         destination = [settings.base_url, project, entity, options.get("mode") or settings.mode]
         self._folder = pathlib.Path(options.get("dir") or settings.root_dir, "wandb").absolute()
         self._file = output.directory / "wandb-runs.json"
-        self._record = json.loads(output._file(self._file.name).read_bytes()) if self._file.exists() else {}
+        text = regular_file(output.directory, self._file.name).read_bytes() if self._file.exists() else "{}"
+        self._record = json.loads(text)
         # For each run, the `revision` that was sent last, its `identity`, and any `unfinished` folder of offline files.
         self._sent: dict[str, dict[str, Any]] = self._record.setdefault(digest(study.id, *destination), {})
 
@@ -65,9 +66,10 @@ class WandbStudy:
         if self._revision(report_key) != study.report_revision:
             identity = {"name": study.id, "job_type": "report", "notes": study.finding}
             with self._run(report_key, study.report_revision, identity) as run:
-                artifact = self._wandb.Artifact(f"{study.id}-report", type="report")
-                artifact.add_file(os.fspath(study.report), name="report.html")
-                run.log_artifact(artifact)
+                if study.report:
+                    artifact = self._wandb.Artifact(f"{study.id}-report", type="report")
+                    artifact.add_file(os.fspath(study.report), name="report.html")
+                    run.log_artifact(artifact)
         return [trial.name for trial in new]
 
     def _send_trial(self, trial: TrackedTrial) -> None:

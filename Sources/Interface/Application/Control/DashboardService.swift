@@ -40,7 +40,7 @@ package struct DashboardService {
       throw HeatsweepError("--web: the study is on Kubernetes; until its results are here, use --watch")
     }
     try waitForOtherServer(at: address)
-    let dashboard = try DashboardObserver(at: address, directory: directory)
+    let dashboard = try DashboardObserver(at: address, directory: directory, isViewer: true)
     defer { dashboard.page.close() }
     let generation = try StudyDirectory.status(of: directory).generation
     printLink(try dashboard.open())
@@ -58,7 +58,7 @@ package struct DashboardService {
       if status.generation != (shown?.coordinatorRunCount ?? firstGeneration) { try dashboard.open() }
       let snapshot = Snapshot(status, in: directory)
       if status.isRunning || snapshot != shown {
-        let conclusion = try status.hasVerdict ? StudyDirectory(directory).updateDashboardConclusion() : nil
+        let conclusion = status.hasVerdict ? try? StudyDirectory(directory).dashboardConclusion() : nil
         dashboard.page.server.publish(.conclusion(conclusion))
         dashboard.page.server.publish(.status(status, status.state))
       }

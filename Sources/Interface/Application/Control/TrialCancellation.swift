@@ -21,6 +21,7 @@ package enum TrialCancellation {
     let wasForwarded = try KubernetesStudy(directory: directory).forwardIfRunning("cancel", arguments)
     if wasForwarded { return }
     let study = try StudyDirectory.readShowingProgress(at: directory)
+    try study.stored.header.removedFeatures.requireNone()
     try cancel(selectedTrials(of: study), of: study, through: control)
     // If that has ended a search, its winner now has final trials.
     guard case .arm(let arm) = self, study.hasFinalTrials else { return }

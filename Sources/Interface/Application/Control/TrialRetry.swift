@@ -22,8 +22,8 @@ package enum TrialRetry {
 
   /// Requeues the trials for the next run of the study. They keep their results until they have new ones.
   func requeue(in directory: URL) throws {
-    // The lock would change a directory that this version cannot read.
-    _ = try StoreHeader(directory: directory)
+    // The lock would change a directory that this version cannot continue.
+    try StoreHeader(directory: directory).removedFeatures.requireNone()
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     let study = try StudyDirectory(directory)

@@ -82,7 +82,7 @@ final class MaskEditor: Sendable {
     defer { pageServer.close() }
     let link = try pageServer.registerLink()
     let finished = DispatchSemaphore(value: 0)
-    let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in
+    let page = EditablePage(styles: MaskPage.styles, scripts: MaskPage.scripts) { [self] in
       servedHTML()
     } change: { [self] fields throws(HTTPError) in
       if fields["finish"] == nil { return try respond(to: Change(fields: fields, sampleCount: renderer.sampleCount)) }

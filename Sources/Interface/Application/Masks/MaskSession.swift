@@ -94,7 +94,7 @@ package struct MaskSession {
     switch experiment.source {
     case .generated(let stored):
       let counts = experiment.images
-      return stored.generator.generate(
+      return try stored.generator().generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
       var settings = dataset.settings

@@ -18,12 +18,15 @@ package struct ModelExport {
   private let members: [TrialRecord]
   private let pipeline: Pipeline
 
-  /// - Parameter members: the trials whose models form the ensemble; at least one.
-  package init(_ members: [TrialRecord], of results: StudyDirectory) throws {
+  /// - Parameters:
+  ///   - members: the trials whose models form the ensemble; at least one.
+  ///   - withImageHashes: whether the file may reveal which images the models have learned from.
+  package init(_ members: [TrialRecord], of results: StudyDirectory, withImageHashes: Bool = false) throws {
     precondition(!members.isEmpty, "an ensemble needs a model")
     study = results.study.name
     self.members = members
-    pipeline = try results.deployedPipelines(of: [members])[0]
+    let deployed = try results.deployedPipelines(of: [members])[0]
+    pipeline = withImageHashes ? deployed : deployed.withoutImageRecords
   }
 
   /// The first model's network; `nil` for models with a second pass.
@@ -77,12 +80,13 @@ package struct ModelExport {
   /// Writes a file for each label into a folder, and returns the folder.
   /// - Parameter path: the folder, without the extension of a format; `nil` to name it after the study.
   package static func write(
-    labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format, to path: String?
+    labels ensembles: [[TrialRecord]], of results: StudyDirectory, as format: Format, to path: String?,
+    withImageHashes: Bool
   ) throws -> URL {
     var folder = URL(filePath: path ?? "\(results.study.name)-models")
     if Format(rawValue: folder.pathExtension) != nil { folder.deletePathExtension() }
     try folder.makeDirectory()
-    let exports = try ensembles.map { try ModelExport($0, of: results) }
+    let exports = try ensembles.map { try ModelExport($0, of: results, withImageHashes: withImageHashes) }
     let names = exports.map { "\($0.members[0].trial.experiment.name).\(format.rawValue)" }
     let others = Set(try FileManager.default.contentsOfDirectory(atPath: folder.path)).subtracting(names)
     if let stale = others.filter({ Format(rawValue: URL(filePath: $0).pathExtension) != nil }).min() {

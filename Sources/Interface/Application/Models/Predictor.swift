@@ -59,7 +59,7 @@ package struct Predictor {
     heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = ensembles[0][0].trial
-    if let untested = ensembles.joined().first(where: { !$0.trial.isTested }) {
+    if let untested = ensembles.joined().first(where: { $0.result?.test == nil }) {
       throw HeatsweepError(
         "\(results.url.path): \(untested.trial.id) is a trial of a search, which sees no test images; name other images"
       )

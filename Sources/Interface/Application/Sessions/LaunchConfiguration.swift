@@ -94,9 +94,10 @@ package struct LaunchConfiguration {
     if settings.backend == .externalWorkers { try requireWorkerKeys() }
   }
 
-  /// Throws if a newer heatsweep wrote the directory, whose unknown options would otherwise look like corruption.
+  /// Throws if a newer heatsweep wrote the directory, whose unknown options would otherwise look like corruption,
+  /// or if only an older one can continue its study.
   private static func requireSupportedVersion(of directory: URL) throws {
-    _ = try StoreHeader(directory: directory)
+    try StoreHeader(directory: directory).removedFeatures.requireNone()
   }
 
   /// Throws `HeatsweepError` if the study depends on workers on other machines, and none could authenticate.

@@ -101,7 +101,7 @@ struct StoredLaunch: Codable {
     var record = TrustRecord(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
     record.editedStudyDigest = edited.map { Self.digest(fingerprint: $0.fingerprint, resolvedStudy: $0.resolvedStudy) }
     do {
-      try Self.recordFolder.makeDirectory(mode: 0o700)
+      try Self.recordFolder.makeDirectory()
       try SecretFile.write(String(decoding: JSONEncoder.stable.encode(record), as: UTF8.self), to: recordFile().path)
     } catch {
       // A study must also run without a home directory.

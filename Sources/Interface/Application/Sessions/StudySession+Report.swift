@@ -20,7 +20,8 @@ extension StudySession {
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
     Logger.console.log(level: .info, lines: [""] + summary + [""])
     Logger.console.info("report: \(file.path)")
-    return (report, try DashboardConclusion(report.firstScreen, report: file))
+    let html = try String(contentsOf: file, encoding: .utf8)
+    return (report, DashboardConclusion(report.firstScreen, html: html, directory: directory))
   }
 }
 

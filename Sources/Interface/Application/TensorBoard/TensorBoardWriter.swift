@@ -40,7 +40,7 @@ package struct TensorBoardWriter {
     self.url = url ?? OutputEntry.tensorboard.url(in: results.url)
     directory = results
     varyingSettings = SettingColumn.varying(among: results.records.map(\.trial))
-    try self.url.makeDirectory()
+    try self.url.makeDirectory(depth: url == nil ? 1 : 0)
   }
 
   /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.

@@ -240,9 +240,6 @@ package struct ArmAnalysis: Sendable {
 extension ImageSource {
   package var hasMasks: Bool { !format.segments.isEmpty }
 
-  /// Whether a shortcut was planted so that it indicates a wrong class in the unchanged test images.
-  package var hasMisleadingTestImages: Bool { stampedClass != nil }
-
   /// Returns whether the interval of a metric accounts for the sampling of test patients. It does not for a demo
   /// dataset's own test images, since any number of them can be generated. Their intervals reflect only the variation
   /// between models, as in the paper (see `README.md`).

@@ -16,7 +16,7 @@ package struct Reliance: Encodable, Sendable, Equatable {
     let source = arm.source
     let variants = source.misleadingVariants.map { Metric(.accuracy(on: $0)) }
     let edited = [.swapAccuracy, .robustAccuracy].first { arm.mean(of: $0) != nil } ?? arm.lowest(of: variants)
-    guard let metric = source.stampedClass == nil ? edited : arm.scoreMetrics.accuracy else { return nil }
+    guard let metric = source.hasMisleadingTestImages ? arm.scoreMetrics.accuracy : edited else { return nil }
     let testCount = source.labelCount
     let control =
       if metric == .swapAccuracy {

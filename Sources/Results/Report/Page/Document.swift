@@ -20,7 +20,7 @@ struct Document {
   func writeFigures(to directory: URL) throws {
     try ConfinedDirectory(directory).check("figures")
     let folder = directory.appending(path: "figures")
-    try folder.makeDirectory()
+    try folder.makeDirectory(depth: 1)
     let figures = Self.figures(sections.flatMap(\.blocks))
     Self.removeFigures(in: folder, except: Set(figures.map(\.name)))
     for figure in figures {

@@ -34,7 +34,7 @@ extension Leaderboard {
   /// The sampled settings of each arm's winner, as YAML for an item of `start_from` or of `arms`.
   package var winningSettings: [(arm: String, fields: String)] {
     experiment.arms.compactMap { arm in
-      let sampled = (winner(of: arm).map(self.values(of:)) ?? []).filter { arm.searchSpace.contains($0.name) }
+      let sampled = (winner(of: arm).map(self.values(of:)) ?? []).filter { arm.samples($0.name) }
       var values = SettingValues(uniqueKeysWithValues: sampled.map { ($0.name, $0.value) })
       for (name, value) in sampled where value.number != nil {
         values[name] = Double(value.shortText).map(SettingValue.number)

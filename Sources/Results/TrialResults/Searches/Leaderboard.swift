@@ -50,7 +50,8 @@ package struct Leaderboard: Sendable {
   /// are final, and otherwise the trial ID of the configuration's first model.
   package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
-    return trial.isFinal || experiment.tunedSettings(of: trial.arm).isEmpty ? trial.arm.name : trial.id
+    let arm = experiment.arms.first { $0.name == trial.arm.name } ?? trial.arm
+    return trial.isFinal || experiment.tunedSettings(of: arm).isEmpty ? trial.arm.name : trial.id
   }
 
   /// Whether plots of results against settings show one point per configuration, instead of one point per model. This

@@ -109,6 +109,7 @@ package struct ExternalImages {
   /// Excludes all images of every patient who has an image among `trainingImages`, the images that the models or their
   /// initial weights were trained on.
   package mutating func exclude(_ trainingImages: ImageHashes) {
+    if let text = trainingImages.testWarning { omissions.append(DatasetWarning("\(text)")) }
     let known = Set(trainingImages.indices(in: images))
     exclude(
       Array(images.imagesByPatient.filter { !known.isDisjoint(with: $0) }.joined()),

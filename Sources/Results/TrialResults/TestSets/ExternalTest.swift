@@ -144,6 +144,24 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     add(stored, of: experiment, records: records)
   }
 
+  /// Keeps the results of the models that only an earlier test on the same images has, such as a former winner.
+  package mutating func keepOtherModels(of earlier: ExternalTest) {
+    for (name, old) in earlier.predictions {
+      guard var new = predictions[name], new.images == old.images, new.fingerprints == old.fingerprints,
+        new.trueClasses == old.trueClasses, new.excludedImages == old.excludedImages
+      else { continue }
+      for id in old.logits.keys where new.logits[id] == nil {
+        new.logits[id] = old.logits[id]
+        new.patientDecisions[id] = old.patientDecisions[id]
+        new.oodLevels[id] = old.oodLevels[id]
+        metrics[id] = earlier.metrics[id]
+        regionOverlaps[id] = earlier.regionOverlaps[id]
+        modelDigests[id] = earlier.modelDigests[id]
+      }
+      predictions[name] = new
+    }
+  }
+
   /// Returns whether the model of a trial was tested.
   package func hasResults(of trial: Trial) -> Bool {
     metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
@@ -154,9 +172,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
 
-  /// Removes the results of models that have been replaced since they were tested, also by final trials.
+  /// Removes the results of models that have been replaced since they were tested.
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
-    for record in records where !record.trial.isTested || modelDigests[record.trial.id] != record.result?.modelDigest {
+    for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {
       let id = record.trial.id
       metrics[id] = nil
       regionOverlaps[id] = nil

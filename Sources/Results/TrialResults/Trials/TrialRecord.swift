@@ -41,6 +41,9 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// Whether the trial is one of those by which its arm is judged, in any state; see `Study.markingComparedTrials(_:)`.
   package var isCompared = true
 
+  /// Whether the study has replaced the finished trial, so that only its tables list it.
+  package private(set) var isReplaced = false
+
   package init(trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int) {
     self.trial = trial
     self.state = state
@@ -48,6 +51,13 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     self.failure = failure
     self.worker = worker
     self.attempts = attempts
+  }
+
+  package var asReplaced: TrialRecord {
+    var record = self
+    record.isCompared = false
+    record.isReplaced = true
+    return record
   }
 
   /// The learning curve, as far as it is known.
@@ -89,6 +99,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"
     case .unreadable: return "the stored result cannot be read"
+    case .done where isReplaced: return "replaced by other trials"
     case .done: return accuracyShortfall ?? (isCompared ? nil : "only part of the search")
     }
   }

@@ -5,7 +5,7 @@ import Statistics
 import Studies
 
 /// The result of a trial. It has no evaluation on the test images if the trial has diverged or was pruned, and
-/// unless `Trial.isTested`.
+/// unless `Trial.isTested` was true when it ran.
 package struct TrialResult: Codable, Sendable, Equatable {
   package static let weightsFileName = "weights.safetensors"
 

@@ -25,6 +25,9 @@ package struct Arm: Codable, Sendable, Equatable {
   /// All `alternatives` except the first, which is this arm itself. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
+  /// `nil` unless heatsweep 3.0 has refined the search.
+  var earlierStages: [SearchStage]?
+
   /// The mitigations that `mitigation: recommended` resolves to for this arm, if the arm uses all of them; otherwise
   /// empty. It does not matter whether the study file says `recommended` or lists the mitigations by name.
   package var recommendation: [MitigationKind] = []

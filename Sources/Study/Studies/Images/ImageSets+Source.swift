@@ -22,7 +22,7 @@ extension ImageSets {
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .generated(let builtIn): builtIn.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
+      case .generated: imageSource.generator?.identifier(countsAndSeed: "\(numbers) \(seed)") ?? "removed demo"
       case .custom(let dataset): "files \(numbers) \(dataset.fileDigest)"
       }
     }
@@ -41,7 +41,7 @@ extension ImageSets {
     switch source.imageSource {
     case .generated(let builtIn):
       let counts = source.counts
-      self = builtIn.generator.generate(
+      self = try builtIn.generator().generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }

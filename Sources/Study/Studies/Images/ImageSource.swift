@@ -17,22 +17,22 @@ package enum ImageSource: Codable, Sendable, Equatable {
     return dataset
   }
 
-  /// The generator of a built-in dataset; `nil` for the user's own images.
+  /// The generator of a built-in dataset; `nil` for the user's own images, and for a `RemovedDemo`.
   package var generator: CardiacImages? {
-    guard case .generated(let stored) = self else { return nil }
-    return stored.generator
+    guard case .generated(.cardiac(let images)) = self else { return nil }
+    return images
   }
 
   package var format: ImageFormat {
     switch self {
-    case .generated(let stored): stored.generator.format
+    case .generated(let stored): stored.format
     case .custom(let dataset): dataset.format
     }
   }
 
   package var description: DatasetDescription {
     switch self {
-    case .generated(let stored): stored.generator.description
+    case .generated(let stored): stored.description
     case .custom(let dataset): dataset.datasetDescription
     }
   }
@@ -75,7 +75,15 @@ package enum ImageSource: Codable, Sendable, Equatable {
   var imageCountDivisor: Int { generator?.format.classes.count ?? 1 }
 
   /// The edited versions of the test set on which models are also tested, such as the images without the marker.
-  package var variants: [ImageVariant] { generator?.variants ?? [] }
+  package var variants: [ImageVariant] {
+    guard case .generated(let stored) = self else { return [] }
+    return stored.variants
+  }
+
+  /// Whether a shortcut was planted so that it indicates a wrong class in the unchanged test images.
+  package var hasMisleadingTestImages: Bool {
+    if case .generated(.decoys) = self { true } else { stampedClass != nil }
+  }
 
   /// The variants whose shortcut indicates a wrong class.
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }

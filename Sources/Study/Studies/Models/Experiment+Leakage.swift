@@ -26,7 +26,12 @@ extension Experiment {
           "The results may be far too good: \(weights) were trained on \(images).",
           details: "Models may have memorized these images. Test \(remedy)", canOverturnConclusion: true, topic: .leak)
       }
-      guard let images = overlap(with: validation, noun: "validation image") else { return nil }
+      guard let images = overlap(with: validation, noun: "validation image") else {
+        guard trainingHashes.isIncomplete else { return nil }
+        return DatasetWarning(
+          "It is unknown whether \(weights) were trained on test images.",
+          details: "To have that checked, export them with --with-image-hashes.", canOverturnConclusion: true)
+      }
       return DatasetWarning(
         "Probabilities may be too confident: \(weights) were trained on \(images).",
         details: "These images are also used to choose thresholds, epochs and settings. Validate \(remedy)",

@@ -16,6 +16,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// trained the weights on image files.
   package private(set) var imageHashCount = 0
 
+  /// `true` if `ImageHashes.isIncomplete`. Other files have no value, so that they are stored as in version 4.0.
+  private var omitsImageHashes: Bool?
+
   /// The inference settings, such as the input size, that heatsweep assumes for these weights, since no file states
   /// them.
   package var assumptions: [InferenceSettings.Kind] = []
@@ -46,7 +49,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   init(path: String, contents data: Data) throws {
     self.init(path: path, digest: sha256(data))
-    imageHashCount = try trainingImages(in: data).count
+    try countImageHashes(in: data)
   }
 
   /// Reads a file, and checks that its weights fit a network.
@@ -57,7 +60,13 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     // The weights are parsed before the image hashes, since `weights(for:in:)` has better errors for unsupported
     // formats.
     _ = try weights(for: network, in: data)
-    imageHashCount = try trainingImages(in: data).count
+    try countImageHashes(in: data)
+  }
+
+  private mutating func countImageHashes(in data: Data) throws {
+    let hashes = try trainingImages(in: data)
+    imageHashCount = hashes.count
+    omitsImageHashes = hashes.isIncomplete ? true : nil
   }
 
   /// Returns the path, relative to `UserDirectory.data`, of the copy that is made if a study moves to another machine.
@@ -72,7 +81,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// Returns the hashes of the images that the weights were trained on, if the file records them.
   package func trainingImages() throws -> ImageHashes {
-    imageHashCount > 0 ? try trainingImages(in: contents()) : ImageHashes()
+    imageHashCount > 0 ? try trainingImages(in: contents()) : ImageHashes(isIncomplete: omitsImageHashes == true)
   }
 
   /// Returns the hashes of the training images that are recorded in `data`, the contents of the file.

@@ -11,7 +11,7 @@ extension Arm {
 
   /// Whether the arm samples a hyperparameter to find its best value, and not only to vary its replicates.
   package var samplesTunedHyperparameters: Bool {
-    !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
+    earlierStages != nil || !searchSpace.dimensions.allSatisfy(variesOnlyReplicates)
   }
 
   /// Returns whether a dimension is sampled only to add variation between replicates, rather than to find its best
@@ -42,6 +42,7 @@ extension Arm {
     var arm = index == 0 ? self : otherAlternatives[index - 1]
     arm.searchSpace = searchSpace
     arm.otherAlternatives = []
+    arm.earlierStages = nil
     return arm
   }
 

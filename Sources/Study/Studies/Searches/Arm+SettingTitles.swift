@@ -18,7 +18,7 @@ extension Experiment {
   /// Returns the title of one of the `sweptSettings`, which may belong to another mitigation in each arm.
   package func title(ofSetting name: String) -> String {
     let sweeping = arms.filter {
-      $0.searchSpace.contains(name) || $0.sweep?.values.map(\.setting).contains(name) == true
+      $0.samples(name) || $0.sweep?.values.map(\.setting).contains(name) == true
     }
     return sweeping.map { $0.title(ofSetting: name) }.uniqued().joined(separator: " or ")
   }

@@ -1,3 +1,4 @@
+import Documents
 import Search
 
 extension Experiment {
@@ -48,6 +49,8 @@ extension Experiment {
   /// cross-validation, all sampled settings are returned. With cross-validation, a narrow learning-rate range is left
   /// out, since its value differs between the folds of one configuration.
   package func tunedSettings(of arm: Arm) -> [String] {
-    arm.searchSpace.dimensions.filter { source.foldCount == nil || !arm.variesOnlyReplicates($0) }.map(\.name)
+    arm.stages.flatMap { stage in
+      stage.searchSpace.dimensions.filter { source.foldCount == nil || !stage.variesOnlyReplicates($0) }.map(\.name)
+    }.uniqued()
   }
 }

@@ -6,14 +6,15 @@ extension Experiment {
   /// its values over all arms. These dimensions are the columns of the table of trials, and the axes of plots.
   package var sweptSettings: [SearchDimension] {
     let gridSettings = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
-    let sampledSettings = arms.flatMap(\.searchSpace.dimensions).map(\.name)
+    let sampledSettings = arms.flatMap(\.stages).flatMap(\.searchSpace.dimensions).map(\.name)
     return (gridSettings + sampledSettings).uniqued().map { SearchDimension($0, combinedDistribution(of: $0)) }
   }
 
   /// Returns a distribution that covers a setting's values in all arms: a range if any arm samples the setting from a
   /// range, and otherwise the list of the distinct values.
   private func combinedDistribution(of setting: String) -> Distribution {
-    let distributions = arms.flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(\.distribution)
+    let distributions = arms.flatMap(\.stages).flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(
+      \.distribution)
     let choices = arms.compactMap { $0.gridValue(of: setting) } + distributions.flatMap(\.choices)
     let bounds = distributions.compactMap(\.bounds).flatMap { [$0.lowerBound, $0.upperBound] }
     let numbers = bounds + choices.compactMap(\.number)
@@ -44,8 +45,8 @@ extension Trial {
     value(ofSetting: dimension.name)
   }
 
-  /// Returns the trial's sampled value or grid value of the setting with the given path.
+  /// Returns the trial's sampled, grid or fixed value of the setting with the given path.
   package func value(ofSetting name: String) -> SettingValue? {
-    sampledValues[name] ?? arm.gridValue(of: name)
+    sampledValues[name] ?? arm.gridValue(of: name) ?? (hasUnsampledValues ? nil : fixedValues?[name])
   }
 }

@@ -6,7 +6,7 @@ extension Study {
   /// `trials()` and `applying(_:to:)` require consistent search spaces. Only a study that was decoded from a stored
   /// file needs this check.
   package var searchSpaceError: String? {
-    experiments.flatMap(\.arms).first { !$0.fitsSearchSpace }.map {
+    experiments.flatMap(\.arms).flatMap(\.stages).first { !$0.fitsSearchSpace }.map {
       "arm `\($0.name)` does not fit its search space"
     }
   }

@@ -52,7 +52,9 @@ extension Study {
   /// Returns a copy of `trial` with `values` as its sampled hyperparameters; `nil` if the study lacks the trial's arm,
   /// or if the values are not in the arm's search space.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
-    guard let (_, arm) = arm(of: trial), let index = arm.searchSpace.subspaceIndex(of: values) else { return nil }
+    guard let arm = arm(of: trial)?.arm.stage(ofRound: trial.round),
+      let index = arm.searchSpace.subspaceIndex(of: values)
+    else { return nil }
     var trial = trial
     trial.arm = arm.alternative(at: index).applyingNumbers(of: values)
     trial.sampledValues = values

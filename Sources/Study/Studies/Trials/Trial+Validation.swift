@@ -92,7 +92,8 @@ extension Study {
       guard !experiment.arms.isEmpty, experiment.arms.firstDuplicate(by: \.name) == nil else {
         return "arms: expected at least one, and unique names"
       }
-      return experiment.valueError ?? experiment.alternatives.map(experiment.valueError(of:)).firstError
+      return experiment.valueError
+        ?? experiment.arms.flatMap(\.stages).flatMap(\.alternatives).map(experiment.valueError(of:)).firstError
     }
     return (errors + experimentErrors).firstError
   }

@@ -29,6 +29,9 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The sampled hyperparameters. Conditional hyperparameters that are inactive for this trial are absent.
   package var sampledValues: SettingValues = [:]
 
+  /// The values of the settings that only another `SearchStage` samples; `nil` without such stages.
+  var fixedValues: SettingValues?
+
   /// Whether this is a final trial (see `Experiment.finalTrials`), which is trained with a seed that no search has
   /// used.
   package var isFinal = false

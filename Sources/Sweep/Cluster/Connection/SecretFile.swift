@@ -31,7 +31,7 @@ package enum SecretFile {
 
   /// Creates a private directory, or checks an existing one. Throws `HeatsweepError`.
   static func prepareDirectory(_ url: URL) throws {
-    try url.makeDirectory(mode: directoryMode)
+    try url.makeDirectory()
     try requirePrivateDirectory(url.path)
   }
 

@@ -12,7 +12,7 @@ final class CoordinatorCrash {
   /// out, since they are not worth stopping a study for.
   init(recordingIn directory: URL) {
     let logs = StudyLogs(of: directory)
-    try? URL(filePath: logs.crashPath).deletingLastPathComponent().makeDirectory()
+    try? URL(filePath: logs.crashPath).deletingLastPathComponent().makeDirectory(depth: 1)
     let signal = open(logs.crashPath, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
     let log = open(logs.studyPath, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
     files = [signal, log].filter { $0 >= 0 }.map { FileHandle(fileDescriptor: $0, closeOnDealloc: true) }

@@ -130,7 +130,7 @@ final class FileTransfers: Sendable {
   private func begin(_ upload: Upload, from identity: PeerIdentity, to path: String) {
     run(upload, from: identity) { [events] state in
       let directory = URL(filePath: path).deletingLastPathComponent()
-      try directory.makeDirectory()
+      try directory.makeDirectory(depth: 2)
       state.uploadDirectories.insert(directory.path)
       let file = try PartialFile(path: path, digest: upload.offer.file.digest, maxSize: upload.offer.file.size)
       state.uploads[identity] = file
@@ -219,7 +219,7 @@ final class FileTransfers: Sendable {
         "\(path): this file of the cache is damaged; run the study again to replace it", kind: .other)
     }
     let path = dataDirectory.appending(path: digest).path
-    try dataDirectory.makeDirectory()
+    try dataDirectory.makeDirectory(depth: 1)
     if data.path != nil {
       state.mappedData[digest] = data.bytes
       try DurableFile.write(Data(name.utf8), to: path + Self.nameSuffix)

@@ -43,7 +43,7 @@ package final class LocalLauncher: Launcher {
     restarts = Array(repeating: RestartPolicy(), count: count)
     logDirectory = logs
     lifeline = try makePipe()
-    if count > 0 { try logs.makeDirectory() }
+    if count > 0 { try logs.makeDirectory(depth: 1) }
     slots = (0..<count).map { WorkerSlot(name: "\(Self.namePrefix)-\($0 + 1)", in: logs) }
   }
 

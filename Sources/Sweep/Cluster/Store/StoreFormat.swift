@@ -38,14 +38,21 @@ package struct StoreFormat: Sendable {
   }
 
   /// Calls `body` with a consistent snapshot of a store in this format, without changing the store.
-  /// - Parameter path: the file, for messages.
+  /// - Parameters:
+  ///   - file: the store, or a copy of it.
+  ///   - path: the store, for messages.
   /// - Throws: `Database.Failure` if the store is damaged, `HeatsweepError` if its version is unknown.
-  func read<Value>(_ database: Database, at path: String, _ body: (Database) throws -> Value) throws -> Value {
-    try database.transaction {
-      guard try checkedVersion(of: database, at: path) < version else { return try body(database) }
-      let copy = try Database(copying: database)
-      try migrate(copy, at: path)
-      return try body(copy)
+  func read<Value>(
+    _ file: String, at path: String, _ body: (Database, RemovedFeatures) throws -> Value
+  ) throws -> Value {
+    try Database.read(file) { database in
+      try database.transaction {
+        let found = try checkedVersion(of: database, at: path)
+        guard found < version else { return try body(database, RemovedFeatures()) }
+        let copy = try Database(copying: database)
+        try migrate(copy, at: path)
+        return try body(copy, found == 300 ? RemovedFeatures(inVersion3: database, at: path) : RemovedFeatures())
+      }
     }
   }
 
@@ -57,11 +64,7 @@ package struct StoreFormat: Sendable {
       // New checksums would hide any damage.
       try StoreSchema.checkContents(of: database)
       for migration in migrations.dropFirst(found - firstVersion) {
-        do {
-          try migration(database)
-        } catch let feature as RemovedFeature {
-          throw feature.error(at: path)
-        }
+        try migration(database)
       }
       try updateFingerprint(in: database)
       try StoreSchema.updateChecksums(in: database)

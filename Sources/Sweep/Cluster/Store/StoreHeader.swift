@@ -20,6 +20,8 @@ package struct StoreHeader: Sendable {
   /// Whether a coordinator is using the directory.
   package let isRunning: Bool
 
+  package let removedFeatures: RemovedFeatures
+
   /// Changes with the study, and with the outcome of any trial.
   package let revision: String
 
@@ -75,13 +77,13 @@ package struct StoreHeader: Sendable {
     defer { withExtendedLifetime(copy) {} }
     return try withUserFacingErrors(path: path) {
       guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
-      return try format.read(Database(reading: copy?.path ?? path), at: path) { database in
-        try body(StoreHeader(database, isRunning: isRunning), database)
+      return try format.read(copy?.path ?? path, at: path) { database, removedFeatures in
+        try body(StoreHeader(database, isRunning: isRunning, removedFeatures: removedFeatures), database)
       }
     }
   }
 
-  private init(_ database: Database, isRunning: Bool) throws {
+  private init(_ database: Database, isRunning: Bool, removedFeatures: RemovedFeatures) throws {
     guard let study = try database.rows("SELECT * FROM study").first else { throw Database.Failure.corrupted }
     name = try study["name"]
     studyText = try study["text"]
@@ -96,6 +98,7 @@ package struct StoreHeader: Sendable {
       throw Database.Failure.corrupted
     }
     self.isRunning = isRunning
+    self.removedFeatures = removedFeatures
     incidents = try database.incidents()
     let status: Data? = try database.value("SELECT json FROM status")
     lastStatus = status.flatMap { try? StudyStatus(json: $0) }

@@ -86,9 +86,8 @@ enum StoreSchema {
   /// SQLite would write to a shorter file (SQLite file format, sections 1.3 and 4).
   static func hasValidHeaderAndLength(_ path: String) -> Bool {
     // The log is checked first: a coordinator that stops meanwhile merges its log into the file and removes the log.
-    // An empty one has no pages, and any reader creates it.
     let hasLog = (try? FileManager.default.attributesOfItem(atPath: "\(path)-wal"))?[.size] as? Int ?? 0 > 0
-    guard let (header, size) = try? Database(reading: path).filePrefix(count: 100) else { return false }
+    guard let (header, size) = try? Database.read(path, { $0.filePrefix(count: 100) }) else { return false }
 
     func number(_ range: Range<Int>) -> Int {
       header[range].reduce(0) { $0 << 8 | Int($1) }

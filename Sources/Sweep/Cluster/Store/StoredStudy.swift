@@ -103,27 +103,21 @@ package final class StudyReader {
   private let directory: URL
   private let path: String
 
-  /// The connection to the store itself; `nil` while a coordinator on another machine is using it.
-  private var connection: Database?
-
   private var lastChecksums: [Int: String] = [:]
 
   package init(directory: URL) throws {
     self.directory = directory
     path = directory.appending(path: StudyStore.fileName).path
     guard !StudyStore.isLockedOnOtherMachine(directory) else { return }
-    connection = try withUserFacingErrors(path: path) { [path] in try Database(reading: path) }
+    try withUserFacingErrors(path: path) { [path] in try Database.read(path) { _ in } }
   }
 
   /// Returns the trials that have changed, sorted by number. Throws `HeatsweepError` if the store cannot be read.
   package func changedTrials() throws -> [StoredTrial] {
     let copy = try StoreCopy(ifNeededFor: directory)
     defer { withExtendedLifetime(copy) {} }
-    if copy != nil { connection = nil }
-    return try withUserFacingErrors(path: path) {
-      let database = try connection ?? Database(reading: copy?.path ?? path)
-      if copy == nil { connection = database }
-      return try StoreFormat.current.read(database, at: path) { database in
+    let (trials, checksums) = try withUserFacingErrors(path: path) {
+      try StoreFormat.current.read(copy?.path ?? path, at: path) { database, _ in
         var checksums = lastChecksums
         let trials = try database.rows(
           "SELECT number, checksum FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number"
@@ -134,10 +128,11 @@ package final class StudyReader {
           guard checksum != previousChecksum else { return nil }
           return try database.trials(where: "number = ?", [number]).first
         }
-        lastChecksums = checksums
-        return trials
+        return (trials, checksums)
       }
     }
+    lastChecksums = checksums
+    return trials
   }
 }
 

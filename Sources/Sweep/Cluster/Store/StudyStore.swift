@@ -30,6 +30,7 @@ package final class StudyStore {
   /// Opens the store of a study that was read, and thus verified: opening a damaged file for writing may change it.
   /// A store of an earlier version is migrated.
   package init(_ stored: StoredStudy, maxPages: Int? = nil) throws {
+    try stored.header.removedFeatures.requireNone()
     path = stored.directory.appending(path: Self.fileName).path
     database = try withUserFacingErrors(path: path) { [path] in
       let database = try Database(path: path)

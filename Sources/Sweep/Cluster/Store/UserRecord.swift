@@ -8,7 +8,7 @@ package enum UserRecord {
 
   /// Errors are ignored, since a study must also run without a home directory.
   package static func add(_ text: String) {
-    try? folder.makeDirectory(mode: 0o700)
+    try? folder.makeDirectory()
     try? SecretFile.write("", to: path(of: text))
   }
 

@@ -254,7 +254,7 @@ package final class TrialSession: Sendable {
     // harmless, since this attempt replaces it.
     DurableFile.removeTemporaryFiles(in: directory.path)
     do {
-      try stagingDirectory.makeDirectory()
+      try stagingDirectory.makeDirectory(depth: usesSharedDirectory ? 3 : 0)
     } catch {
       throw WorkerFault("\(error)")
     }

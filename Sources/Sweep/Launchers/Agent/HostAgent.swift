@@ -63,7 +63,7 @@ package final class HostAgent {
     setsid()
     signal(SIGPIPE, SIG_IGN)
     let signals = try SignalPipe([SIGTERM, SIGINT, SIGHUP, SIGCHLD])
-    try directory.makeDirectory(mode: 0o700)
+    try directory.makeDirectory()
     defer { flushReports() }
     let reason = try runEventLoop(signals)
     if lock != nil { shares.release() }

@@ -85,8 +85,8 @@ extension BatchJobs {
       // A deleted directory at the same path may have left jobs.
       try cancel()
     }
-    try folder.makeDirectory()
-    try OutputEntry.logs.url(in: directory).makeDirectory()
+    try folder.makeDirectory(depth: 1)
+    try OutputEntry.logs.url(in: directory).makeDirectory(depth: 1)
     // Workers would exit at once if the endpoint file still marked a previous run as complete.
     EndpointFile(directory: directory).remove()
     _ = try keys.makeWorkerKey(name: system.rawValue)

@@ -47,7 +47,7 @@ enum JumpHostShell {
 
   /// Returns whether the scripts are in a folder and can run, which a file system with `noexec` prevents.
   private static func install(in folder: URL) -> Bool {
-    try? folder.makeDirectory(mode: 0o700)
+    try? folder.makeDirectory()
     return scripts.allSatisfy { name, text in
       let file = folder.appending(path: name)
       if file.fileStatus == nil { try? DurableFile.write(Data(text.utf8), to: file.path, mode: 0o700) }

@@ -122,7 +122,7 @@ package struct FileTransferChannel {
   }
 
   private func store(_ entry: Entry, at file: URL, progress: (Int) throws -> Void) throws {
-    try file.deletingLastPathComponent().makeDirectory()
+    try file.deletingLastPathComponent().makeDirectory(depth: entry.path.count { $0 == "/" })
     try DurableFile.write(to: file.path) { append in
       var hash = BLAKE2b()
       for offset in stride(from: 0, to: Int(entry.size), by: Self.chunkBytes) {

@@ -46,7 +46,7 @@ package struct KubernetesInventory {
 
   /// Records the namespace of a submission. Errors are ignored, since a study does not need a home directory.
   func add(_ submission: KubernetesSubmission.Reference) {
-    try? folder.makeDirectory(mode: 0o700)
+    try? folder.makeDirectory()
     try? DurableFile.write(JSONEncoder.stable.encode(submission), to: folder.appending(path: submission.name).path)
   }
 

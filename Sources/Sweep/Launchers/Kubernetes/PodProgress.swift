@@ -27,7 +27,7 @@ package struct PodProgress: JSONRepresentable {
   /// Writes to the local copy of the log. Concurrent commands are safe: they write the same bytes at the same offset.
   func writeLog(to path: String, at offset: UInt64) throws {
     guard !log.isEmpty else { return }
-    try URL(filePath: path).deletingLastPathComponent().makeDirectory()
+    try URL(filePath: path).deletingLastPathComponent().makeDirectory(depth: 1)
     let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
     guard descriptor >= 0 else { throw FileError(path: path, action: "open", code: errno) }
     let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)

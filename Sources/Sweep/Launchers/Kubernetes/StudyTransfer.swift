@@ -40,7 +40,10 @@ package struct StudyTransfer {
     // The database is read first, so that the files listed afterwards include the weights of all its results.
     let snapshot = URL(filePath: scratch.path).appending(path: StudyStore.fileName)
     try withUserFacingErrors(path: storePath) {
-      try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
+      try Database.read(storePath) { database in
+        try DurableFile.removeIfPresent(snapshot.path)
+        try database.execute("VACUUM INTO ?", [snapshot.path])
+      }
     }
     let files = try Self.copiedPaths.flatMap(paths).map {
       FileTransferChannel.File(path: $0, at: directory.appending(path: $0))

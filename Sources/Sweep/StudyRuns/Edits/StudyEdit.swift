@@ -39,12 +39,7 @@ struct StudyEdit {
     let ids = zip(trials, matching.storedNumbers).compactMap { trial, number in
       number.map { (old: stored.allTrials[$0].id, new: trial.id) }
     }
-    // Adding final trials hides the test results of the search.
-    let hidden = try zip(trials, matching.storedNumbers).filter { trial, number in
-      try !trial.isTested && number.map { try stored.decodedTrial(stored.allTrials[$0]).isTested } == true
-    }
-    OutputEntry.removeTensorBoardFiles(
-      ofTrials: ids.filter { $0 != $1 }.flatMap { [$0, $1] } + hidden.map(\.0.id), in: edited.directory)
+    OutputEntry.removeTensorBoardFiles(ofTrials: ids.filter { $0 != $1 }.flatMap { [$0, $1] }, in: edited.directory)
     let sweep = try Sweep(
       name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
       analysisPlan: JSONEncoder.stable.encode(updatedAnalysisPlan()), trials: edited.sweep.trials)

@@ -10,6 +10,7 @@ extension StudyRun {
   package func requireOnlyGrowth() throws {
     guard file != nil, StudyDirectory.containsStudy(directory) else { return }
     let header = try StoreHeader(directory: directory)
+    try header.removedFeatures.requireNone()
     var stored = try StudyDirectory.study(of: header, in: directory)
     stored.external = stored.external.map(FileRelocation(near: directory).relocated)
     let violations = StudyGrowth(from: stored, to: study).violations

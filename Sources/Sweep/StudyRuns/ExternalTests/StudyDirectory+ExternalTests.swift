@@ -17,9 +17,9 @@ extension StudyDirectory {
   func readExternalTests() throws -> [ExternalTest] {
     try readAllExternalTests().map { stored in
       var test = stored
-      test.removeOutdatedResults(records)
+      test.removeOutdatedResults(records + replacedRecords)
       for experiment in study.experiments {
-        test.updateMetrics(of: experiment, records: records)
+        test.updateMetrics(of: experiment, records: records + replacedRecords)
       }
       return test
     }
@@ -64,6 +64,7 @@ extension StudyDirectory {
       }
       var test = test
       test.name = Self.name(of: test, among: others)
+      if let earlier = others.first(where: { $0.name == test.name }) { test.keepOtherModels(of: earlier) }
       let tests = others.filter { $0.name != test.name } + [test]
       try DurableFile.write(try JSONEncoder.stable.encode(tests), to: testsFile.path)
     }

@@ -127,13 +127,13 @@ extension DashboardTrial.State {
 }
 
 extension DashboardConclusion {
-  /// - Parameter report: the HTML file of the report.
-  package init(_ screen: FirstScreen, report: URL) throws {
+  /// - Parameter html: the page of the report.
+  package init(_ screen: FirstScreen, html: String, directory: URL) {
     self.init(
       finding: screen.finding.first ?? "", sentences: Array(screen.finding.dropFirst()),
       table: DashboardTable(screen.table), warnings: screen.warnings,
-      nextStep: "\(screen.nextStep) `\(screen.command(directory: report.deletingLastPathComponent().path))`",
-      report: try String(contentsOf: report, encoding: .utf8))
+      nextStep: "\(screen.nextStep) `\(screen.command(directory: directory.path))`",
+      report: html)
   }
 }
 

@@ -21,13 +21,16 @@ package final class DashboardObserver: StudyObserver {
   private var status: StudyStatus?
 
   /// Starts the web server, so that a port in use is reported before any training starts.
-  /// - Parameter address: `nil` for the address at which this study's dashboard was served last.
+  /// - Parameters:
+  ///   - address: `nil` for the address at which this study's dashboard was served last.
+  ///   - isViewer: whether this process only shows the study.
   package init(
-    at address: WebAddress?, directory: URL, renderer: @escaping HeatmapFeed.Renderer = ClassHeatmap.all
+    at address: WebAddress?, directory: URL, isViewer: Bool = false,
+    renderer: @escaping HeatmapFeed.Renderer = ClassHeatmap.all
   ) throws {
     self.directory = directory
     self.renderer = renderer
-    page = try WebUIServer(at: address, for: .study(directory))
+    page = try WebUIServer(at: address, for: isViewer ? .viewer(directory) : .study(directory))
   }
 
   /// Reads the study in the directory, and shows it in place of the previous one.

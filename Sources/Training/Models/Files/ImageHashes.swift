@@ -9,14 +9,21 @@ package struct ImageHashes: Sendable, Hashable {
   /// The key of the hashes in the metadata of all kinds of model files.
   package static let key = "heatsweep_training_images"
 
+  /// The key that marks a file whose model has learned from images without their hashes.
+  private static let incompleteKey = "heatsweep_omits_hashes"
+
   /// The bytes of a hash in a file, rounded up. JSON may add a backslash to each character of Base64.
   package static let maxBytesPerHash = 22
 
   /// Eight little-endian bytes per hash.
   private let bytes: Data
 
-  package init() {
+  /// Whether the model has learned from further images, whose hashes an export has left out.
+  package private(set) var isIncomplete = false
+
+  package init(isIncomplete: Bool = false) {
     bytes = Data()
+    self.isIncomplete = isIncomplete
   }
 
   package init(of images: ImageDataset) {
@@ -25,6 +32,7 @@ package struct ImageHashes: Sendable, Hashable {
 
   package init(unionOf all: [ImageHashes]) {
     self.init(Set(all).reduce(into: Set<UInt64>()) { $0.formUnion($1.values) })
+    isIncomplete = all.contains(where: \.isIncomplete)
   }
 
   /// Reads the metadata of a file. Those of other programs have no hashes.
@@ -34,6 +42,7 @@ package struct ImageHashes: Sendable, Hashable {
       throw WeightsError("\(name): invalid `\(Self.key)`; export the model again")
     }
     self.bytes = bytes
+    isIncomplete = metadata[Self.incompleteKey] != nil
   }
 
   private init(_ values: Set<UInt64>) {
@@ -41,7 +50,23 @@ package struct ImageHashes: Sendable, Hashable {
   }
 
   /// The entries for the metadata of a file.
-  package var metadata: [String: String] { bytes.isEmpty ? [:] : [Self.key: bytes.base64EncodedString()] }
+  package var metadata: [String: String] {
+    var metadata = bytes.isEmpty ? [:] : [Self.key: bytes.base64EncodedString()]
+    metadata[Self.incompleteKey] = isIncomplete ? "true" : nil
+    return metadata
+  }
+
+  /// No hashes, and only the fact that there were some.
+  var withheld: ImageHashes { ImageHashes(isIncomplete: isIncomplete || count > 0) }
+
+  /// The warning for a test set; `nil` unless `isIncomplete`.
+  package var testWarning: String? {
+    guard isIncomplete else { return nil }
+    return """
+      Training images among these cannot be left out, since the model or its initial weights were exported without \
+      --with-image-hashes.
+      """
+  }
 
   package var count: Int { bytes.count / 8 }
 
