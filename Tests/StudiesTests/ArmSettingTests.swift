@@ -34,7 +34,7 @@ import Testing
   @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
     let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
     let settings = Set(properties).subtracting([
-      "name", "sweep", "searchSpace", "otherAlternatives", "recommendation",
+      "name", "sweep", "searchSpace", "otherAlternatives", "earlierStages", "recommendation",
     ])
     #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count)
   }
