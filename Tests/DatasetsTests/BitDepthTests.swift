@@ -23,7 +23,7 @@ import Testing
   @Test func `dark slices of 12-bit data are normalized like others`() throws {
     try inTemporaryDirectory { folder in
       try write(to: folder)
-      let images = try settings("table: images.csv", in: folder).prepare(seed: 1).byName
+      let images = try settings("table: images.csv\nmasks: none", in: folder).prepare(seed: 1).byName
       let bright = try #require(images["i1.npy"])
       #expect(images["i0.npy"]?.intensities == bright.intensities)
     }
@@ -34,7 +34,8 @@ import Testing
       try write(to: folder)
       let settings = try settings("table: images.csv", in: folder)
       let prepared = try settings.prepare(seed: 1)
-      let preprocessing = Preprocessing(settings, format: prepared.training.format)
+      let preprocessing = Preprocessing(
+        settings, format: prepared.training.format, fingerprint: prepared.summary.fingerprint)
       for number in 0..<2 {
         let file = folder.appending(path: "i\(number).npy")
         let images = try preprocessing.images(files: [file], masks: [])

@@ -29,8 +29,8 @@ import Testing
   @Test func `intensities that become one shade are a caveat`() throws {
     #expect(try warnings { $2 } == [])
     #expect(try hasCaveat("nearly one shade", warnings("intensities: {range: [0, 255]}") { $2 }))
-    #expect(try hasCaveat("nearly one shade", warnings { $1 < 64 ? -9999 : $2 }))
-    #expect(try warnings("intensities: {range: [0, 1]}") { $1 < 64 ? -9999 : $2 } == [])
+    #expect(try hasCaveat("nearly one shade", warnings { (480..<544).contains($1) ? -9999 : $2 }))
+    #expect(try warnings("intensities: {range: [0, 1]}") { (480..<544).contains($1) ? -9999 : $2 } == [])
   }
 
   @Test func `step that leaves a blank image is named`() throws {

@@ -133,11 +133,15 @@ import Testing
     for (index, value) in padding.enumerated() {
       padded.others[0x0028_0120 + index] = ("SS", SmallDICOM.word(value))
     }
-    try withModel(trainedOn: [padded.file], "dcm") { model in
+    try withModel(trainedOn: [padded.file], "dcm", "irrelevant_boxes: [0, 0, 2, 2]") { model in
+      let pixels = model.prepared.training.bytes(of: 0)
+      #expect(pixels.suffix(512).allSatisfy { $0 == 0 } && Set(pixels).count > 100)
+    }
+    try withModel(trainedOn: [padded.file], "dcm", "size: [32, 32]") { model in
       try withModel(trainedOn: [scan(tissue + tissue).file], "dcm") { twin in
         let expected = try #require(twin.prepared.byName["0.dcm"]).intensities.bytes(in: 0..<1024)
         let new = try model.read(padded.file, "dcm")
-        #expect(new.slices == [expected + [UInt8](repeating: 0, count: 512)] && new.remarks == [])
+        #expect(new.slices == [expected] && new.remarks == [])
         #expect(model.prepared.summary.minIntensity == twin.prepared.summary.minIntensity)
         #expect(model.prepared.summary.maxIntensity == twin.prepared.summary.maxIntensity)
         #expect(!model.prepared.hasWarning("nearly one shade"))

@@ -36,14 +36,14 @@ import Testing
     }
   }
 
-  @Test func `12 bits in a file of 16 are refused with both depths, unless that is allowed`() throws {
+  @Test func `12 bits in a file of 16 are refused with both ranges, unless that is allowed`() throws {
     try withModel(trainedOn: [Self.png(Self.gray)], "png") { model in
       let refusal = try model.read(Self.deep(times: 16), "pgm").refusal
-      let problem = "has 16 bits with values from 640 to 2640, and the training files have 8 bits with values from 40"
+      let problem = "has values from 640 to 2640, and the training files have 8 bits with values from 40"
       #expect(refusal.contains(problem), "\(refusal)")
       let allowed = try model.read(Self.deep(times: 16), "pgm", allowsMismatch: true)
       #expect(allowed.images.count == 1 && allowed.remarks.map(\.isMismatch) == [true])
-      #expect(try model.read(Self.floats { $0 / 255 }, "npy").refusal != "")
+      #expect(try model.read(Self.floats { $0 / 50 - 2 }, "npy").refusal != "")
     }
   }
 
@@ -55,7 +55,7 @@ import Testing
       ]
       for file in files {
         let refusal = try model.read(file, "pgm").refusal
-        #expect(refusal.contains("the file has 16 bits"), "\(refusal)")
+        #expect(refusal.contains("the file has values from"), "\(refusal)")
       }
       #expect(try model.read(Self.deep(times: 256), "pgm").slices == [Self.gray])
       #expect(try model.read(Self.deep(times: 257, plus: 1), "pgm").slices == [Self.gray])

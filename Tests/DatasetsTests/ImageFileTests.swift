@@ -278,14 +278,14 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
   @Test func `panoramas are reduced while they are decoded`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, (0..<8).map { "\($0 % 2 == 0 ? "a" : "b")/\($0).png" })
-      let pixels = (0..<120 * 20_000).map { UInt8($0 / 20_000) }
+      let pixels = (0..<120 * 20_000).map { UInt8(20 + $0 / 20_000) }
       let panorama = try PNGWriter.encode(pixels, width: 20_000, height: 120, as: .gray)
       try folder.write(panorama, to: "a/panorama.png")
       let prepared = try folder.prepare("folder: .\nsize: [30, 40]")
       #expect(prepared.summary.sourceSizes.contains { $0.rows == 120 && $0.columns == 20_000 })
-      // Row 15 of the prepared image is around row 62 of the panorama, whose rows have the values 0 to 119.
+      // Row 15 of the prepared image is around row 62 of the panorama, whose rows have the values 20 to 139.
       let values = prepared.byName["a/panorama.png"]?.intensities.bytes(in: 600..<640)
-      #expect(values?.allSatisfy { [61, 62].contains($0) } == true)
+      #expect(values?.allSatisfy { [81, 82].contains($0) } == true)
     }
   }
 

@@ -221,7 +221,9 @@ import Testing
 @Suite struct PreprocessingTests {
   private func preprocessing(_ yaml: String, bits: Int = 16) throws -> Preprocessing {
     let format = ImageFormat(height: 32, width: 40, bits: bits, classes: ["a", "b"], segments: [])
-    return Preprocessing(try settings(yaml), format: format)
+    var data = try settings(yaml)
+    data.rules?.region = .objects
+    return Preprocessing(data, format: format)
   }
 
   @Test func `files prepared for a model with groups have no groups`() throws {
@@ -238,7 +240,8 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, ["a", "b"].flatMap { name in (0..<4).map { "\(name)/\($0).png" } })
       try folder.write((0..<32 * 32).map { $0 % 2 == 0 ? 0 : 200 }, to: "a/stripes.png")
-      let data = try settings("folder: .\nsize: [32, 32]\nmax_resolution: 16", in: url)
+      var data = try settings("folder: .\nsize: [32, 32]\nmax_resolution: 16", in: url)
+      data.rules?.region = .nowhere
       let prepared = try data.prepare(seed: 1)
       let stripes = try #require(prepared.byName["a/stripes.png"]?.intensities.bytes(in: 0..<32 * 32))
       // The filter has no pixels beyond the edge.
@@ -254,7 +257,8 @@ import Testing
     let table = "table: table/images.csv\n"
     let descriptions = [
       "": "from 0.0 to 255.0", "intensities: {range: [-200, 300.5]}": "from -200.0 to 300.5",
-      "intensities: {percentiles: [1, 99]}": "from percentile 1.0 to 99.0 of each file",
+      "intensities: {percentiles: [1, 99]}":
+        "from percentile 1.0 to 99.0 of the box [0.125, 0.125, 0.875, 0.875] of each file",
     ]
     for (field, description) in descriptions {
       #expect(try preprocessing(table + field, bits: 8).intensityDescription == description)

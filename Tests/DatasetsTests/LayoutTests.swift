@@ -57,7 +57,10 @@ private struct Expected: Decodable {
   }
 
   @Test func `a table can mix file types`() throws {
-    let prepared = try settings("table: mixed/images.csv\nsize: [32, 40]").prepare(seed: 1)
+    var data = try settings("table: mixed/images.csv\nsize: [32, 40]")
+    // Python scales each file by its type and all of its pixels, as stored models do.
+    data.rules = nil
+    let prepared = try data.prepare(seed: 1)
     let expected: [Expected] = try Golden.json("mixed")
     #expect(prepared.byName.count == expected.count)
     for image in expected {
@@ -100,7 +103,10 @@ private struct Expected: Decodable {
 
   @Test func `ACDC layout is read`() throws {
     let yaml = "acdc: acdc\nspacing: 1\ncrop: {size: [30, 28], center: mask}\nsize: [34, 32]"
-    let prepared = try settings(yaml).prepare(seed: 1)
+    var data = try settings(yaml)
+    // Python scales each volume by all of its voxels, as stored models do.
+    data.rules = nil
+    let prepared = try data.prepare(seed: 1)
     let expected: [Expected] = try Golden.json("acdc")
     // Python names the images without their folders.
     let images = Dictionary(

@@ -23,6 +23,20 @@ struct TorchDeviceTests {
     (0..<count).map { Float(($0 * 7919) % 101) / 101 - 0.5 }
   }
 
+  @Test func `convolutions on GPUs do not use TF32`() throws {
+    let directory = try #require(TestDevice.installation).libraryDirectory
+    let library = try #require(dlopen("\(directory)/libtorch.so", RTLD_NOW | RTLD_NOLOAD))
+    let names = ["_ZN2at13globalContextEv", "_ZNK2at7Context14allowTF32CuDNNESt8optionalINS_9Float32OpEE"]
+    let symbols = try names.map {
+      try #require(dlsym(library, $0))
+    }
+    let context = unsafeBitCast(symbols[0], to: (@convention(c) () -> UnsafeMutableRawPointer).self)()
+    // The second argument is an empty `std::optional`.
+    let allowsTF32 = unsafeBitCast(symbols[1], to: (@convention(c) (UnsafeMutableRawPointer, Int) -> Bool).self)
+    let isAllowed = allowsTF32(context, 0)
+    #expect(!isAllowed)
+  }
+
   @Test func `values return unchanged`() throws {
     let values: [Float] = [0, -0.0, 1.5, .infinity, .leastNonzeroMagnitude]
     let copy = buffer(values)

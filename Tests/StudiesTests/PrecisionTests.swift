@@ -18,7 +18,7 @@ import Testing
 
   @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
-    let automatic = try Self.study(Self.frozen)
+    let automatic = try Self.study(Self.frozen, settings: "precision: auto")
     for study in [begun, automatic.keepingPrecision(of: begun)] {
       let trial = study.trials()[0]
       #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
@@ -26,6 +26,18 @@ import Testing
     #expect(
       try Self.study("model: dinov2_small", settings: "precision: bfloat16").trials()[0].network.bfloat16LayerCount == 0
     )
+  }
+
+  @Test func `bfloat16 is used only on request`() throws {
+    #expect(try Self.study(Self.frozen).trials()[0].network.bfloat16LayerCount == 0)
+  }
+
+  @Test func `study that began in bfloat16 when that was the default keeps it`() throws {
+    var begun = try Self.study(Self.frozen, settings: "precision: bfloat16")
+    begun.experiments[0].precision = .auto
+    #expect(try Self.study(Self.frozen).keepingPrecision(of: begun) == begun)
+    let changed = try Self.study(Self.frozen, settings: "precision: float32").keepingPrecision(of: begun)
+    #expect(StudyGrowth(from: begun, to: changed).violations.map(\.field) == ["precision"])
   }
 
   @Test func `arm that computes in bfloat16 changes no other arm`() throws {
@@ -37,7 +49,7 @@ import Testing
 
   @Test(arguments: [true, false]) func `new first arm does not change the precision`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
-    var edited = try Self.study(Self.frozen)
+    var edited = try Self.study(Self.frozen, settings: "precision: auto")
     edited.experiments[0].arms.insert(Arm(name: "new", learningRate: 1e-3, epochs: 1, batchSize: 8), at: 0)
     #expect(edited.keepingPrecision(of: begun).trials().last?.identity == begun.trials().last?.identity)
   }

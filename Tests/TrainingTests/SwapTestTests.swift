@@ -112,6 +112,35 @@ import TrialResults
     #expect(results[2][.swapAccuracy] != results[2][.swapControlAccuracy])
   }
 
+  /// The network of another program gets images with their padding.
+  @Test(arguments: [true, false]) func `center lies within black bars that were not cut off`(isPadded: Bool) throws {
+    let format = ImageFormat(height: 16, width: 16, classes: ["a", "b"], segments: [])
+    // The first row of the scan is white in one class, and the network looks at nothing else.
+    let pixels = (0..<40 * 256).map { index -> UInt8 in
+      let row = index % 256 / 16
+      return (4..<12).contains(row) ? (row == 4 && index >= 20 * 256 ? 255 : 60) : 0
+    }
+    let images = ImageDataset(
+      format: format, intensities: .uint8(pixels), masks: [UInt8](repeating: 0, count: 40 * 256),
+      classIndices: (0..<40).map { $0 / 20 })
+    var network = Network(name: "tiny", inputShape: [16, 16, 1])
+    try network.add("cells", Convolution(filters: 1, window: Window(1), hasBias: true))
+    try network.add("flatten", Reshaping([256]))
+    try network.add("classifier", Dense(2))
+    let kernel = Tensor([256, 2], (0..<512).map { $0 == 2 * (4 * 16 + 8) + 1 ? 1 : 0 })
+    let initial = network.initialParameters(seed: 1)
+    let identity = Tensor(initial["cells/kernel"].shape, [1])
+    let parameters = initial.replacing(["classifier/kernel": kernel, "cells/kernel": identity])
+    var result = TrialResult(test: nil, testByClass: [:])
+    result.predictions = images.classIndices
+    var examples = TrialExamples(regionsIn: images) { _ in nil }
+    let pipeline = Pipeline(
+      preprocessing: Preprocessing(nil, format: format), models: [TrainedModel(network, parameters)])
+    try SwapTest(on: (images, nil), training: nil, centerBox: .standard, isPadded: isPadded, objectCount: 40, seed: 1)
+      .run(pipeline, into: &result, &examples)
+    #expect(result.swap?[.swapAccuracy]?.accuracy?.value == (isPadded ? 0 : 1))
+  }
+
   @Test func `disc is an object, and scattered cells or a frame are none`() {
     func showsObject(_ isInside: (Int, Int) -> Bool) -> Bool {
       let cells = (0..<256).flatMap { cell -> [Float] in isInside(cell / 16 - 8, cell % 16 - 8) ? [0, 1] : [1, 0] }

@@ -16,13 +16,23 @@ experiments:
   # Each patient is classified by all slices, with end diastole and end systole side by side.
   - name: diagnosis
     patient_input: features
-    data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
+    data:
+      acdc: ACDC/training
+      spacing: 1.5
+      crop: {size: [224, 224], center: image}
+      intensities: {percentiles: [0.5, 99.5]}
+      split: {folds: 5}
     arms:
       - {name: baseline}
       - {name: recommended, mitigation: recommended}
   # The paper's question: does a heatmap loss move the heatmaps into the heart?
   - name: heatmaps
-    data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
+    data:
+      acdc: ACDC/training
+      spacing: 1.5
+      crop: {size: [224, 224], center: image}
+      intensities: {percentiles: [0.5, 99.5]}
+      split: {folds: 5}
     # These losses need gradient descent, and so the baseline uses it too.
     optimizer: adamw
     class_weights: none

@@ -118,12 +118,13 @@ final class TorchLibrary: @unchecked Sendable {
         })
     }
 
-    // Lets cuDNN compute convolutions in a fixed order. Not part of the C interface, so it may be missing later.
-    if let context = optional("_ZN2at13globalContextEv", as: (@convention(c) () -> UnsafeMutableRawPointer).self),
-      let setDeterministic = optional(
-        "_ZN2at7Context21setDeterministicCuDNNEb", as: (@convention(c) (UnsafeMutableRawPointer, Bool) -> Void).self)
-    {
-      setDeterministic(context(), true)
+    // Lets cuDNN compute convolutions in a fixed order, and in Float32 instead of TF32, which has 10 bits of mantissa.
+    // These are not part of the C interface, so they may be missing later.
+    let switches = ["_ZN2at7Context21setDeterministicCuDNNEb": true, "_ZN2at7Context17setAllowTF32CuDNNEb": false]
+    if let context = optional("_ZN2at13globalContextEv", as: (@convention(c) () -> UnsafeMutableRawPointer).self) {
+      for (name, isOn) in switches {
+        optional(name, as: (@convention(c) (UnsafeMutableRawPointer, Bool) -> Void).self)?(context(), isOn)
+      }
     }
     elementTypes = try constants("aoti_torch_dtype")
     deviceTypes = try constants("aoti_torch_device_type")

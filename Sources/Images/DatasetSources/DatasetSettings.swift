@@ -60,9 +60,13 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The longer side to which images, but not masks, are downsampled before they are resized; `nil` to keep all detail.
   package var maxResolution: Int?
 
-  /// The mapping from intensities to gray levels. If it is `nil`, the window in the DICOM header is used, else
-  /// `full` for files of 8 bits, else percentiles 0.5 and 99.5.
+  /// The mapping from intensities to gray levels; `nil` for the window in the DICOM header, or else `scaling(for:)`.
   package var intensities: IntensityScaling?
+
+  /// `nil` in studies and models from before version 5. These keep the preparation with which they were trained: JPEG
+  /// files are reduced by their decoder, the type of each file decides its scaling, and whole images are measured and
+  /// resized.
+  package var rules: PreparationRules? = PreparationRules()
 
   /// The intensity window to apply to all CT files; `nil` if there is no common one. It is not a field of study files:
   /// it is derived from the DICOM headers of the dataset, and passed on so that new images are scaled the same way.
@@ -128,6 +132,16 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
   package var needsMasks: Bool { crop?.center == .mask }
+
+  /// Returns the scaling of a file without a window. It is `full` only if the bit depth defines no white.
+  package func scaling(for bitDepth: BitDepth) -> IntensityScaling {
+    let usual = bitDepth == .uint8 ? .full : rules?.usualValues?.commonScaling ?? .usualPercentiles
+    return switch (intensities ?? usual, bitDepth) {
+    case (.full, .uint8): .range(low: 0, high: 255)
+    case (.full, .uint16): .range(low: 0, high: 65_535)
+    case (let scaling, _): scaling
+    }
+  }
 
   /// A copy without the settings that select columns, a label or the positive class. They affect no prepared image.
   package var forPreparation: DatasetSettings {
@@ -198,7 +212,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
       maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
       intensities.flatMap { $0.isValid ? nil : "intensities: invalid bounds \($0)" },
-      ctWindow?.rejectionReason,
+      ctWindow?.rejectionReason, rules?.isValid == false ? "invalid center or range of intensities" : nil,
     ]
     for (field, size) in [("size", size), ("crop", crop?.size)] {
       guard let size else { continue }

@@ -247,9 +247,9 @@ extension DatasetSettingsParser {
     FieldDefinition(
       "intensities",
       """
-      `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \
-      high]}`. The default is `full` for 8 bits, the [window](datasets.md#dicom) of a DICOM file that has one, and \
-      otherwise percentiles 0.5 and 99.5.
+      `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of the center of each image or volume, or \
+      `{range: [low, high]}`. The default is `full` for 8-bit values, the [window](datasets.md#dicom) of a DICOM file, \
+      and otherwise those percentiles or, with masks or `attention`, [one range](regions.md#what-the-region-hides).
       """),
     FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
     FieldDefinition(

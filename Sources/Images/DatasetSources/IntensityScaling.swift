@@ -2,14 +2,16 @@ import Documents
 
 /// The intensities that are mapped to black and to white. Values between them are scaled linearly, others are clipped.
 package enum IntensityScaling: Codable, Sendable, Equatable {
-  /// The range of the pixel type for 8-bit data and 16-bit image files; otherwise each file's minimum and maximum.
+  /// The range of the pixel type for 8-bit data and 16-bit image files; otherwise the extremes of each center.
   case full
 
-  /// Percentiles of each image or volume, 0 to 100, interpolated linearly.
+  /// Percentiles of the center of each image or volume, 0 to 100, interpolated linearly.
   case percentiles(low: Double, high: Double)
 
   /// Fixed intensities, the same for all images.
   case range(low: Double, high: Double)
+
+  package static let usualPercentiles = percentiles(low: 0.5, high: 99.5)
 
   private static let allowedPercentiles = 0.0...100
   private static let allowedIntensities = -1e30...1e30

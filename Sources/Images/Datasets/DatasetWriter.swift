@@ -38,6 +38,10 @@ struct DatasetWriter {
     self.settings.label = nil
     self.settings.ctWindow = windows.common
     self.seed = RandomGenerator.derive(seed, "dataset")
+    guard settings.rules != nil else { return }
+    if manifest.entries.hasMasks || settings.maskValues.marksIrrelevantRegion { self.settings.rules?.region = .objects }
+    let usualValues = UsualValues(surveying: manifest.entries, self.settings)
+    self.settings.rules?.usualValues = usualValues
   }
 
   func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {

@@ -37,9 +37,18 @@ package struct CenterBox: Codable, Sendable, Hashable {
     return (range(top, bottom, count: height), range(left, right, count: width))
   }
 
+  /// Returns the box in a part of an image.
+  package func pixels(in part: PixelRectangle) -> PixelRectangle {
+    let (rows, columns) = pixels(height: part.rows.count, width: part.columns.count)
+    let top = part.rows.lowerBound
+    let left = part.columns.lowerBound
+    return PixelRectangle(
+      rows: top + rows.lowerBound..<top + rows.upperBound,
+      columns: left + columns.lowerBound..<left + columns.upperBound)
+  }
+
   /// Returns whether each pixel is in the box: height x width.
   package func mask(in format: ImageFormat) -> [Bool] {
-    let (rows, columns) = pixels(height: format.height, width: format.width)
-    return (0..<format.pixelsPerImage).map { rows.contains($0 / format.width) && columns.contains($0 % format.width) }
+    pixels(in: PixelRectangle(rows: 0..<format.height, columns: 0..<format.width)).mask(in: format)
   }
 }

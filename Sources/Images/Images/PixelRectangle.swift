@@ -7,4 +7,9 @@ package struct PixelRectangle: Sendable, Equatable {
     self.rows = rows
     self.columns = columns
   }
+
+  /// Returns whether each pixel of an image is in the rectangle: height x width.
+  package func mask(in format: ImageFormat) -> [Bool] {
+    (0..<format.pixelsPerImage).map { rows.contains($0 / format.width) && columns.contains($0 % format.width) }
+  }
 }

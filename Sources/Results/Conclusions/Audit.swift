@@ -71,6 +71,13 @@ package struct Audit: Sendable {
     return Drop(from: ModelScores(control.accuracy).mean(), to: ModelScores(swapped.accuracy).mean())
   }
 
+  /// See `Drop.isFromSpreadEvidence`.
+  package var hasSpreadEvidence: Bool {
+    let swapped = ModelScores(result.swap?[.swapAccuracy]?.accuracy).mean()
+    return backgroundGap?.isFromSpreadEvidence(in: [result], swapped: swapped, chance: 1 / Double(testedClassCount))
+      == true
+  }
+
   /// The findings, the most important first. There is at least one.
   package var findings: [Finding] {
     let accuracy = accuracy
@@ -87,6 +94,6 @@ package struct Audit: Sendable {
       return start + failures + [.accuracy(accuracy, obstacle: result.swap?.obstacle ?? .notRun)]
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
-    return start + failures + (gap.size > Drop.tolerance ? both : both.reversed())
+    return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed())
   }
 }

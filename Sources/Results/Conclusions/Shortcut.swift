@@ -1,4 +1,5 @@
 import Datasets
+import Statistics
 import Studies
 
 /// A feature of the images that the reference or the chosen arm demonstrably relies on, and that may not be a real
@@ -30,12 +31,20 @@ package struct Shortcut: Encodable, Sendable, Equatable {
     let ofColumns = columns.compactMap { analysis -> Shortcut? in
       let followers = analysis.effects.filter(\.isSignificant).map(\.arm)
       guard let (high, low) = followers.first.flatMap(analysis.gap) else { return nil }
+      // A texture that shows the class is also measured as sharpness or noise, whose borderline cases a model often
+      // gets wrong. That is no sign of a shortcut, unless the model is worse than guessing on them.
+      if analysis.column.kind == .property, let arm = arms[named: followers[0]],
+        Reliance(of: arm)?.isFromSpreadEvidence == true, let accuracy = low.accuracies[arm.name],
+        wilsonInterval(accuracy, observations: Double(low.patientCount)).upper >= arm.source.chanceAccuracy
+      {
+        return nil
+      }
       let name = analysis.column.name
       return Shortcut(
         experiment: experiment.name, arms: followers, evidence: .column(name: name, high: high, low: low),
         metric: name == experiment.screening.group ? Metric(.worstGroupAccuracy) : nil)
     }
-    let relying = arms.compactMap { arm in Reliance(of: arm).map { (arm.name, $0) } }.filter(\.1.drop.isLarge)
+    let relying = arms.compactMap { arm in Reliance(of: arm).map { (arm.name, $0) } }.filter(\.1.isShown)
     let ofRegion = relying.prefix(1).map { _, reliance in
       Shortcut(
         experiment: experiment.name, arms: relying.map(\.0), evidence: .region(reliance: reliance),

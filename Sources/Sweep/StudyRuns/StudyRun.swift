@@ -43,6 +43,11 @@ package struct StudyRun: Sendable {
     self.file = file.name
   }
 
+  /// Returns the study that a run in a directory would continue; `nil` if there is none, or it cannot be read.
+  package static func storedStudy(in directory: URL) -> Study? {
+    try? StudyDirectory.study(of: StoreHeader(directory: directory), in: directory)
+  }
+
   /// Plans a study with the precision (dtype) and the sampled hyperparameters of the previous run, if there was one.
   /// An unreadable directory counts as new here; the coordinator reports the error when it opens it.
   private static func makePlan(for study: Study, file: StudyFile, in directory: URL) throws -> Plan {

@@ -68,10 +68,10 @@ int heatsweep_jpeg_read(const uint8_t *bytes, size_t count, heatsweep_options op
   errors.base.emit_message = warn;
   errors.base.output_message = ignore;
   /* Volatile, since it changes after setjmp. */
-  uint8_t *volatile inks = NULL;
+  uint8_t *volatile row = NULL;
   if (setjmp(errors.environment)) {
     jpeg_destroy_decompress(&decoder);
-    free(inks);
+    free(row);
     return heatsweep_image_fail(image, "%s", errors.text);
   }
   jpeg_create_decompress(&decoder);
@@ -91,10 +91,12 @@ int heatsweep_jpeg_read(const uint8_t *bytes, size_t count, heatsweep_options op
   image->full_height = decoder.image_height;
   decoder.scale_num = 1;
   /* Colors of masks must not be mixed. */
-  decoder.scale_denom = options.keeps_indices ? 1 : 1u << heatsweep_image_halvings(image, &options);
+  int is_scaled = options.scales_jpeg && !options.keeps_indices;
+  decoder.scale_denom = is_scaled ? 1u << heatsweep_image_halvings(image, &options) : 1;
   jpeg_calc_output_dimensions(&decoder);
   image->width = decoder.output_width;
   image->height = decoder.output_height;
+  if (!is_scaled && !options.keeps_indices) heatsweep_image_reduce(image, &options);
   /* Progressive files are decoded in memory before they are reduced. */
   int needs_memory = jpeg_has_multiple_scans(&decoder);
   if ((needs_memory && !heatsweep_image_check(image, image->full_width, image->full_height, 4 * options.max_samples)) ||
@@ -103,17 +105,19 @@ int heatsweep_jpeg_read(const uint8_t *bytes, size_t count, heatsweep_options op
     return 0;
   }
   jpeg_start_decompress(&decoder);
-  if (is_cmyk) inks = malloc((size_t)decoder.output_width * 4);
-  if (is_cmyk && inks == NULL) ERREXIT1(&decoder, JERR_OUT_OF_MEMORY, 0);
+  /* A row of up to four inks, and behind it their three colors. */
+  row = malloc((size_t)decoder.output_width * 7);
+  if (row == NULL) ERREXIT1(&decoder, JERR_OUT_OF_MEMORY, 0);
+  uint8_t *colors = row + (size_t)decoder.output_width * 4;
   while (decoder.output_scanline < decoder.output_height) {
-    uint8_t *target = (uint8_t *)image->samples + (size_t)decoder.output_scanline * image->width * image->channels;
-    JSAMPROW line = is_cmyk ? inks : target;
+    JSAMPROW line = is_cmyk ? row : colors;
     jpeg_read_scanlines(&decoder, &line, 1);
-    if (is_cmyk) convert_cmyk(inks, target, image->width);
+    if (is_cmyk) convert_cmyk(row, colors, decoder.output_width);
+    heatsweep_image_add_row(image, &options, decoder.output_scanline - 1, colors);
   }
   jpeg_finish_decompress(&decoder);
   jpeg_destroy_decompress(&decoder);
-  free(inks);
+  free(row);
   return 1;
 }
 

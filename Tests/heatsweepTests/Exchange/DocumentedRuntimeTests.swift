@@ -38,6 +38,8 @@ extension EndToEndTests {
       def write(kind, number, view):
           label, path = number % 2, f"{kind}/{number}{view}"
           pixels, mask = scan(number, label, kind == "color" or kind == "tinted" and number > 48)
+          if kind.endswith("padded"):
+              pixels[:4 + number % 3] = pixels[-9:] = pixels[:, :number % 2 * 7] = 0
           if kind == "volumes":
               slices, masks = zip(*(scan(number, label, shift=shift) for shift in range(4)))
               masks[0][:] = 0
@@ -52,11 +54,11 @@ extension EndToEndTests {
               numpy.savez(f"{path}.dcm", image=numpy.float32(values)[..., None],
                           window=numpy.float32([2999, 0] if is_inverted else [0, 2999]) + 10 * number)
               return f"{number}.dcm,{number}-mask.png"
-          image = Image.fromarray(numpy.uint16(16 * pixels) if kind == "deep" else numpy.uint8(pixels))
+          image = Image.fromarray(numpy.uint16(16 * pixels) if kind.startswith("deep") else numpy.uint8(pixels))
           (image.convert("RGB") if kind == "tinted" else image).save(f"{path}.png")
           return f"{number}{view}.png,{number}{view}-mask.png"
 
-      for kind in ["gray", "color", "tinted", "deep", "dicom", "volumes", "views"]:
+      for kind in ["gray", "color", "tinted", "deep", "dicom", "volumes", "views", "padded", "deep-padded"]:
           os.makedirs(kind)
           for table, numbers in [("old", range(48)), ("new", range(48, 52))]:
               with open(f"{kind}/{table}.csv", "w") as file:
@@ -111,8 +113,9 @@ extension EndToEndTests {
           for row, (probabilities, predicted, heatmap) in zip(rows, by_slice, strict=True):
               differences["probabilities"].append(compare(row, "", probabilities, predicted))
               assert heatmap.shape == inputs(file)["image"].shape[-3:-1]
-              # In a volume, predict explains the class of the patient. `placed` does not know where a mask lies.
-              if is_volume and (row["predicted"] != row["patient_predicted"] or sys.argv[2] == "masked"): continue
+              # In a volume, predict explains the class of the patient. `placed` knows neither masks nor padding.
+              if is_volume and row["predicted"] != row["patient_predicted"]: continue
+              if sys.argv[2] in ["masked", "padded", "deep-padded", "resampled"]: continue
               small = numpy.load(row["heatmap"][:-3] + "npy") if row["heatmap"] else numpy.zeros((1, 1), numpy.float32)
               differences["heatmaps"].append(abs(heatmap - placed(small, *heatmap.shape)).max())
           if not is_volume and views == [""]: continue
@@ -143,6 +146,9 @@ extension EndToEndTests {
       ),
       ("cropped", "gray", "crop: {size: [72, 56]}, max_resolution: 24", ""),
       ("deep", "deep", "", ""),
+      ("padded", "padded", "masks: none, max_resolution: 24", "mitigation: recommended"),
+      ("deep-padded", "deep-padded", "masks: none, crop: {size: [72, 56]}", ""),
+      ("resampled", "volumes", "masks: none, spacing: 1.5, crop: {size: [40, 60]}", "mitigation: recommended"),
       ("dicom", "dicom", "", ""),
       ("repeated", "gray", "", "model: mobilenet_v2, epochs: 1"),
       ("regions", "gray", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen)"),
@@ -206,7 +212,7 @@ extension EndToEndTests {
         emptyHeatmapCount += rows.allSatisfy { $0["heatmap"] == "" } ? 1 : 0
         // The manual's last line is for a model of 8-bit images.
         let start =
-          ["deep", "dicom", "volumes"].contains(folder)
+          ["deep", "deep-padded", "dicom", "volumes"].contains(folder)
           ? code.replacing(/probabilities, predicted, h.*/, with: "") : code
         let found = try JSONDecoder().decode(
           Differences.self, from: output(of: "\(start)\n\(Self.comparison)", table, name))

@@ -69,11 +69,11 @@ def write_image(image: Any, stem: pathlib.Path, name: str) -> pathlib.Path:
     array = numpy.asarray(image)
     if array.dtype.kind not in "biuf" or array.dtype.itemsize > 8:
         raise TypeError(f"{name}: expected booleans, integers or floats of up to 64 bits, found {array.dtype}")
-    if array.ndim != 2 and array.shape[2:] not in [(1,), (3,)]:
+    if array.ndim != 2 and array.shape[2:] not in [(1,), (3,), (4,)]:
         raise ValueError(
             f"{name}: expected the shape {SHAPES}, found {array.shape}; put channels last, and {VOLUME_HINT}")
     array = array[..., 0] if array.shape[2:] == (1,) else array
-    if array.dtype.name == "uint16":
+    if array.dtype.name == "uint16" and array.shape[2:] != (4,):
         # The program gives the range of 16 bits only to image files. Unlike PNG, this format needs no encoder.
         header = f"{'P5' if array.ndim == 2 else 'P6'} {array.shape[1]} {array.shape[0]} 65535\n"
         stem.with_suffix(".pnm").write_bytes(header.encode() + array.astype(">u2").tobytes())

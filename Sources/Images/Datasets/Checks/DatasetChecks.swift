@@ -102,7 +102,7 @@ extension DatasetChecks {
       warn(
         isSerious: true, count, "image has", "images have",
         """
-        8 bits and \(total - count) a different type, which is scaled to gray levels separately for each image: the \
+        8 bits and \(total - count) a different type, which is scaled to gray levels in another way: the \
         difference may reveal the class.
         """, details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
     }

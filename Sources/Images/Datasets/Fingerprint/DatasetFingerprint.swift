@@ -29,8 +29,8 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// One profile per combination of bit depth and scaling, the most frequent first.
   let intensities: [IntensityProfile]
 
-  /// The range of the pixel spacings (between rows and between columns) in millimeters, or `nil` if no file states a
-  /// spacing.
+  /// The range of the pixel spacings (between rows and between columns) in millimeters, or `nil` unless most files
+  /// state a spacing.
   let spacings: ClosedRange<Double>?
 
   // The ranges of the files' heights and widths in pixels, after reorientation.
@@ -43,7 +43,11 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// The values in the mask files, or `nil` if no mask values are listed or named.
   let masks: MaskProfile?
 
+  /// The rules by which the files were prepared, with what was derived from them.
+  let rules: PreparationRules?
+
   init(_ images: StoredImages, _ settings: DatasetSettings) {
+    rules = settings.rules
     masks = MaskProfile(images, settings)
     let stacks = images.files.map(\.stack)
     planes = images.planes
@@ -52,7 +56,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     colorFractions = images.files.map(\.colorFraction).bounds ?? 0...0
     backdrop = stacks.compactMap(\.backdrop).first
     intensities = IntensityProfile.all(of: images.files, settings)
-    spacings = stacks.flatMap(\.distances).bounds
+    spacings = stacks.areMostly { $0.spacing != nil } ? stacks.flatMap(\.distances).bounds : nil
     rows = stacks.map(\.fullSize.rows).bounds ?? 0...0
     columns = stacks.map(\.fullSize.columns).bounds ?? 0...0
     aspectRatios = stacks.map(\.fullSize.aspectRatio).bounds ?? 1...1
@@ -99,6 +103,13 @@ extension PixelStack {
   /// The pixel spacing in millimeters as `[between rows, between columns]`, or an empty array if the file states none.
   var distances: [Double] {
     (spacing.map { [$0.rows, $0.columns] } ?? []).filter(\.isFinite)
+  }
+}
+
+extension Array {
+  /// Returns whether more than half of the elements meet a condition.
+  func areMostly(_ condition: (Element) -> Bool) -> Bool {
+    2 * count(where: condition) > count
   }
 }
 

@@ -14,6 +14,13 @@ struct FileConversion {
   private(set) var settings: DatasetSettings
   private(set) var remarks: [FileRemark] = []
 
+  /// Creates the conversion for a model whose training files are unknown, which says what it assumes of the file.
+  init(of file: SourceFile, _ settings: DatasetSettings) {
+    self.settings = settings
+    guard settings.intensities == nil, IntensityProfile.Kind(file.stack, settings).scaling == .relative else { return }
+    remark(.window, "has neither the values of an 8-bit image nor a window, and is scaled by its percentiles")
+  }
+
   /// Creates the conversion that changes nothing.
   init(_ settings: DatasetSettings) {
     self.settings = settings
@@ -92,7 +99,9 @@ struct FileConversion {
 
   private mutating func convertIntensities(_ file: SourceFile, _ fingerprint: DatasetFingerprint) {
     let kind = IntensityProfile.Kind(file.stack, settings)
-    let profiles = fingerprint.intensities.first { $0.kind == kind }.map { [$0] } ?? fingerprint.intensities
+    // A few training files of the same kind must not get a file refused that fits the others.
+    let profiles =
+      fingerprint.intensities.filter { $0.kind == kind } + fingerprint.intensities.filter { $0.kind != kind }
     var reasons: [String] = []
     for profile in profiles {
       switch profile.conversion(of: file, settings) {

@@ -18,7 +18,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   }
 
   struct Kind: Codable, Hashable {
-    let depth: PixelStack.BitDepth
+    let depth: BitDepth
     let scaling: Scaling
   }
 
@@ -53,17 +53,23 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// The range of the files' spans (maximum minus minimum intensity), or `nil` if all files are constant.
   private let spans: ClosedRange<Double>?
 
-  let hasOnlyVolumes: Bool
+  /// Whether most files are volumes.
+  let areVolumes: Bool
 
   /// Whether most files have a `SourceFile.whiteLevel`.
   private let usesWholeDepth: Bool
 
-  /// The display window that all files share, or `nil` if they have different windows or none. Also `nil` for a lookup
-  /// table, which would be too large to store.
+  /// The display window that all files share, or all CT files if `isCT`, or `nil` if they have different windows or
+  /// none. Also `nil` for a lookup table, which would be too large to store.
   let window: DisplayWindow?
 
-  /// Whether all files are CT files with a window.
+  /// Whether most files are CT files with a window.
   let isCT: Bool
+
+  private enum CodingKeys: String, CodingKey {
+    case kind, minima, maximum, spans, usesWholeDepth, window, isCT
+    case areVolumes = "hasOnlyVolumes"
+  }
 
   /// Returns the profiles of some files, the most frequent one first.
   static func all(of files: [SourceFile], _ settings: DatasetSettings) -> [IntensityProfile] {
@@ -79,15 +85,16 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     minima = files.map(\.intensities.lowerBound).bounds ?? 0...0
     maximum = files.map(\.intensities.upperBound).max() ?? 0
     spans = files.map(\.span).filter { $0 > 0 }.bounds
-    hasOnlyVolumes = files.allSatisfy(\.stack.isVolume)
-    usesWholeDepth = 2 * files.count { $0.whiteLevel != nil } > files.count
-    let windows = kind.scaling == .window ? files.flatMap { $0.stack.displayWindows(settings) ?? [] } : []
+    areVolumes = files.areMostly(\.stack.isVolume)
+    usesWholeDepth = files.areMostly { $0.whiteLevel != nil }
+    isCT = kind.scaling == .window && files.areMostly(\.stack.isCT)
+    let windowed = isCT ? files.filter(\.stack.isCT) : files
+    let windows = kind.scaling == .window ? windowed.flatMap { $0.stack.displayWindows(settings) ?? [] } : []
     if let first = windows.first, windows.allSatisfy({ $0 == first }) {
       window = if case .table = first { nil } else { first }
     } else {
       window = nil
     }
-    isCT = kind.scaling == .window && files.allSatisfy(\.stack.isCT)
   }
 
   /// Returns how to map a new file to gray levels that match the files of this profile.
@@ -95,9 +102,8 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   func conversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
     switch kind.scaling {
     case .relative:
-      let scaling = IntensityScaling.resolved(settings.intensities, for: kind.depth)
-      let extremes = IntensityScaling.range(low: file.intensities.lowerBound, high: file.intensities.upperBound)
-      return .scaling(scaling == .full ? extremes : scaling)
+      let scaling = settings.scaling(for: kind.depth)
+      return .scaling(scaling == .full ? .percentiles(low: 0, high: 100) : scaling)
     case .window: return windowConversion(of: file, settings)
     case .fixed: return fixedConversion(of: file, settings)
     }
@@ -123,10 +129,10 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// depends on what else the file contains.
   private func doubtsAboutOwnScale(of file: SourceFile) -> [FileRemark] {
     var remarks: [FileRemark] = []
-    if hasOnlyVolumes, !file.stack.isVolume {
+    if areVolumes, !file.stack.isVolume {
       let text = "is a single image and is scaled on its own, and the training files were scaled as whole volumes"
       remarks.append(FileRemark(.singleImage, text))
-    } else if !hasOnlyVolumes, file.stack.isVolume {
+    } else if !areVolumes, file.stack.isVolume {
       let text = """
         is scaled as a whole volume, and training files were scaled as single images, which gives other gray levels; \
         list the files of a DICOM series in a table, with a row for each
@@ -170,7 +176,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
       // An 8-bit image can have any contrast, so its intensity range is not compared.
       return kind.depth == .uint8 || hasSameScale(file) ? .scaling(settings.intensities) : scaleMismatch(of: file)
     }
-    let scaling = IntensityScaling.resolved(settings.intensities, for: kind.depth)
+    let scaling = settings.scaling(for: kind.depth)
     let hasStatedRange = scaling == settings.intensities
     // The 8-bit training files may have been exported from DICOM files like this file, so its own window is used.
     if kind.depth == .uint8, !hasStatedRange, stack.displayWindows(settings) != nil { return .scaling(nil) }
@@ -202,7 +208,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   private func hasSameScale(_ file: SourceFile) -> Bool {
     guard file.span > 0, let spans else { return true }
     // A slice at the end of a volume can be almost empty.
-    let canBeFaint = hasOnlyVolumes && !file.stack.isVolume
+    let canBeFaint = areVolumes && !file.stack.isVolume
     let minSpan = spans.lowerBound / Self.maxSpanFactor / (canBeFaint ? Self.maxSpanFactor : 1)
     return file.span >= minSpan && file.span <= spans.upperBound * Self.maxSpanFactor && hasSameOffset(file)
   }
@@ -235,12 +241,12 @@ struct IntensityProfile: Codable, Sendable, Equatable {
 }
 
 extension IntensityProfile.Kind {
-  /// Creates the kind that a file has with some settings, as `PixelStack.intensityWindows` applies them.
+  /// Creates the kind that a file has with some settings, as `ImagePreparation` applies them.
   init(_ stack: PixelStack, _ settings: DatasetSettings) {
     depth = stack.bitDepth
     if settings.intensities == nil, stack.displayWindows(settings) != nil {
       scaling = .window
-    } else if case .range = IntensityScaling.resolved(settings.intensities, for: depth) {
+    } else if case .range = settings.scaling(for: depth) {
       scaling = .fixed
     } else {
       scaling = .relative
@@ -248,7 +254,7 @@ extension IntensityProfile.Kind {
   }
 }
 
-extension PixelStack.BitDepth {
+extension BitDepth {
   fileprivate func text(_ intensities: ClosedRange<Double>) -> String {
     let isConstant = intensities.lowerBound == intensities.upperBound
     let values = "\(isConstant ? "the value" : "values from") \(intensities.text)"

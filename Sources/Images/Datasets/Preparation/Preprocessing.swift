@@ -62,6 +62,7 @@ package struct Preprocessing: Codable, Sendable, Equatable {
     var fileSettings = settings ?? DatasetSettings(source: .files(.folder("")))
     // As in synthetic images, the file type determines which values are shown as black and as white.
     if settings == nil { fileSettings.intensities = .full }
+    fileSettings.rules = fingerprint?.rules ?? settings?.rules
     fileSettings.size = PixelSize(rows: format.height, columns: format.width)
     if format.channels == 1 { fileSettings.color = .gray }
     fileSettings.ctWindow = format.ctWindow
@@ -72,7 +73,10 @@ package struct Preprocessing: Codable, Sendable, Equatable {
 
   /// Creates the preprocessing for a network of another program, about whose training images nothing is known.
   package init(ofThirdPartyNetwork format: ImageFormat) {
-    self.init(nil, format: format)
+    var settings = DatasetSettings(source: .files(.folder("")))
+    // Networks are usually trained on images as a viewer shows them, with all their padding.
+    settings.rules = PreparationRules(region: .nowhere, usualValues: UsualValues(scale: .bytes, bitDepth: .uint8))
+    self.init(settings, format: format)
     knowsTrainingImages = false
   }
 

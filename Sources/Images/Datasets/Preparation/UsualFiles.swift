@@ -6,7 +6,10 @@ package struct UsualFiles {
   /// See `FileConversion`.
   package static let clearColorFraction = FileConversion.clearColorFraction
 
-  package let bitDepth: PixelStack.BitDepth
+  package let bitDepth: BitDepth
+
+  /// Whether values are rounded to the levels of an 8-bit image, whatever their type.
+  package let holdBytes: Bool
 
   /// The intensities of black and white; `nil` if each file states its own window.
   package let scaling: IntensityScaling?
@@ -23,7 +26,9 @@ extension Preprocessing {
   package var usualFiles: UsualFiles {
     let profiles = fingerprint?.intensities ?? []
     let bitDepth = profiles.first?.kind.depth ?? .uint8
-    var scaling: IntensityScaling? = .resolved(settings.intensities, for: bitDepth)
+    var scaling: IntensityScaling? = settings.scaling(for: bitDepth)
+    let usual = settings.rules?.usualValues
+    if usual?.scale == .fractions, bitDepth == .uint8 { scaling = .range(low: 0, high: 1) }
     if let profile = profiles.first, profile.kind.scaling == .window {
       scaling = nil
       if profile.isCT, case .linear(let black, let white)? = profile.window {
@@ -31,7 +36,9 @@ extension Preprocessing {
       }
     }
     return UsualFiles(
-      bitDepth: bitDepth, scaling: scaling, areVolumes: profiles.first?.hasOnlyVolumes == true,
+      bitDepth: usual?.bitDepth ?? bitDepth,
+      holdBytes: usual != nil && bitDepth == .uint8 && settings.intensities ?? .full == .full, scaling: scaling,
+      areVolumes: profiles.first?.areVolumes == true,
       areGray: fingerprint?.isGray == true, haveSpacing: fingerprint?.spacings != nil,
       distinction: profiles.count > 1 ? profiles[0].text : nil)
   }

@@ -224,6 +224,7 @@ extension DatasetReader {
     let first = entries[0]
     var stack = original
     stack.reorient(to: planes)
+    stack.adapt(to: settings)
     // A wrong slice number does not affect the other slices of the volume.
     var usable: [ManifestEntry] = []
     var unusable: [UnusableFile] = []
@@ -259,7 +260,8 @@ extension DatasetReader {
     // The entries may refer only to slices of the file's other volumes.
     guard let format, !samples.isEmpty else { return StoredImages(entries: usable, unusable: unusable) }
     let unselectedSlices = try others.map { try store(preparation.image(of: $1), format, $0, slice: $1, file) }
-    let remarks = stack.remarks + conversion.remarks + [loss].compactMap(\.self)
+    let bars: FileRemark? = preparation.hasBars && target == nil ? .bars : nil
+    let remarks = stack.remarks + conversion.remarks + [loss, bars].compactMap(\.self)
     return StoredImages(
       format: format, samples: samples, unselectedSlices: unselectedSlices, files: [file],
       remarks: remarks.map { $0.about(first.name) }, masks: masks, entries: usable,

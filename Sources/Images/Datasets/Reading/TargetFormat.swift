@@ -70,7 +70,7 @@ struct TargetFormat: Sendable {
   /// Returns the conversion of a new file, which changes nothing if the training files are unknown.
   /// - Throws: `DatasetError` if a difference cannot be undone, unless that is allowed.
   func conversion(of file: SourceFile, location: String) throws -> FileConversion {
-    guard let fingerprint else { return FileConversion(settings) }
+    guard let fingerprint else { return FileConversion(of: file, settings) }
     let conversion = FileConversion(of: file, to: fingerprint, settings)
     let mismatches = conversion.remarks.filter(\.isMismatch).map(\.text)
     guard mismatches.isEmpty || allowsMismatch else {

@@ -26,14 +26,15 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
     usableCount += other.usableCount
   }
 
-  /// Returns whether a command has to fail, given the option `--skip-damaged`.
+  /// Returns whether a command has to fail, given the option `--skip-damaged`. Intact files that are unlike the
+  /// training files do not keep a model from classifying the others.
   package func areFatal(skipping: Bool) -> Bool {
-    !files.isEmpty && (!skipping || usableCount == 0)
+    !files.isEmpty && (usableCount == 0 || (!skipping && files.contains { $0.defect != .mismatch }))
   }
 
-  /// - Throws: this value if there are unusable images, unless they may be left out and others remain.
+  /// - Throws: this value if there are unusable images, unless they may be left out and enough others remain.
   package func check(skipping: Bool) throws {
-    if areFatal(skipping: skipping) { throw self }
+    if areFatal(skipping: skipping) || (!skipping && files.count > usableCount) { throw self }
   }
 
   /// A sentence with the number of left-out images per kind of defect, or `nil` if no image was left out.

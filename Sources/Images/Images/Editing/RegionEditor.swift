@@ -35,6 +35,22 @@ package struct RegionEditor {
     copy(other.pixels, to: &pixels, where: other.region)
   }
 
+  /// Replaces a region by the center of another image, which is mirrored at its edges.
+  package func fill(_ pixels: inout [Float], region: [Bool], mirroring center: PixelRectangle, of other: [Float]) {
+    func mirrored(_ position: Int, into range: Range<Int>) -> Int {
+      let distance = position < range.lowerBound ? range.lowerBound - 1 - position : position - range.lowerBound
+      let offset = distance % (2 * range.count)
+      return range.lowerBound + min(offset, 2 * range.count - 1 - offset)
+    }
+
+    for pixel in region.indices where region[pixel] {
+      let source = mirrored(pixel / width, into: center.rows) * width + mirrored(pixel % width, into: center.columns)
+      for channel in 0..<channels {
+        pixels[pixel * channels + channel] = other[source * channels + channel]
+      }
+    }
+  }
+
   /// Inpaints an image's irrelevant region from the pixels around it.
   package func remove(_ pixels: inout [Float], region: [Bool]) {
     guard region.contains(true) else { return }

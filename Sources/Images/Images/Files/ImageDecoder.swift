@@ -87,15 +87,17 @@ package enum ImageDecoder {
   private static let formats = imageFileFormats.compactMap { $0 as? any DecodableImageFormat.Type }
   package static let fileExtensions = formats.flatMap { $0.fileExtensions }
 
-  /// - Parameter target: the size to which the caller will resize the image. JPEG files, and large PNG and TIFF files,
-  ///   are decoded at 1/2, 1/4 or 1/8 of their size if that is still at least twice as large, which takes less time and
-  ///   memory. `nil` for the full size.
+  /// - Parameters:
+  ///   - target: the size to which the caller will resize the image. JPEG, PNG and TIFF files of more than 8,192
+  ///     pixels per side are reduced to 1/2, 1/4 or 1/8 if that is still at least twice as large, so that they fit into
+  ///     memory. `nil` for the full size.
+  ///   - scalesJPEG: whether smaller JPEG files are reduced too. That is fast, and gives other pixels than resizing.
   package static func read(
-    _ url: URL, reducingTo target: (height: Int, width: Int)? = nil
+    _ url: URL, reducingTo target: (height: Int, width: Int)? = nil, scalesJPEG: Bool = true
   ) throws(ImageFileError) -> DecodedImage {
     guard let target else { return try image(FileBytes(contentsOf: url)) }
     let minSize = (height: 2 * target.height, width: 2 * target.width)
-    return try image(FileBytes(contentsOf: url), minSize)
+    return try image(FileBytes(contentsOf: url), minSize, scalesJPEG: scalesJPEG)
   }
 
   package static func read(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
@@ -124,9 +126,9 @@ package enum ImageDecoder {
   }
 
   private static func image(
-    _ bytes: FileBytes, _ minSize: (height: Int, width: Int) = (0, 0)
+    _ bytes: FileBytes, _ minSize: (height: Int, width: Int) = (0, 0), scalesJPEG: Bool = false
   ) throws(ImageFileError) -> DecodedImage {
-    var image = try decode(bytes, minSize, keepsIndices: false)
+    var image = try decode(bytes, minSize, keepsIndices: false, scalesJPEG: scalesJPEG)
     image.backdrop = Backdrop(for: image)
     let isOnWhite = image.backdrop == .white
     let opaque = Double(image.whiteLevel ?? 1)
@@ -138,14 +140,14 @@ package enum ImageDecoder {
   }
 
   private static func decode(
-    _ bytes: FileBytes, _ minSize: (height: Int, width: Int), keepsIndices: Bool
+    _ bytes: FileBytes, _ minSize: (height: Int, width: Int), keepsIndices: Bool, scalesJPEG: Bool = false
   ) throws(ImageFileError) -> DecodedImage {
     guard let format = formats.first(where: { $0.matches(bytes) }) else {
       throw bytes.failure("expected a \(formats.map { $0.name }.list("or")) file, found other contents")
     }
     let options = heatsweep_options(
       max_samples: Limits.elements, min_width: UInt32(clamping: minSize.width),
-      min_height: UInt32(clamping: minSize.height), keeps_indices: keepsIndices)
+      min_height: UInt32(clamping: minSize.height), scales_jpeg: scalesJPEG, keeps_indices: keepsIndices)
     return try format.decode(bytes, options)
   }
 }

@@ -1,4 +1,5 @@
 import DatasetSources
+import Images
 
 /// A crop window, which may extend beyond the image.
 package struct CropWindow: Equatable {
@@ -16,6 +17,16 @@ package struct CropWindow: Equatable {
     row = (rows.lowerBound + rows.upperBound - size.rows) >> 1
     column = (columns.lowerBound + columns.upperBound - size.columns) >> 1
     self.size = size
+  }
+
+  var rectangle: PixelRectangle { PixelRectangle(rows: row..<row + size.rows, columns: column..<column + size.columns) }
+
+  /// Returns the part of the window that lies in a rectangle, or all of it if none does.
+  func limited(to limits: PixelRectangle) -> CropWindow {
+    let rows = rectangle.rows.clamped(to: limits.rows)
+    let columns = rectangle.columns.clamped(to: limits.columns)
+    guard !rows.isEmpty, !columns.isEmpty else { return self }
+    return CropWindow(size: PixelSize(rows: rows.count, columns: columns.count), rows: rows, columns: columns)
   }
 
   /// Crops an image of `from.rows` x `from.columns` x `channels` values. Pixels outside the image are 0.
@@ -60,20 +71,28 @@ package struct CropWindow: Equatable {
 /// Resizes images by bilinear interpolation or, to a smaller size, with a wider triangle filter. Matches Pillow's
 /// `Image.resize` with `BILINEAR` in mode `F`: columns first, with sums in double and results in single precision.
 package enum BilinearResize {
+  /// A part of the new image that is computed only from a part of the old one, so that nothing around it bleeds in.
+  package typealias Isolation = (source: PixelRectangle, target: PixelRectangle)
+
   /// Values are rows x columns x `channels`; all sides are at least 1.
-  package static func resize(_ values: [Float], from: PixelSize, channels: Int, to size: PixelSize) -> [Float] {
+  package static func resize(
+    _ values: [Float], from: PixelSize, channels: Int, to size: PixelSize, isolating part: Isolation? = nil
+  ) -> [Float] {
     // The functions below do not check indices.
     precondition(values.count == from.rows * from.columns * channels, "the number of values does not match the size")
-    let withNewColumns =
-      size.columns == from.columns ? values : resizeColumns(values, from: from, channels: channels, to: size.columns)
-    guard size.rows != from.rows else { return withNewColumns }
-    return resizeRows(withNewColumns, from: from.rows, rowLength: size.columns * channels, to: size.rows)
+    var values = values
+    if size.columns != from.columns {
+      let filter = Filter(from: from.columns, to: size.columns, isolating: part.map { ($0.columns, $1.columns) })
+      values = resizeColumns(values, from: from, channels: channels, by: filter)
+    }
+    guard size.rows != from.rows else { return values }
+    let filter = Filter(from: from.rows, to: size.rows, isolating: part.map { ($0.rows, $1.rows) })
+    return resizeRows(values, rowLength: size.columns * channels, by: filter)
   }
 
-  private static func resizeColumns(_ values: [Float], from: PixelSize, channels: Int, to columns: Int) -> [Float] {
-    let filter = Filter(from: from.columns, to: columns)
+  private static func resizeColumns(_ values: [Float], from: PixelSize, channels: Int, by filter: Filter) -> [Float] {
     let inputLength = from.columns * channels
-    let outputLength = columns * channels
+    let outputLength = filter.taps.count * channels
     // Resizes four rows at a time: a vector has the values at one position of all four.
     typealias Vector = SIMD4<Double>
     var rows = [Vector](repeating: .zero, count: inputLength)
@@ -112,8 +131,8 @@ package enum BilinearResize {
     }
   }
 
-  private static func resizeRows(_ values: [Float], from: Int, rowLength: Int, to rows: Int) -> [Float] {
-    let filter = Filter(from: from, to: rows)
+  private static func resizeRows(_ values: [Float], rowLength: Int, by filter: Filter) -> [Float] {
+    let rows = filter.taps.count
     var sums = [Double](repeating: 0, count: rowLength)
     // Unsafe buffers and wrapping operators, as above. The compiler then vectorizes the innermost loops.
     return [Float](unsafeUninitializedCapacity: rows * rowLength) { result, resultCount in
@@ -145,14 +164,19 @@ package enum BilinearResize {
 
     private(set) var weights: [Double] = []
 
-    init(from: Int, to: Int) {
+    init(from: Int, to: Int, isolating part: (source: Range<Int>, target: Range<Int>)?) {
       let scale = Double(from) / Double(to)
       // Half the width of the filter, in input pixels.
       let support = max(scale, 1)
       for target in 0..<to {
-        let center = (Double(target) + 0.5) * scale
-        let start = max(Int(center - support + 0.5), 0)
-        let end = min(Int(center + support + 0.5), from)
+        var center = (Double(target) + 0.5) * scale
+        var sources = 0..<from
+        if let part, part.target.contains(target) {
+          sources = part.source.clamped(to: sources)
+          center = min(max(center, Double(sources.lowerBound) + 0.5), Double(sources.upperBound) - 0.5)
+        }
+        let start = max(Int(center - support + 0.5), sources.lowerBound)
+        let end = min(Int(center + support + 0.5), sources.upperBound)
         let unscaled = (start..<end).map { max(1 - abs((Double($0) - center + 0.5) / support), 0) }
         let sum = unscaled.reduce(0, +)
         taps.append((start, weights.count..<weights.count + unscaled.count))
@@ -171,6 +195,26 @@ package enum NearestResize {
       let start = (2 * row + 1) * from.rows / (2 * size.rows) * from.columns
       return columns.map { values[start + $0] }
     }
+  }
+}
+
+extension PixelRectangle {
+  /// Creates the rectangle of a whole image.
+  init(_ size: PixelSize) {
+    self.init(rows: 0..<size.rows, columns: 0..<size.columns)
+  }
+
+  /// Returns the rectangle in the same image at another size: the nearest pixels in that image, at least one.
+  func scaled(from: PixelSize, to size: PixelSize) -> PixelRectangle {
+    func scaled(_ range: Range<Int>, from: Int, to count: Int) -> Range<Int> {
+      let edges = [range.lowerBound, range.upperBound].map { (2 * max($0, 0) * count + from) / (2 * from) }
+      let first = min(edges[0], count - 1)
+      return first..<min(max(edges[1], first + 1), count)
+    }
+
+    return PixelRectangle(
+      rows: scaled(rows, from: from.rows, to: size.rows), columns: scaled(columns, from: from.columns, to: size.columns)
+    )
   }
 }
 

@@ -2,6 +2,7 @@ import DatasetSources
 import Images
 
 /// Converts an image, or the slices of a volume, to dataset images: normalizes, resamples, crops and resizes.
+/// If the region is the center, black bars are cut off, and no step lets the border change the center.
 package struct ImagePreparation {
   private let settings: DatasetSettings
   private let stack: PixelStack
@@ -25,6 +26,9 @@ package struct ImagePreparation {
   /// The resampled masks.
   private let masks: [[UInt8]]?
 
+  /// Whether black bars are cut off.
+  package let hasBars: Bool
+
   private let cropWindow: CropWindow
   private let convertsToGray: Bool
 
@@ -45,16 +49,29 @@ package struct ImagePreparation {
     let resampled = try Self.resampledSize(stack, settings.spacing, location)
     resampledSize = resampled
     masks = stack.masks.map { $0.map { NearestResize.resize($0, from: stack.size, to: resampled) } }
-    cropWindow = Self.cropWindow(settings.crop, masks, isInside: isInside, in: resampled)
+    let stated = Self.cropWindow(settings.crop, masks, isInside: isInside, in: resampled)
+    let scan = settings.rules?.centerBox == nil ? nil : stack.scan(settings)
+    hasBars = scan.map { $0 != PixelRectangle(stack.size) } ?? false
+    let window = scan.map { stated.limited(to: $0.scaled(from: stack.size, to: resampled)) } ?? stated
+    cropWindow = window
     reducedSize = settings.maxResolution.map(cropWindow.size.reduced) ?? cropWindow.size
-    preparedSize = settings.size ?? cropWindow.size
+    preparedSize = settings.size ?? stated.size
     convertsToGray = settings.color == .gray && stack.channels == 3
     let fitsIn8Bits = (settings.intensities ?? .full) == .full && stack.bitDepth == .uint8
     requiredBits = fitsIn8Bits ? 8 : 16
     // 8-bit images that are only cropped stay exactly as they are.
     let keepsSize = resampled == stack.size && reducedSize == cropWindow.size && preparedSize == cropWindow.size
     let keepsIntensities = fitsIn8Bits && keepsSize && !convertsToGray
-    intensityWindows = keepsIntensities ? nil : stack.intensityWindows(settings)
+    let center = settings.rules?.measuredBox.pixels(in: window.rectangle).scaled(from: resampled, to: stack.size)
+    intensityWindows = keepsIntensities ? nil : Self.intensityWindows(of: stack, settings, center: center)
+  }
+
+  private static func intensityWindows(
+    of stack: PixelStack, _ settings: DatasetSettings, center: PixelRectangle?
+  ) -> [DisplayWindow] {
+    if let fixed = stack.fixedWindows(settings) { return fixed }
+    let (black, white) = stack.bounds(settings.scaling(for: stack.bitDepth), in: center)
+    return stack.slices.map { _ in .linear(black: black, white: white) }
   }
 
   /// Returns those of some slices that models learn from.
@@ -90,12 +107,11 @@ package struct ImagePreparation {
       values = Self.luma(values)
       channels = 1
     }
-    values = BilinearResize.resize(values, from: stack.size, channels: channels, to: resampledSize)
-    values = cropWindow.crop(values, from: resampledSize, channels: channels)
-    values = BilinearResize.resize(values, from: cropWindow.size, channels: channels, to: reducedSize)
-    values = BilinearResize.resize(values, from: reducedSize, channels: channels, to: preparedSize)
+    values = resized(values, channels: channels)
     let croppedMask = masks.map { cropWindow.crop($0[slice], from: resampledSize) }
-    let maskValues = croppedMask.map { NearestResize.resize($0, from: cropWindow.size, to: preparedSize) }
+    let maskValues = croppedMask.map {
+      coveringArtifacts(of: slice, NearestResize.resize($0, from: cropWindow.size, to: preparedSize))
+    }
     // Weights are kept even if they are too low for the relevant region.
     let mask = settings.maskValues.areSoft == true ? maskValues : maskValues?.map { regions[Int($0)] == nil ? 0 : $0 }
     let insideCount = mask?.count { isInside[Int($0)] } ?? 0
@@ -124,6 +140,34 @@ package struct ImagePreparation {
         content: maskContent, loss: maskLoss(of: slice, cropped: croppedMask, resized: maskValues),
         insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns)),
       contentLoss: contentLoss(in: values, channels: channels))
+  }
+
+  /// Brings the values of a slice to the prepared size.
+  private func resized(_ values: [Float], channels: Int) -> [Float] {
+    let box = settings.rules?.centerBox
+    let center = box?.pixels(in: cropWindow.rectangle)
+    var values = BilinearResize.resize(
+      values, from: stack.size, channels: channels, to: resampledSize,
+      isolating: center.map { ($0.scaled(from: resampledSize, to: stack.size), $0) })
+    values = cropWindow.crop(values, from: resampledSize, channels: channels)
+    for (old, new) in [(cropWindow.size, reducedSize), (reducedSize, preparedSize)] {
+      let centers = box.map { ($0.pixels(in: PixelRectangle(old)), $0.pixels(in: PixelRectangle(new))) }
+      values = BilinearResize.resize(values, from: old, channels: channels, to: new, isolating: centers)
+    }
+    return values
+  }
+
+  /// Returns a prepared mask that also marks the pixels into which resizing has blurred a marked artifact or box.
+  private func coveringArtifacts(of slice: Int, _ mask: [UInt8]) -> [UInt8] {
+    let values = settings.maskValues
+    let isArtifact = (0...UInt8.max).map {
+      $0 == values.irrelevantBoxValue || (values.marksIrrelevantRegion && !isInside[Int($0)])
+    }
+    guard settings.rules != nil, values.areSoft != true, let original = stack.masks?[slice],
+      let artifact = mask.first(where: { isArtifact[Int($0)] })
+    else { return mask }
+    let traces = resized(original.map { isArtifact[Int($0)] ? 1 : 0 }, channels: 1)
+    return zip(mask, traces).map { $1 > 0 && isInside[Int($0)] ? artifact : $0 }
   }
 
   /// Finds the last step before which the mask still marked something, unless it does so in the end.

@@ -3,21 +3,60 @@ import Images
 
 /// Maps the intensities of an image or a volume to levels from 0, black, to 1, white.
 extension PixelStack {
-  /// Chooses the window of each slice. Without the setting `intensities`, it uses the windows that DICOM files state,
-  /// or else the default for the bit depth.
-  func intensityWindows(_ settings: DatasetSettings) -> [DisplayWindow] {
+  /// Returns the window of each slice; `nil` if it depends on the pixels. Without the setting `intensities`, these are
+  /// the windows that DICOM files state, or else the default for the bit depth.
+  func fixedWindows(_ settings: DatasetSettings) -> [DisplayWindow]? {
     if settings.intensities == nil, let stated = displayWindows(settings) { return stated }
-    let window: DisplayWindow
-    switch IntensityScaling.resolved(settings.intensities, for: bitDepth) {
-    case .full:
-      let bounds = intensityBounds
-      window = .linear(black: Double(bounds.lowest), white: Double(bounds.highest))
-    case .percentiles(let low, let high):
-      let histogram = PercentileHistogram(slicesWithoutPadding)
-      window = .linear(black: histogram.percentile(low), white: histogram.percentile(high))
-    case .range(let low, let high): window = .linear(black: low, white: high)
+    guard case .range(let low, let high) = settings.scaling(for: bitDepth) else { return nil }
+    return slices.map { _ in .linear(black: low, white: high) }
+  }
+
+  /// Returns the percentiles of a scaling, or else the extremes. Colors count with their darkest channel for the low
+  /// one, and their brightest for the high one, so that three equal channels give what one gives.
+  /// - Parameter part: the pixels to measure; `nil` for all values of the file, as before version 5.
+  func bounds(_ scaling: IntensityScaling, in part: PixelRectangle?) -> (low: Double, high: Double) {
+    let percents = if case .percentiles(let low, let high) = scaling { [low, high] } else { [0.0, 100] }
+    let values = part.map(cropped)?.slicesWithoutPadding ?? slicesWithoutPadding
+    guard part != nil, channels == 3 else {
+      let histogram = PercentileHistogram(values)
+      return (histogram.percentile(percents[0]), histogram.percentile(percents[1]))
     }
-    return slices.map { _ in window }
+
+    func histogram(of pick: (Float, Float) -> Float) -> PercentileHistogram {
+      PercentileHistogram(
+        values.map { rgb in stride(from: 0, to: rgb.count, by: 3).map { pick(rgb[$0], pick(rgb[$0 + 1], rgb[$0 + 2])) }
+        }
+      )
+    }
+
+    return (histogram(of: min).percentile(percents[0]), histogram(of: max).percentile(percents[1]))
+  }
+
+  /// Returns the stack with only a rectangle of each slice, to measure its values.
+  func cropped(to part: PixelRectangle) -> PixelStack {
+    var stack = self
+    stack.slices = slices.map {
+      $0.cropped(rows: part.rows, columns: part.columns, width: size.columns, channels: channels)
+    }
+    return stack
+  }
+
+  /// Returns the part of the slices that lies within their black bars. If the gray levels depend on the pixels, which
+  /// are measured within that part, the bars have the value 0 or the lowest one.
+  func scan(_ settings: DatasetSettings) -> PixelRectangle {
+    let windows = fixedWindows(settings)
+    let lowest = windows == nil ? intensityBounds.lowest : 0
+    var isLit = [Bool](repeating: false, count: size.rows * size.columns)
+    for (index, values) in slices.enumerated() {
+      let levels = windows?[index].apply(to: values) ?? values.map { $0 == 0 || $0 == lowest ? 0 : 1 }
+      let padding = padding(ofSlice: index)
+      for pixel in isLit.indices where padding?.contains(values[pixel]) != true {
+        for value in pixel * channels..<(pixel + 1) * channels where levels[value] > PixelRectangle.maxBlackLevel {
+          isLit[pixel] = true
+        }
+      }
+    }
+    return PixelRectangle(scanIn: isLit, width: size.columns)
   }
 
   /// Returns the intensities that the DICOM file of a slice states as padding; `nil` for none.
@@ -54,23 +93,13 @@ extension PixelStack {
     return (lowest.min(), highest.max())
   }
 
-  /// Returns the window of each slice of a gray DICOM file; `nil` for other files, and if a slice has none.
+  /// Returns the window of each slice of a gray DICOM file; `nil` for other files, if a slice has none, and if
+  /// the values of most files are used without a window.
   package func displayWindows(_ settings: DatasetSettings) -> [DisplayWindow]? {
+    guard settings.rules?.usualValues?.scale != .measurements else { return nil }
     let common = isCT ? settings.ctWindow : nil
     let windows = dicomFrames.compactMap { common ?? $0.window }
     return channels == 1 && !windows.isEmpty && windows.count == dicomFrames.count ? windows : nil
-  }
-}
-
-extension IntensityScaling {
-  /// Replaces `nil` by the default for the bit depth, and `full` by the range of the bit depth if it is known.
-  package static func resolved(_ scaling: IntensityScaling?, for bitDepth: PixelStack.BitDepth) -> IntensityScaling {
-    let defaultScaling: IntensityScaling = bitDepth == .uint8 ? .full : .percentiles(low: 0.5, high: 99.5)
-    return switch (scaling ?? defaultScaling, bitDepth) {
-    case (.full, .uint8): .range(low: 0, high: 255)
-    case (.full, .uint16): .range(low: 0, high: 65_535)
-    case (let scaling, _): scaling
-    }
   }
 }
 

@@ -6,7 +6,7 @@ import Images
 package struct FileRemark: Sendable, Equatable {
   package enum Topic: Hashable, Sendable {
     case header, maskHeader, slicing, orientation, plane, channels, color, transparency, spacing, size
-    case intensities, window, singleImage, padding
+    case intensities, window, singleImage, padding, bars
     case ignoredChannel, lostContrast, lostContent, volumes, frames, missingFrames
 
     /// One of `DICOMHeader.unusedStatements`.
@@ -31,6 +31,9 @@ package struct FileRemark: Sendable, Equatable {
 
   /// Whether the preparation leaves next to nothing of what the file shows.
   package var isLoss: Bool { [.lostContrast, .lostContent].contains(topic) }
+
+  /// The remark about a file whose black bars are cut off.
+  package static let bars = FileRemark(.bars, "has black bars, which are cut off; `region: none` would keep them")
 
   package func about(_ file: String) -> FileRemark {
     var remark = self

@@ -5,18 +5,7 @@ import Images
 
 /// Images that are normalized together: the slices of a volume, or a single image.
 package struct PixelStack {
-  /// The range of intensities by the file's type. Inferring it from values would treat dark images differently.
-  package enum BitDepth: String, Codable {
-    /// 0 is black and 255 white: image files of 8 bits and arrays of type `uint8`.
-    case uint8
-
-    /// 0 is black and 65,535 white: image files of 16 bits.
-    case uint16
-
-    /// The range is not defined, as in gray DICOM files, volumes, and arrays that are not `uint8`.
-    case unknown
-  }
-
+  /// The range of intensities by the file's type, until `adapt(to:)` takes it from the values.
   package var bitDepth: BitDepth
 
   /// Whether the header of a NIfTI or DICOM file limits its values to bytes, from 0 to 255.
@@ -118,14 +107,14 @@ package struct PixelStack {
 
 /// Reads the pixels of manifest entries. All functions can be called from several threads.
 package enum StackReader {
-  /// Reads an image, or all slices of a volume, with masks. To save time, photographs are decoded at a reduced size if
-  /// it is larger than `target`.
+  /// Reads an image, or all slices of a volume, with masks. See `ImageDecoder.read` for `target`. JPEG files are
+  /// scaled unless the settings have `rules`.
   /// - Returns: one stack or, for a DICOM file with several volumes, a stack per volume.
   /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
   package static func read(
     _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, settings: DatasetSettings? = nil
   ) throws -> [PixelStack] {
-    try pixels(entry, reducingTo: target).map { unmasked in
+    try pixels(entry, reducingTo: target, scalesJPEG: settings?.rules == nil).map { unmasked in
       var stack = unmasked
       if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
       try stack.readMask(of: entry, settings)
@@ -135,12 +124,14 @@ package enum StackReader {
     }
   }
 
-  private static func pixels(_ entry: ManifestEntry, reducingTo target: PixelSize?) throws -> [PixelStack] {
+  private static func pixels(_ entry: ManifestEntry, reducingTo target: PixelSize?, scalesJPEG: Bool) throws
+    -> [PixelStack]
+  {
     let location = entry.location
     switch entry.pixels {
     case .image(let url):
       let image = try withErrorLocation(location) {
-        try ImageDecoder.read(url, reducingTo: target.map { ($0.rows, $0.columns) })
+        try ImageDecoder.read(url, reducingTo: target.map { ($0.rows, $0.columns) }, scalesJPEG: scalesJPEG)
       }
       guard image.dicom?.kind != .segmentation else {
         throw DatasetError(
@@ -152,21 +143,37 @@ package enum StackReader {
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       let shape = array.shape
-      let hasChannels = shape.count == 3 && (shape[2] == 1 || shape[2] == 3)
+      let hasChannels = shape.count == 3 && [1, 3, 4].contains(shape[2])
       guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
         throw DatasetError(
           location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
           found: array.shapeDescription
         ).caused(by: .unsupportedFile)
       }
-      let values = try withErrorLocation(location) { try numbers(array) }
+      var values = try withErrorLocation(location) { try numbers(array) }
+      var channels = shape.count == 3 ? shape[2] : 1
+      if channels == 4 {
+        values = try colors(ofOpaque: values, location)
+        channels = 3
+      }
       let size = PixelSize(rows: shape[0], columns: shape[1])
-      return [try stack(array.isUInt8 ? .uint8 : .unknown, size, shape.count == 3 ? shape[2] : 1, [values], location)]
+      return [try stack(array.isUInt8 ? .uint8 : .unknown, size, channels, [values], location)]
     case .arrayEntry(let array, let index):
       let values = try array.values(at: index)
       return [try stack(array.array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)]
     case .volume(let url): return [try volume(url, location)]
     }
+  }
+
+  /// Returns the RGB values of RGBA pixels. An array does not say which alpha is opaque, so it must be a usual one.
+  private static func colors(ofOpaque values: [Float], _ location: String) throws -> [Float] {
+    let alpha = values[3]
+    guard [1, 255, 65_535].contains(alpha), stride(from: 3, to: values.count, by: 4).allSatisfy({ values[$0] == alpha })
+    else {
+      throw DatasetError(location, "the fourth channel is no opaque alpha channel; remove it, or save a PNG file")
+        .caused(by: .unsupportedFile)
+    }
+    return values.indices.filter { $0 % 4 < 3 }.map { values[$0] }
   }
 
   package static func series(_ urls: [URL], _ location: String) throws -> PixelStack {
@@ -192,7 +199,7 @@ package enum StackReader {
   }
 
   package static func stack(_ image: DecodedImage, _ location: String) throws -> PixelStack {
-    let bitDepth: PixelStack.BitDepth =
+    let bitDepth: BitDepth =
       switch image.whiteLevel {
       case 255: .uint8
       case 65_535: .uint16
@@ -221,7 +228,7 @@ package enum StackReader {
   }
 
   private static func stack(
-    _ bitDepth: PixelStack.BitDepth, _ size: PixelSize, _ channels: Int, _ slices: [[Float]], _ location: String,
+    _ bitDepth: BitDepth, _ size: PixelSize, _ channels: Int, _ slices: [[Float]], _ location: String,
     isVolume: Bool = false
   ) throws -> PixelStack {
     let sides = 1...PixelSize.maxDecodedSide

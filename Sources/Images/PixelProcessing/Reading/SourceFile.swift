@@ -13,6 +13,9 @@ package final class SourceFile: Sendable {
   package let minIntensity: Float
   package let maxIntensity: Float
 
+  /// The highest intensity in the standard center, which no mark in the border changes.
+  package let centerPeak: Float
+
   /// Whether the file has from 2 to `maxMaskValues` different values, as a mask does.
   package let hasFewValues: Bool
 
@@ -40,6 +43,7 @@ package final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = stack.intensityBounds
+    centerPeak = stack.center.intensityBounds.highest
     hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
@@ -88,7 +92,7 @@ extension PixelStack {
 
   /// The span decides, and not the maximum, since signed values are stored with an offset. Black and white do not
   /// count, since padding and burned-in text have them at any depth.
-  private var whiteLevelOf16Bits: Double? {
+  var whiteLevelOf16Bits: Double? {
     var isPresent = [Bool](repeating: false, count: 1 << 16)
     for slice in slices {
       for value in slice {

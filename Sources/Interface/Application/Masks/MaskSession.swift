@@ -98,6 +98,8 @@ package struct MaskSession {
         training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
       var settings = dataset.settings
+      // Masks cover whole files, with their black bars.
+      settings.rules?.region = .objects
       let size = PatchFeatures.inputSize(for: dataset.format, side: side)
       if size != PixelSize(rows: dataset.format.height, columns: dataset.format.width) {
         settings.size = size
@@ -111,7 +113,7 @@ package struct MaskSession {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    let usesBFloat16 = job.experiment.precision.usesBFloat16
+    let usesBFloat16 = job.experiment.precision?.usesBFloat16 == true
     return try device.infer {
       try PatchFeatures(job.images, usesBFloat16: usesBFloat16, cache: featureCache) { progress.update($0) }
     }

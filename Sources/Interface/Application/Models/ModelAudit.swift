@@ -186,7 +186,8 @@ package struct ModelAudit {
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
     let test = try SwapTest(
-      on: (images, locate), training: nil, centerBox: region.centerBox, objectCount: SwapTest.maxObjectCount, seed: 1)
+      on: (images, locate), training: nil, centerBox: region.centerBox,
+      isPadded: pipeline.preprocessing.settings.rules?.centerBox == nil, objectCount: SwapTest.maxObjectCount, seed: 1)
     progress.update("Swapping the \(region.backgroundNoun)s")
     try test.run(pipeline, into: &result, &examples)
   }

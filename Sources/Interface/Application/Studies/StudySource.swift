@@ -96,9 +96,10 @@ package struct StudySource {
   /// - Parameter output: the output directory; `nil` for the default one.
   package func load(_ file: StudyFile, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
-    let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
+    let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: file.unresolved.name))
+    let study = try file.resolved(
+      with: datasets, skippingDamagedFiles: skipsDamagedFiles, continuing: StudyRun.storedStudy(in: directory))
     try validateExternalTestSets(of: study, datasets: datasets)
-    let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     return try StudyRun(study, file: file, directory: directory, datasets: datasets)
   }
 

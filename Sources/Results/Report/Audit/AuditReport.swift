@@ -214,6 +214,7 @@ package struct AuditReport {
       return ["The model is \(degree) than guessing: balanced accuracy is \(value), and chance is \(limit)."]
     case .missedClasses(let classes):
       return ["The model \(classes.clause(place: "in \(testSet.inQuotes)", className: className))."]
+    case .background where audit.hasSpreadEvidence: return [BorderText.spreadEvidence(usedBy: "The model")]
     case .background(let gap):
       let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"
       return [

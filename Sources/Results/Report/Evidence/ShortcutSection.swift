@@ -46,7 +46,8 @@ struct ShortcutSection {
           return [
             .arm(arm), RichText(reliance.region(in: source)), RichText(NumberText.percent(drop.before)),
             RichText(arm.text(of: reliance.metric)).noting(reliance.metric.phrase(in: source)), RichText(drop.sizeText),
-            drop.isLarge ? .strong("yes") : drop.isUndecided ? "undecided" : "not shown",
+            reliance.isFromSpreadEvidence
+              ? "as on the center" : drop.isLarge ? .strong("yes") : drop.isUndecided ? "undecided" : "not shown",
           ]
         }
       })

@@ -167,7 +167,9 @@ struct ExperimentWarnings {
   private var untestedShortcuts: [Warning] {
     var texts: [String] = []
     let reliance = Reliance(of: chosenArm)
-    if let reliance, reliance.drop.isUndecided {
+    if reliance?.isFromSpreadEvidence == true {
+      texts.append(BorderText.spreadEvidence(usedBy: chosenArm.quotedName))
+    } else if let reliance, reliance.drop.isUndecided {
       texts.append(
         """
         \(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \

@@ -70,6 +70,10 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The swap test; `nil` unless the images are the user's own and in color, and masks or a localizer give regions.
   package var swap: SwapResult?
 
+  /// The swap test with borders that mirror the centers of the same training images; `nil` unless the region is the
+  /// center, and the model sees the border.
+  package var mirroredSwap: SwapResult?
+
   /// The results on the variants of the test images; `nil` if the dataset has none.
   package var variantResults: VariantResults?
 

@@ -80,7 +80,7 @@ extension TrialResult {
     guard outcomes.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) else {
       return "robustness.outcomes: expected one per test image"
     }
-    guard swap?.isValid(imageCount: trueClasses.count) != false else {
+    guard [swap, mirroredSwap].allSatisfy({ $0?.isValid(imageCount: trueClasses.count) != false }) else {
       return "swap: expected two outcomes for some of the test images"
     }
     let pixelCount = Double(experiment.source.format.height * experiment.source.format.width)

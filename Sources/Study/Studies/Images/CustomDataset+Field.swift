@@ -5,11 +5,14 @@ import Images
 
 extension CustomDataset {
   /// Parses the field `data` of a study file, and reads its images.
-  /// - Parameter context: `nil` to only validate the field. The result then has valid `settings`, but no images.
-  init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
+  /// - Parameters:
+  ///   - experiment: the name of the experiment. If it has begun, its images are prepared as they were then.
+  ///   - context: `nil` to only validate the field. The result then has valid `settings`, but no images.
+  init(_ field: DocumentField, of experiment: String, seed: UInt64, context: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: context?.directory)
     let regionField = try field.fields(known: DatasetSettingsParser.fields.names)["region"]
     let stated = try regionField.map(RegionSource.init)
+    if let stated { settings.rules?.region = stated.forPreparation }
     guard let context else {
       // The placeholder counts are the maximum, so that no batch size is rejected before the real counts are known.
       let counts = ImageCounts(
@@ -18,6 +21,8 @@ extension CustomDataset {
       return
     }
     if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
+    let begun = context.storedStudy?.experiments.first { $0.baseName == experiment }?.source.customDataset
+    if let begun, begun.settings.rules == nil { settings.rules = nil }
     let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
     self.init(settings: settings, seed: seed, images: images)
     statedRegion = stated == .masks ? nil : stated

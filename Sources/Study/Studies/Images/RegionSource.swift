@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Images
 
@@ -46,6 +47,15 @@ package enum RegionSource: Codable, Sendable, Equatable {
   }
 
   package var centerBox: CenterBox? { if case .center(let box) = self { box } else { nil } }
+
+  /// What the preparation of the images knows of the region.
+  var forPreparation: PreparationRules.Region {
+    switch self {
+    case .masks, .attention: .objects
+    case .center(let box): .center(box)
+    case .nowhere: .nowhere
+    }
+  }
 
   /// The word for what lies outside the region.
   package var backgroundNoun: String { centerBox == nil ? "background" : "border" }

@@ -6,8 +6,9 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The number of images in each split. All trials of the experiment use the same images.
   package var images: ImageCounts
 
-  /// The precision that the study file requests for frozen layers. `usesBFloat16` is the precision actually used.
-  package var precision = Precision.auto
+  /// The precision that the study file requests for frozen layers; `nil` if it does not, which means Float32.
+  /// `usesBFloat16` is the precision actually used.
+  package var precision: Precision?
 
   /// Whether frozen layers compute in bfloat16. The value is decided when the study begins, and applies to all workers.
   package var usesBFloat16 = false

@@ -2,16 +2,17 @@ extension Study {
   /// Returns this study with `precision: auto` resolved in the same way as when the study began.
   ///
   /// `auto` depends on the CPU. Resolving it differently on another machine would invalidate the results of the arms
-  /// that use bfloat16.
+  /// that use bfloat16. Before version 5, `auto` was also the default.
   /// - Parameter storedStudy: the study that is stored in the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {
     func withStoredPrecision(_ experiment: Experiment) -> Experiment {
+      guard let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
+      var experiment = experiment
+      if experiment.precision == nil, stored.precision == .auto { experiment.precision = .auto }
       guard experiment.precision == .auto,
-        let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }),
         stored.arms.contains(where: stored.gainsFromBFloat16),
         experiment.arms.contains(where: experiment.gainsFromBFloat16)
       else { return experiment }
-      var experiment = experiment
       experiment.usesBFloat16 = stored.usesBFloat16
       return experiment
     }

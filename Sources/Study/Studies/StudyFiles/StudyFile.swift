@@ -31,6 +31,9 @@ package struct StudyFile {
     let directory: URL
     let datasets: DatasetStore
     let skipsDamagedFiles: Bool
+
+    /// The study that the file continues; `nil` for a new one.
+    var storedStudy: Study?
   }
 
   /// Parses and validates the text of a study file.
@@ -56,10 +59,16 @@ package struct StudyFile {
 
   /// Returns the study with the metadata and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
-  /// - Parameter skippingDamagedFiles: whether unreadable image files are skipped, also in external test sets.
+  /// - Parameters:
+  ///   - skippingDamagedFiles: whether unreadable image files are skipped, also in external test sets.
+  ///   - storedStudy: the study in the output directory, whose experiments keep the preparation of their images.
   /// - Throws: `DocumentError` if a setting does not fit the files; `DatasetError`.
-  package func resolved(with datasets: DatasetStore, skippingDamagedFiles: Bool = false) throws -> Study {
-    try Study(root, context: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skippingDamagedFiles))
+  package func resolved(
+    with datasets: DatasetStore, skippingDamagedFiles: Bool = false, continuing storedStudy: Study? = nil
+  ) throws -> Study {
+    let context = Context(
+      directory: directory, datasets: datasets, skipsDamagedFiles: skippingDamagedFiles, storedStudy: storedStudy)
+    return try Study(root, context: context)
   }
 
   /// Returns an experiment with the metadata and digest of its images, but without its arms, which may need masks or

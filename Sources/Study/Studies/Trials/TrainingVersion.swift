@@ -4,5 +4,5 @@
 package enum TrainingVersion {
   /// The current version, which must be incremented whenever a code change alters results by more than rounding errors.
   /// `VersionTests` detects most such changes.
-  package static let current = 5
+  package static let current = 6
 }

@@ -14,7 +14,7 @@ package struct StoreFormat: Sendable {
   package typealias Migration = @Sendable (Database) throws -> Void
 
   /// The format that this program writes. To change a table or a stored type, append a migration.
-  package static let current = StoreFormat(firstVersion: 300, migrations: [migrateFromVersion3])
+  package static let current = StoreFormat(firstVersion: 300, migrations: [migrateFromVersion3, migrateFromVersion4])
 
   /// The versions of heatsweep that were never published, by the versions of their stores, which are not read.
   private static let unpublishedWriters = [100: "1.0", 101: "2.0", 102: "2.0", 103: "2.1", 104: "2.1"]

@@ -29,6 +29,8 @@ typedef struct {
   /* The image may be reduced to 1/2, 1/4 or 1/8 if it still has this size when it is displayed; 0 x 0: not reduced. */
   uint32_t min_width;
   uint32_t min_height;
+  /* Reduces JPEG files of any size in the decoder, which is fast, but gives other pixels than any other format. */
+  bool scales_jpeg;
   /* For masks: keeps gray values and palette indices as stored. Otherwise, palettes become RGB, and gray values of less
    * than 8 bits are scaled. */
   bool keeps_indices;

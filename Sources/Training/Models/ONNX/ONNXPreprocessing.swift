@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Images
 import ModelExchange
 
 /// The inputs of an ONNX graph, and the steps of `ImagePreparation` on them.
@@ -20,46 +21,61 @@ struct ONNXPreprocessing {
     let input = graph.input("image", type, axes + ["channels"], "The values in the file, gray or RGB").cast()
     let values = (files.areVolumes ? input : input("Unsqueeze", [0]))(
       "Transpose", with: ["perm": .integers([0, 3, 1, 2])])
-    let (black, white) = Self.window(of: values, files.scaling)
-    // The width is negative for files whose lowest value is white.
-    let width = white - black
-    var levels = ((values - black) / width("Equal", 0)("Where", ONNXValue.tiny, width))("Clip", 0, 1)
+    let imageSizes = [values.size(2), values.size(3)]
+    let fixedLevels = Self.fixedLevels(of: values, files)
+    let spacing = files.haveSpacing ? settings.spacing : nil
+    var sizes = imageSizes
+    if let spacing {
+      let own = graph.input("spacing", .float, ["2"], "The millimeters between rows, and between columns")
+      sizes = (0..<2).map { (imageSizes[$0] * own("Gather", [$0])("Squeeze") / spacing + 0.5)("Floor") }
+    }
+    var masks: ONNXValue?
+    if settings.needsMasks {
+      let mask = graph.input("mask", .bool, axes, "The relevant region, around which the image is cropped").cast()
+      masks = mask("Unsqueeze", files.areVolumes ? [1] : [0, 1])
+    }
+    var window = Self.window(of: settings.crop, masks: masks, in: sizes)
+    let centerBox = settings.rules?.centerBox
+    if centerBox != nil {
+      let scan = ONNXRange.scan(in: Self.isLit(values, levels: fixedLevels))
+      window = ONNXRange.limited(window, to: (0..<2).map { scan[$0].scaled(from: imageSizes[$0], to: sizes[$0]) })
+    }
+    let centers = settings.rules.map { rules in
+      (0..<2).map { axis in
+        let center = window[axis].center(rules.measuredBox, axis: axis)
+        return (source: center.scaled(from: sizes[axis], to: imageSizes[axis]), target: center)
+      }
+    }
+    var levels = fixedLevels ?? Self.relativeLevels(of: values, files.scaling, center: centers?.map(\.source))
     if files.areVolumes, settings.slices == .middle {
       levels = levels("Gather", (levels.size(0) / 2).cast(to: .int64)("Reshape", [1]))
+    } else if files.areVolumes, settings.slices == .masked, let masks {
+      let isMasked = masks.reduced("Max", [1, 2, 3])("Reshape", [-1])
+      levels = levels("Compress", isMasked("Equal", isMasked.reduced("Max", [0])), with: ["axis": .integer(0)])
     }
-    let imageSizes = [values.size(2), values.size(3)]
-    var sizes = imageSizes
-    if let target = settings.spacing, files.haveSpacing {
-      let spacing = graph.input("spacing", .float, ["2"], "The millimeters between rows, and between columns")
-      sizes = (0..<2).map { (imageSizes[$0] * spacing("Gather", [$0])("Squeeze") / target + 0.5)("Floor") }
-      levels = levels.resized(to: sizes)
+    if spacing != nil { levels = levels.resized(to: sizes, isolating: centerBox == nil ? nil : centers) }
+    if settings.crop != nil || centerBox != nil { levels = levels.cropped(to: window) }
+    let edges = (0..<2).map { axis in
+      let scale = imageSizes[axis] / sizes[axis]
+      return (window[axis].start * scale, window[axis].end * scale)
     }
-    var edges = imageSizes.map { (start: 0.value(in: graph), end: $0) }
-    if let crop = settings.crop {
-      var centers = sizes.map { $0 / 2 }
-      if crop.center == .mask {
-        let mask = graph.input("mask", .bool, axes, "The relevant region, around which the image is cropped").cast()
-        let masks = mask("Unsqueeze", files.areVolumes ? [1] : [0, 1])
-        centers = Self.center(of: masks, resizedTo: sizes)
-        if files.areVolumes, settings.slices == .masked {
-          let isMasked = masks.reduced("Max", [1, 2, 3])("Reshape", [-1])
-          levels = levels("Compress", isMasked("Equal", isMasked.reduced("Max", [0])), with: ["axis": .integer(0)])
+
+    func resized(_ levels: ONNXValue, to sizes: [ONNXValue]) -> ONNXValue {
+      let parts = centerBox.map { box in
+        (0..<2).map { axis in
+          let centers = [levels.size(2 + axis), sizes[axis]].map { ONNXRange(count: $0).center(box, axis: axis) }
+          return (source: centers[0], target: centers[1])
         }
       }
-      let sides = [crop.size.rows, crop.size.columns].map { $0.value(in: graph) }
-      let starts = (0..<2).map { (centers[$0] - sides[$0] / 2)("Floor") }
-      levels = levels.resampled { axis, count in (sides[axis].centers + starts[axis]).triangles(over: count) }
-      edges = (0..<2).map { axis in
-        let scale = imageSizes[axis] / sizes[axis]
-        return (starts[axis] * scale, (starts[axis] + sides[axis]) * scale)
-      }
-      sizes = sides
+      return levels.resized(to: sizes, isolating: parts)
     }
+
     if let maxSide = settings.maxResolution {
-      let longer = sizes.combined(by: "Max")
-      levels = levels.resized(to: sizes.map { ($0 * maxSide / longer + 0.5)("Floor")("Clip", 1, $0) })
+      let sides = window.map(\.count)
+      let longer = sides.combined(by: "Max")
+      levels = resized(levels, to: sides.map { ($0 * maxSide / longer + 0.5)("Floor")("Clip", 1, $0) })
     }
-    let colors = levels.resized(to: [format.height, format.width].map { $0.value(in: graph) })("Expand", [1, 3, 1, 1])
+    let colors = resized(levels, to: [format.height, format.width].map { $0.value(in: graph) })("Expand", [1, 3, 1, 1])
     var prepared = (colors * graph.constant([0.299, 0.587, 0.114], [3, 1, 1])).reduced("Sum", [1])
     if settings.color != .gray {
       prepared = files.areGray ? Self.hasColors(values, files)("Where", prepared, colors) : colors
@@ -68,23 +84,60 @@ struct ONNXPreprocessing {
     box = ONNXBox(edges: edges, imageSizes: imageSizes)
   }
 
-  private static func window(of values: ONNXValue, _ scaling: IntensityScaling?) -> (ONNXValue, ONNXValue) {
-    let all = values("Reshape", [-1])
+  /// Returns the levels from 0 to 1; `nil` if they depend on the percentiles or extremes of each file.
+  private static func fixedLevels(of values: ONNXValue, _ files: UsualFiles) -> ONNXValue? {
+    let graph = values.graph
+    switch files.scaling {
+    case .range(let low, let high):
+      let levels = levels(of: values, black: low.value(in: graph), white: high.value(in: graph))
+      return files.holdBytes && files.bitDepth != .uint8 ? (levels * 255 + 0.5)("Floor") / 255 : levels
+    case .full, .percentiles: return nil
+    case nil:
+      let window = graph.input("window", .float, ["2"], "The values that the DICOM file shows as black and white")
+      return levels(of: values, black: window("Gather", [0]), white: window("Gather", [1]))
+    }
+  }
+
+  /// See `PixelStack.bounds`.
+  private static func relativeLevels(of values: ONNXValue, _ scaling: IntensityScaling?, center: [ONNXRange]?)
+    -> ONNXValue
+  {
+    let measured = center.map(values.cropped)
 
     func percentile(_ percent: Double, of values: ONNXValue) -> ONNXValue {
-      let position = (values.size(0) - 1) * (percent / 100)
-      let count = (position("Floor") + 2)("Min", values.size(0))
-      return (values.smallest(count) * (position + 0.5).interpolation(over: count)).reduced("Sum", [0])
+      let all = values("Reshape", [-1])
+      let position = (all.size(0) - 1) * (percent / 100)
+      let count = (position("Floor") + 2)("Min", all.size(0))
+      return (all.smallest(count) * (position + 0.5).interpolation(over: count)).reduced("Sum", [0])
     }
 
-    switch scaling {
-    case .range(let low, let high): return (low.value(in: all.graph), high.value(in: all.graph))
-    case .full: return (all.reduced("Min", [0]), all.reduced("Max", [0]))
-    case .percentiles(let low, let high):
-      return (percentile(low, of: all), percentile(100 - high, of: all("Neg"))("Neg"))
-    case nil:
-      let window = all.graph.input("window", .float, ["2"], "The values that the DICOM file shows as black and white")
-      return (window("Gather", [0]), window("Gather", [1]))
+    let percents = if case .percentiles(let low, let high) = scaling { [low, high] } else { [0.0, 100] }
+    let black = percentile(percents[0], of: measured?.reduced("Min", [1]) ?? values)
+    let white = percentile(100 - percents[1], of: (measured?.reduced("Max", [1]) ?? values)("Neg"))("Neg")
+    return levels(of: values, black: black, white: white)
+  }
+
+  private static func levels(of values: ONNXValue, black: ONNXValue, white: ONNXValue) -> ONNXValue {
+    // The width is negative for files whose lowest value is white.
+    let width = white - black
+    return ((values - black) / width("Equal", 0)("Where", ONNXValue.tiny, width))("Clip", 0, 1)
+  }
+
+  /// Returns 1 x 1 x rows x columns; see `PixelStack.scan`.
+  private static func isLit(_ values: ONNXValue, levels: ONNXValue?) -> ONNXValue {
+    let isLit =
+      levels?("Greater", Double(PixelRectangle.maxBlackLevel))
+      ?? values("Equal", 0)("Or", values("Equal", values.reduced("Min", [0, 1, 2, 3])))("Not")
+    return isLit.cast().reduced("Max", [0, 1])
+  }
+
+  /// Returns the rows and the columns of a crop, or of the whole image.
+  private static func window(of crop: Crop?, masks: ONNXValue?, in sizes: [ONNXValue]) -> [ONNXRange] {
+    guard let crop else { return sizes.map(ONNXRange.init) }
+    let centers = masks.map { center(of: $0, resizedTo: sizes) } ?? sizes.map { $0 / 2 }
+    return zip(centers, [crop.size.rows, crop.size.columns]).map { center, side in
+      let start = (center - Double(side) / 2)("Floor")
+      return ONNXRange(start: start, end: start + side)
     }
   }
 

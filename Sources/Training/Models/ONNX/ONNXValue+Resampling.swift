@@ -23,12 +23,33 @@ extension ONNXValue {
     weights(0, size(2))("MatMul", self)("MatMul", weights(1, size(3)).transposed)
   }
 
+  /// Returns some rows and columns of batch x channels x rows x columns. Pixels outside the image are 0.
+  func cropped(to window: [ONNXRange]) -> ONNXValue {
+    window.enumerated().reduce(self) { images, lines in
+      let axis = 2 + lines.offset
+      let positions = lines.element.count.range + lines.element.start
+      let isInside = ONNXRange(count: size(axis)).contains(positions).cast()("Reshape", axis == 2 ? [-1, 1] : [-1])
+      let indices = positions("Clip", 0, size(axis) - 1).cast(to: .int64)
+      return images("Gather", indices, with: ["axis": .integer(axis)]) * isInside
+    }
+  }
+
   /// See `BilinearResize`.
-  func resized(to sizes: [ONNXValue]) -> ONNXValue {
+  /// - Parameter parts: the isolated rows and columns; `nil` for none.
+  func resized(to sizes: [ONNXValue], isolating parts: [(source: ONNXRange, target: ONNXRange)]?) -> ONNXValue {
     resampled { axis, count in
       // Distances are in units in which Float32 has them exactly, so that few pixels are rounded to another level.
-      let distances = (sizes[axis].centers * count - (count.range + 0.5) * sizes[axis])("Abs")
-      let weights = (count("Max", sizes[axis]) - distances)("Relu")
+      let size = sizes[axis]
+      func triangles(at positions: ONNXValue) -> ONNXValue {
+        (count("Max", size) - (positions - (count.range + 0.5) * size)("Abs"))("Relu")
+      }
+
+      var weights = triangles(at: size.centers * count)
+      if let (source, target) = parts?[axis] {
+        let positions = (size.centers * count)("Clip", (source.start + 0.5) * size, (source.end - 0.5) * size)
+        let isolated = triangles(at: positions) * source.contains(count.range).cast()
+        weights = target.contains(size.centers)("Where", isolated, weights)
+      }
       return weights / weights.reduced("Sum", [1])
     }
   }

@@ -108,7 +108,8 @@ package struct TrialWork {
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let seesOnlyCenter = trial.arm.mitigations.contains { $0.centerBox != nil }
-    let swaps = seesOnlyCenter ? 0 : 2 * min(trial.swappedObjectCount, counts.test)
+    let passesPerSwap = source.region.centerBox == nil ? 2 : 4
+    let swaps = seesOnlyCenter ? 0 : passesPerSwap * min(trial.swappedObjectCount, counts.test)
     let controls = source.customDataset == nil ? 0 : test
     let others =
       variants + swaps + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)

@@ -36,7 +36,7 @@ struct ObjectSample {
   /// The classes take turns, as long as they have objects left.
   /// - Parameter classes: the classes to sample; `nil` for all.
   init(
-    of source: SwapTest.Source, centerBox: CenterBox?, classes: [Int]?, objectCount: Int, seed: UInt64,
+    of source: SwapTest.Source, center: SwapTest.Center?, classes: [Int]?, objectCount: Int, seed: UInt64,
     _ random: inout RandomGenerator
   )
     throws
@@ -49,7 +49,7 @@ struct ObjectSample {
     let locate = maskDonors.isEmpty ? source.locate : nil
     // A patient can have several classes, and images are listed by class.
     let independent = images.imagesByPatient.compactMap { all -> Int? in
-      let usable = all.filter { centerBox != nil || locate != nil || images.hasMask[maskDonors[$0] ?? $0] }
+      let usable = all.filter { center != nil || locate != nil || images.hasMask[maskDonors[$0] ?? $0] }
       return usable.count > 1 ? usable[random.uniform(below: usable.count)] : usable.first
     }
     let shuffled = random.permutation(of: independent.count).map { independent[$0] }
@@ -67,8 +67,9 @@ struct ObjectSample {
     self.objectCount = objectCount
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
     var parts: Set<Int> = []
-    if let center = centerBox?.mask(in: images.format) {
-      objects = Dictionary(uniqueKeysWithValues: candidates.map { ($0, center) })
+    if let center {
+      let masks = candidates.map { center.pixels(of: $0, in: images).mask(in: images.format) }
+      objects = Dictionary(uniqueKeysWithValues: zip(candidates, masks))
     } else {
       parts = try findObjects(in: candidates, locate)
     }

@@ -13,6 +13,9 @@ struct RegionInterventions {
 
     /// The irrelevant region is replaced by the irrelevant region of one of the `donors`; see `RegionEditor.exchange`.
     case exchange([Bool], with: Int, region: [Bool])
+
+    /// The irrelevant region is replaced by the mirrored center of one of the `donors`.
+    case mirror([Bool], of: Int, center: PixelRectangle)
   }
 
   var classifier: EditedImageClassifier
@@ -51,6 +54,9 @@ struct RegionInterventions {
     case .exchange(let region, let source, let sourceRegion):
       editor.exchange(
         &changed, region: region, with: (donors.pixels(of: source, channels: images.format.channels), sourceRegion))
+    case .mirror(let region, let source, let center):
+      let donor = donors.pixels(of: source, channels: images.format.channels)
+      editor.fill(&changed, region: region, mirroring: center, of: donor)
     }
   }
 

@@ -18,6 +18,19 @@ package struct SwapTest {
   /// Some images, and what finds their objects if they have no mask or only a box; `nil` to use the masks as they are.
   package typealias Source = (images: ImageDataset, locate: Localizer?)
 
+  /// The box that counts as the object of every image.
+  struct Center {
+    let box: CenterBox
+
+    /// Whether the images still have their black bars, within which the box then lies.
+    let isPadded: Bool
+
+    func pixels(of image: Int, in images: ImageDataset) -> PixelRectangle {
+      let whole = PixelRectangle(rows: 0..<images.format.height, columns: 0..<images.format.width)
+      return box.pixels(in: isPadded ? images.scan(of: image) : whole)
+    }
+  }
+
   /// An object, and the `backgrounds` that it gets.
   private struct Swap {
     let image: Int
@@ -25,7 +38,7 @@ package struct SwapTest {
     let other: Int
   }
 
-  private let centerBox: CenterBox?
+  private let center: Center?
   private let sample: ObjectSample
   private var backgrounds: ObjectSample
   private var images: ImageDataset { sample.images }
@@ -40,17 +53,20 @@ package struct SwapTest {
   ///   - training: `nil` if the model's training images are unknown. The tested images then exchange their own
   ///     backgrounds, which reveals only a shortcut that they share with the training images.
   ///   - centerBox: the box that counts as the object of every image; `nil` for the objects of the sources.
-  package init(on tested: Source, training: Source?, centerBox: CenterBox? = nil, objectCount: Int, seed: UInt64) throws
-  {
-    self.centerBox = centerBox
+  ///   - isPadded: whether the images may have black bars, which their preparation has not cut off.
+  package init(
+    on tested: Source, training: Source?, centerBox: CenterBox? = nil, isPadded: Bool = false, objectCount: Int,
+    seed: UInt64
+  ) throws {
+    center = centerBox.map { Center(box: $0, isPadded: isPadded) }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
     sample = try ObjectSample(
-      of: tested, centerBox: centerBox, classes: nil, objectCount: objectCount, seed: seed, &random)
+      of: tested, center: center, classes: nil, objectCount: objectCount, seed: seed, &random)
     backgrounds = sample
     if let training, sample.obstacle == nil {
       let classes = sample.imagesByClass.map { tested.images.classIndices[$0[0]] }
       backgrounds = try ObjectSample(
-        of: training, centerBox: centerBox, classes: classes, objectCount: objectCount, seed: seed, &random)
+        of: training, center: center, classes: classes, objectCount: objectCount, seed: seed, &random)
     }
     obstacle = backgrounds.obstacle
     guard obstacle == nil else { return }
@@ -85,7 +101,7 @@ package struct SwapTest {
     let donors = swaps.map(\.control) + swaps.map(\.other)
     let interventions = RegionInterventions(classifier, images: images, donors: backgrounds.images)
     // A model that sees only the center gets the same pixels with any border.
-    let ignoresEdits = centerBox != nil && classifier.models.allSatisfy { $0.centerBox == centerBox }
+    let ignoresEdits = center?.isPadded == false && classifier.models.allSatisfy { $0.centerBox == center?.box }
     let predictions =
       try ignoresEdits
       ? (tested + tested).map { result.predictions[$0] }
@@ -93,10 +109,16 @@ package struct SwapTest {
         .map(\.classIndex)
     let inControl = Array(predictions.prefix(tested.count))
     let inOther = Array(predictions.suffix(tested.count))
-    let outcomes = [inControl, inOther].map { predicted in
-      ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
+    result.swap = outcome(of: predictions)
+    if let center, !ignoresEdits {
+      let mirrored = try interventions.decisions(on: tested + tested) { position in
+        let border = sample.objects[tested[position % tested.count], default: []].inverted
+        return [
+          .mirror(border, of: donors[position], center: center.pixels(of: donors[position], in: backgrounds.images))
+        ]
+      }
+      result.mirroredSwap = outcome(of: mirrored.map(\.classIndex))
     }
-    result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
     let classes = images.classIndices
     let donorClasses = backgrounds.images.classIndices
     let misled = swaps.indices.filter { index in
@@ -117,11 +139,20 @@ package struct SwapTest {
     }
   }
 
+  /// - Parameter predictions: the class of each swap with its control, and then of each with the other class.
+  private func outcome(of predictions: [Int]) -> SwapResult {
+    let tested = swaps.map(\.image)
+    let outcomes = [predictions.prefix(tested.count), predictions.suffix(tested.count)].map { predicted in
+      ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
+    }
+    return .tested(control: outcomes[0], swapped: outcomes[1])
+  }
+
   private func exchange(of image: Int, with donor: Int) -> RegionInterventions.Change {
     let format = images.format
     // What is left of the donor's object would speak for its class, and pass for a shortcut. A box leaves nothing.
     let object = backgrounds.objects[donor, default: []]
-    let hole = centerBox == nil ? object.enlarged(by: (format.height + format.width) / 48, width: format.width) : object
+    let hole = center == nil ? object.enlarged(by: (format.height + format.width) / 48, width: format.width) : object
     return .exchange(sample.objects[image, default: []].inverted, with: donor, region: hole.inverted)
   }
 }

@@ -8,8 +8,9 @@ extension Experiment {
     Setting(
       "precision",
       """
-      The [precision](pretrained.md#precision) of matrix products in the frozen layers of a transformer: `float32`, \
-      `bfloat16`, or `auto` (default), which is `bfloat16` if the CPU on which the study begins has instructions for it.
+      The [precision](pretrained.md#precision) of matrix products in the frozen layers of a transformer: `float32` \
+      (default), `bfloat16`, or `auto`, which is `bfloat16` if the CPU on which the study begins has instructions for \
+      it.
       """
     ) { $0.precision = try $1.choice(Precision.self) },
     Setting(
@@ -115,7 +116,7 @@ extension Experiment {
       throw field.error(
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
-    usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision.usesBFloat16
+    usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision?.usesBFloat16 == true
     roundTrialsUpToFolds()
   }
 
@@ -169,7 +170,7 @@ extension Experiment {
       if let other = scenarioFields.compactMap({ ownFields[$0] }).first {
         throw other.error("cannot be combined with `data`; remove one of them")
       }
-      let dataset = try CustomDataset(data, seed: seed, context: context)
+      let dataset = try CustomDataset(data, of: name, seed: seed, context: context)
       source = .custom(dataset)
       images = dataset.counts
     } else {

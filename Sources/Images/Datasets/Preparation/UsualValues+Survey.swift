@@ -1,0 +1,70 @@
+import DatasetSources
+import Foundation
+import Parallelism
+import PixelProcessing
+import Processes
+import Randomness
+
+extension UsualValues {
+  /// What the survey keeps of a file.
+  private struct File {
+    let scale: Scale
+    let bitDepth: BitDepth
+
+    /// The usual percentiles of the center, and whether it holds the 256 levels up to 255, and up to 1.
+    var center = (low: 0.0, high: 0.0)
+    var holdsBytes = false
+    var holdsFractions = false
+
+    init(_ stack: PixelStack, _ settings: DatasetSettings) {
+      bitDepth = stack.storedDepth
+      let hasWindow = settings.intensities == nil && stack.displayWindows(settings) != nil
+      scale = hasWindow ? (stack.isCT ? .ctWindows : .windows) : bitDepth == .uint8 ? .bytes : .measurements
+      guard scale == .measurements, settings.intensities == nil else { return }
+      center = stack.centerBounds()
+      holdsBytes = stack.holdsBytes(white: 255)
+      holdsFractions = stack.holdsBytes(white: 1)
+    }
+  }
+
+  private static let sampleSize = 32
+
+  /// Looks at a sample of the files, without those that are stated to be for the test. Fails if none can be read.
+  init?(surveying entries: [ManifestEntry], _ settings: DatasetSettings) {
+    let candidates = entries.filter { $0.split != .test }.uniqued(by: \.pixels)
+    var random = RandomGenerator(seed: 0)
+    let sample = random.permutation(of: candidates.count).prefix(Self.sampleSize).map { candidates[$0] }
+    let files = concurrentMap(sample.count, threads: AvailableCores.count) { index in
+      var entry = sample[index]
+      entry.mask = nil
+      // Damaged files are reported together when all are read.
+      return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first.map {
+        File($0, settings)
+      }
+    }.compactMap(\.self)
+    guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
+    let usual = files.filter { $0.scale == scale }
+    // Dark scans hold bytes by chance, so nearly all files have to.
+    if 10 * usual.count(where: \.holdsFractions) >= 9 * usual.count { scale = .fractions }
+    if 10 * usual.count(where: \.holdsBytes) >= 9 * usual.count { scale = .bytes }
+    let sharesRange = settings.rules?.region == .objects && settings.intensities == nil
+    self.init(
+      scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,
+      commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil)
+  }
+
+  private static func mostFrequent<Value: CaseIterable & Equatable>(_ values: [Value]) -> Value? {
+    Value.allCases.filter(values.contains).max { first, second in
+      values.count { $0 == first } < values.count { $0 == second }
+    }
+  }
+
+  /// Returns a range that holds the centers of most files. It is rounded coarsely, so that no single file decides it.
+  private static func range(of files: [File]) -> IntensityScaling? {
+    guard !files.isEmpty else { return nil }
+    let low = files.map(\.center.low).sorted(by: <)[files.count / 10]
+    let high = files.map(\.center.high).sorted(by: >)[files.count / 10]
+    let step = high > low ? (high - low).binade / 4 : 1
+    return .range(low: (low / step).rounded(.down) * step, high: ((high / step).rounded(.down) + 1) * step)
+  }
+}

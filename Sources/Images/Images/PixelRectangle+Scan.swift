@@ -1,0 +1,48 @@
+/// Finds the scan between the black bars with which an image was padded.
+///
+/// A bar ends at a straight edge, at which more than half of the scan's width lights up from one line to the next. The
+/// black around a round object has no such edge, and a small mark in a bar does not move it.
+extension PixelRectangle {
+  /// The level, from 0 to 1, up to which a pixel counts as black. Compression leaves some noise in the bars.
+  package static let maxBlackLevel: Float = 1 / 32
+
+  /// The fraction of an image that a scan covers at least. A smaller rectangle is an object on a black background.
+  package static let minScanArea = 0.25
+
+  /// Creates the rectangle within the bars, which is the whole image if it has none.
+  /// - Parameter isLit: whether each pixel is brighter than black, rows x `width`.
+  package init(scanIn isLit: [Bool], width: Int) {
+    var rowCounts = [Int](repeating: 0, count: isLit.count / width)
+    var columnCounts = [Int](repeating: 0, count: width)
+    for row in rowCounts.indices {
+      for column in 0..<width where isLit[row * width + column] {
+        rowCounts[row] += 1
+        columnCounts[column] += 1
+      }
+    }
+    self.init(rows: Self.linesWithinBars(rowCounts), columns: Self.linesWithinBars(columnCounts))
+    if Double(rows.count * columns.count) < Self.minScanArea * Double(isLit.count) {
+      self.init(rows: rowCounts.indices, columns: columnCounts.indices)
+    }
+  }
+
+  /// - Parameter counts: the number of lit pixels in each line.
+  private static func linesWithinBars(_ counts: [Int]) -> Range<Int> {
+    let widest = counts.max() ?? 0
+
+    func barWidth(before counts: [Int]) -> Int {
+      guard let first = counts.firstIndex(where: { 2 * $0 > widest }), first > 0 else { return 0 }
+      return 2 * (counts[first] - counts[first - 1]) > widest ? first : 0
+    }
+
+    return barWidth(before: counts)..<counts.count - barWidth(before: counts.reversed())
+  }
+}
+
+extension ImageDataset {
+  /// Returns the part of an image that lies within its black bars.
+  package func scan(of image: Int) -> PixelRectangle {
+    let gray = Intensities.gray(pixels(of: image, channels: format.channels), channels: format.channels)
+    return PixelRectangle(scanIn: gray.map { ($0 + 1) / 2 > PixelRectangle.maxBlackLevel }, width: format.width)
+  }
+}

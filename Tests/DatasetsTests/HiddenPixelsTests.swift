@@ -1,0 +1,91 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import StudyTestKit
+import Testing
+
+/// Nothing outside the region of an image changes the pixels in it, and black bars are no part of an image.
+@Suite struct HiddenPixelsTests {
+  /// Returns an array with a texture, in which `edit` may replace pixels.
+  private static func scan(rows: Int, columns: Int, scale: UInt16, edit: (Int, Int) -> UInt16? = { _, _ in nil })
+    -> Data
+  {
+    let values = speckles(rows * columns).enumerated().map { pixel, value in
+      edit(pixel / columns, pixel % columns) ?? scale * UInt16(40 + value / 2)
+    }
+    return NumPyWriter.npy(shape: [rows, columns], uint16: values)
+  }
+
+  private func center(of new: NewImages) throws -> [Float] {
+    try #require(new.images.count == 1, "\(new.unusableFiles)")
+    return zip(new.images.pixels(of: 0, channels: 1), CenterBox.standard.mask(in: new.images.format)).filter(\.1).map(
+      \.0)
+  }
+
+  @Test(
+    arguments: [
+      "", "size: [28, 30]", "size: [128, 100]", "size: [56, 56]\nmax_resolution: 20", "intensities: full",
+      "intensities: {percentiles: [2, 98]}",
+    ], [1, 10] as [UInt16])
+  func `border does not change the center`(yaml: String, scale: UInt16) throws {
+    let plain = Self.scan(rows: 64, columns: 80, scale: scale)
+    let marked = Self.scan(rows: 64, columns: 80, scale: scale) {
+      (8..<56).contains($0) && (10..<70).contains($1) ? nil : 400 * scale
+    }
+    try withModel(trainedOn: [plain], "npy", yaml) { model in
+      let images = try [plain, marked].map { try model.read($0, "npy", allowsMismatch: true) }
+      #expect(try center(of: images[0]) == center(of: images[1]))
+      #expect(images[0].slices != images[1].slices)
+    }
+  }
+
+  @Test func `with masks, no pixel changes another, and resizing leaves no trace outside a box`() throws {
+    let plain = Self.scan(rows: 64, columns: 64, scale: 10)
+    let marked = Self.scan(rows: 64, columns: 64, scale: 10) {
+      (24..<36).contains($0) && (24..<36).contains($1) ? 4095 : nil
+    }
+    try withModel(trainedOn: [plain], "npy", "irrelevant_boxes: [24, 24, 36, 36]\nsize: [32, 32]") { model in
+      let pixels = try [plain, marked].map { try model.read($0, "npy").images.pixels(of: 0, channels: 1) }
+      #expect(zip(pixels[0], pixels[1]).map(!=) == model.prepared.training.irrelevantPixels(of: 0))
+      #expect(Set(model.prepared.training.bytes(of: 0)).count > 50)
+    }
+  }
+
+  @Test(arguments: [[12, 12, 0, 0], [0, 0, 3, 20], [0, 9, 0, 0], [5, 6, 7, 8]], [1, 10] as [UInt16])
+  func `scan between black bars is the plain scan, also with a mark in a bar`(bars: [Int], scale: UInt16) throws {
+    let texture = speckles(40 * 48)
+    let plain = Self.scan(rows: 40, columns: 48, scale: scale)
+    let rows = 40 + bars[0] + bars[1]
+    let padded = Self.scan(rows: rows, columns: 48 + bars[2] + bars[3], scale: scale) { row, column in
+      let (y, x) = (row - bars[0], column - bars[2])
+      if (0..<40).contains(y), (0..<48).contains(x) { return scale * UInt16(40 + texture[y * 48 + x] / 2) }
+      return row >= rows - 4 && column < 6 ? 200 * scale : 0
+    }
+    try withModel(trainedOn: [padded], "npy", "size: [32, 32]") { model in
+      let slices = try [plain, padded].map { try model.read($0, "npy").slices }
+      #expect(slices[0] == slices[1] && slices[0].count == 1)
+      #expect(model.prepared.summary.warnings.contains { $0.text.contains("has black bars") })
+    }
+  }
+
+  @Test func `padding of a crop is no border`() throws {
+    let plain = Self.scan(rows: 40, columns: 48, scale: 1)
+    let pixels = try ["", "crop: {size: [64, 64]}"].map { crop in
+      var pixels: [UInt8] = []
+      try withModel(trainedOn: [plain], "npy", "size: [32, 32]\n\(crop)") { pixels = $0.prepared.training.bytes(of: 0) }
+      return pixels
+    }
+    #expect(pixels[0] == pixels[1])
+  }
+
+  @Test func `black around a disc or a small square is no padding`() {
+    let shapes: [(Int, Int) -> Bool] = [
+      { $0 * $0 + $1 * $1 < 26 * 26 }, { max(abs($0), abs($1)) < 12 }, { _, _ in false },
+    ]
+    for isLit in shapes {
+      let scan = PixelRectangle(scanIn: (0..<64 * 64).map { isLit($0 / 64 - 32, $0 % 64 - 32) }, width: 64)
+      #expect(scan == PixelRectangle(rows: 0..<64, columns: 0..<64))
+    }
+  }
+}
