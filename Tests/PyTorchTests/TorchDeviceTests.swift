@@ -25,11 +25,12 @@ struct TorchDeviceTests {
 
   @Test func `convolutions on GPUs do not use TF32`() throws {
     let directory = try #require(TestDevice.installation).libraryDirectory
-    let library = try #require(dlopen("\(directory)/libtorch.so", RTLD_NOW | RTLD_NOLOAD))
+    // Within `#require`, the pointers to the texts would dangle.
+    let handle = dlopen("\(directory)/libtorch.so", RTLD_NOW)
+    let library = try #require(handle)
     let names = ["_ZN2at13globalContextEv", "_ZNK2at7Context14allowTF32CuDNNESt8optionalINS_9Float32OpEE"]
-    let symbols = try names.map {
-      try #require(dlsym(library, $0))
-    }
+    let symbols = names.compactMap { (name: String) in dlsym(library, name) }
+    try #require(symbols.count == 2)
     let context = unsafeBitCast(symbols[0], to: (@convention(c) () -> UnsafeMutableRawPointer).self)()
     // The second argument is an empty `std::optional`.
     let allowsTF32 = unsafeBitCast(symbols[1], to: (@convention(c) (UnsafeMutableRawPointer, Int) -> Bool).self)
