@@ -107,7 +107,7 @@ let training = group(
       name: "Masking",
       dependencies: [
         "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "PixelProcessing", "Studies", "Training",
+        "Networks", "PixelProcessing", "Randomness", "Studies", "Training",
       ]),
   ])
 

@@ -327,7 +327,9 @@ int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep
   gdcm::Reader reader;
   if (!needs_pixels) {
     reader.SetFileName(path);
-    if (reader.ReadUpToTag(pixel_tag, {pixel_tag})) elements = elements_as_json(reader.GetFile().GetDataSet());
+    if (!reader.ReadUpToTag(pixel_tag, {pixel_tag})) return 1;
+    elements = elements_as_json(reader.GetFile().GetDataSet());
+    read_text(reader.GetFile().GetDataSet(), 0x0010, 0x0020, result->patient);
     return 1;
   }
   std::stringstream stream;

@@ -3,6 +3,7 @@ import Datasets
 import Foundation
 import Images
 import PixelProcessing
+import TestKit
 import Testing
 
 /// What a DICOM file states about its frames and pixels is used, or the user is told.

@@ -6,15 +6,15 @@ import StudyTestKit
 import Testing
 
 @Suite struct DatasetSummaryTests {
-  /// Twelve images of 32 x 40 pixels in two classes, 9 to 3, with some problems.
+  /// Twelve images of 32 x 40 pixels in two classes, 9 to 3, with some problems, and a copy of the first.
   private func prepare(_ yaml: String = "") throws -> PreparedDataset {
     var prepared: PreparedDataset?
     try inTemporaryDirectory { folder in
       var rows = ["image,label,mask,split,patient,age"]
-      for number in 0..<12 {
+      for number in 0..<13 {
         var values = (0..<32 * 40).map { pixel in UInt8((pixel * 7 + number * 13) % 251) }
         // The last test image is also a training image.
-        if number == 11 { values = speckles(32 * 40) }
+        if number == 12 { values = speckles(32 * 40) }
         var mask = (0..<32 * 40).map { UInt8($0 % 40 < 10 ? 1 : 0) }
         if number == 1 { mask = mask.map { _ in 1 } }
         if number == 2 { mask = mask.map { _ in 0 } }
@@ -49,15 +49,13 @@ import Testing
       ])
     #expect((summary.minIntensity, summary.maxIntensity) == (0, 250))
     #expect((summary.rows, summary.columns, summary.channels, summary.bits) == (32, 40, 1, 8))
-    #expect(summary.duplicateCount == 1)
-    #expect(summary.duplicates.map { [$0.first, $0.second] } == [["i0.npy", "i11.npy"]])
-    #expect(summary.duplicates.map { [$0.firstSplit, $0.secondSplit] } == [[.training, .test]])
+    #expect(summary.duplicates.map { [$0.first, $0.second] } == [["i0.npy", "i12.npy"]])
     let again = try JSONDecoder().decode(DatasetSummary.self, from: JSONEncoder().encode(summary))
     #expect(again == summary)
   }
 
   @Test func `copy with a few changed pixels is a duplicate`() throws {
-    let paths = ["train", "val", "test"].flatMap { ["\($0)/a/0.png", "\($0)/b/0.png"] }
+    let paths = ["train", "val", "test"].flatMap { ["\($0)/a/0.png", "\($0)/b/0.png"] } + ["test/b/1.png"]
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, paths)
 
@@ -68,7 +66,7 @@ import Testing
       var copy = speckles(32 * 32)
       copy[500] ^= 128
       try folder.write(copy, to: "test/b/0.png")
-      #expect(try duplicates() == [["test/b/0.png", "train/a/0.png"]])
+      #expect(try duplicates() == [["train/a/0.png", "test/b/0.png"]])
       for pixel in 480..<500 {
         copy[pixel] ^= 128
       }
@@ -87,13 +85,10 @@ import Testing
   @Test func `summary has a warning for each problem`() throws {
     #expect(
       try prepare().summary.warnings.map(\.text) == [
+        "1 image has a duplicate in another split, such as i12.npy (test) and i0.npy (training): it is left out.",
         """
         Training classes are imbalanced: 7 images of usual, 1 of rare. Arms that do not weight them may need \
         `class_weights: balanced`.
-        """,
-        """
-        1 image has a duplicate in another split, such as i11.npy (test) and i0.npy (training): the splits are not \
-        independent.
         """,
         """
         1 mask covers more than 80 % of the image, such as the mask of i1.npy. Check that the masks are white on \
@@ -130,7 +125,7 @@ import Testing
 
       Label in the table  became       files
       rare                class rare       3
-      usual               class usual      9
+      usual               class usual     10
 
       Not shown to be associated with the class: `age`
 
@@ -140,8 +135,8 @@ import Testing
       Not checked whether properties such as size reveal the class: this needs two classes of at least 10 patients.
 
       Mask value  became         area
-      0           background  70.45 %
-      1           relevant    29.55 %
+      0           background  70.83 %
+      1           relevant    29.17 %
 
       Relevant area     min  median      max
       rare           25.0 %  25.0 %   25.0 %

@@ -40,6 +40,14 @@ import Testing
     }
   }
 
+  @Test func `with masks, scans in arbitrary units are not left black`() throws {
+    let scans = [3, 10, 30, 100].map { Self.scan(rows: 64, columns: 64, scale: $0) }
+    try withModel(trainedOn: scans, "npy", "irrelevant_boxes: [24, 24, 36, 36]") { model in
+      let peaks = try scans.map { try model.read($0, "npy").images.pixels(of: 0, channels: 1).max() ?? 0 }
+      #expect(peaks.allSatisfy { $0 > 0.9 }, "\(peaks)")
+    }
+  }
+
   @Test func `with masks, no pixel changes another, and resizing leaves no trace outside a box`() throws {
     let plain = Self.scan(rows: 64, columns: 64, scale: 10)
     let marked = Self.scan(rows: 64, columns: 64, scale: 10) {

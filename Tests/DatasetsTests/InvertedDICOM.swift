@@ -1,5 +1,6 @@
 import Foundation
 import Randomness
+import TestKit
 
 /// A DICOM file of 12 bits in which 0 is white, as in chest X-rays.
 /// - Parameter patient: the value of PatientID; empty for none.

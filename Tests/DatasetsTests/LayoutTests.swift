@@ -49,7 +49,7 @@ private struct Expected: Decodable {
     }
     let format = prepared.training.format
     #expect((format.height, format.width, format.channels, format.bits) == (32, 34, 1, 8))
-    #expect(format.classes == ["ill", "well"] && format.positiveClass == 0)
+    #expect(format.classes == ["ill", "well"])
     #expect(
       format.segments == [
         Segment(value: 2, name: "value 2", region: .inside), Segment(value: 3, name: "value 3", region: .inside),

@@ -124,7 +124,7 @@ import Testing
       $0 < 4 ? "" : "id\($0 / 2)"
     } check: { folder in
       let prepared = try folder.prepareByConvention()
-      #expect(prepared.account.size == "24 images of 14 patients")
+      #expect(prepared.account.size == "24 images of 14 patients" && !prepared.summary.arePatientsStated)
       #expect(prepared.seriousWarnings.contains("in their DICOM headers count as separate patients: 4."))
     }
   }
@@ -145,13 +145,15 @@ import Testing
     }
   }
 
-  @Test func `patient of the DICOM headers in two given splits causes a warning`() throws {
+  @Test func `patient of the DICOM headers in two given splits is left out of the test`() throws {
     let parent = { (number: Int) in number < 17 ? "train/" : "test/" }
     try withHeaders(in: parent) {
       "id\($0 / 2)"
     } check: { folder in
-      let warnings = try folder.prepareByConvention().summary.warnings.filter { $0.topic == .leak }.map(\.text).joined()
-      #expect(warnings.contains("1 of 12 patients in the DICOM headers are in several splits."), "\(warnings)")
+      let prepared = try folder.prepareByConvention()
+      #expect(prepared.hasWarning("1 image has a patient in the DICOM headers who is also in another split"))
+      #expect(
+        prepared.test.count == 6 && prepared.omitted.names == ["test/" + Self.paths[17].replacing("png", with: "dcm")])
     }
   }
 }

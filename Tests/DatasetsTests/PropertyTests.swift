@@ -176,16 +176,21 @@ import Testing
   }
 
   @Test(arguments: [
-    ("glaucoma", "normal"), ("cataract", "Healthy eyes"), ("ALS", "controls"), ("DR", "No_DR"), ("glioma", "notumor"),
-    ("demented", "nondemented"), ("Parasitized", "Uninfected"), ("adenoma", "benign"), ("benign", "normal"),
-    ("benign", "no_tumor"), ("not_ok", "ok"), ("unhealthy", "healthy"), ("nodule", "normal"), ("bent", "good"),
-    ("Effusion", "No Finding"), ("pos", "neg"), ("benign", "negative"), ("benign", "non_tumor"),
-    ("carcinoma_no_special_type", "benign"), ("abnormal_other", "normal"), ("free_fluid", "normal"),
-    ("background_retinopathy", "no_dr"), ("glaucoma", "other"), ("other", "normal"),
+    ("glaucoma", "normal"), ("DR", "No_DR"), ("demented", "nondemented"), ("benign", "normal"), ("1", "0"), ("1", "-1"),
+    ("unhealthy", "healthy"), ("pos", "neg"), ("TRUE", "FALSE"), ("malignant", "benign"), ("Cancer", "CancerFree"),
+    ("Yes", "No"),
   ])
-  func `unknown finding is positive beside its absence, in either order`(finding: String, absence: String) {
-    #expect(ClassName.positiveClass(among: [finding, absence]) == 0)
-    #expect(ClassName.positiveClass(among: [absence, finding]) == 1)
+  func `yes is positive beside a plain no, in either order`(yes: String, no: String) {
+    #expect(ClassName.positiveClass(among: [yes, no]) == 0)
+    #expect(ClassName.positiveClass(among: [no, yes]) == 1)
+  }
+
+  @Test(arguments: [
+    ["adenoma", "hyperplastic"], ["cat", "dog"], ["1", "2"], ["negative", "normal"], ["benign", "atypical"],
+    ["glaucoma", "other"], ["carcinoma", "sarcoma"], ["below 5", "from 5"],
+  ])
+  func `other names say nothing`(names: [String]) {
+    #expect(ClassName.positiveClass(among: names) == nil && ClassName.positiveClass(among: names.reversed()) == nil)
   }
 
   @Test func `the positive class does not change the order`() throws {
@@ -200,7 +205,6 @@ import Testing
     }
 
     #expect(try classes(["abnormal", "normal"]) == ["+abnormal", "normal"])
-    #expect(try classes(["Covid-19", "No_findings"]) == ["+Covid-19", "No_findings"])
     #expect(try classes(["covid-19", "covid-19_negative"]) == ["+covid-19", "covid-19_negative"])
     #expect(try classes(["defect", "defect-free"]) == ["+defect", "defect-free"])
     #expect(try classes(["cancer_triple_negative", "normal"]) == ["+cancer_triple_negative", "normal"])
@@ -208,7 +212,6 @@ import Testing
     #expect(try classes(["brain_tumor", "non_brain_tumor"]) == ["+brain_tumor", "non_brain_tumor"])
     #expect(try classes(["Cancer", "CancerFree"]) == ["+Cancer", "CancerFree"])
     #expect(try classes(["Infected", "UnInfected"]) == ["+Infected", "UnInfected"])
-    #expect(try classes(["MalignantCases", "NormalCases"]) == ["+MalignantCases", "NormalCases"])
     #expect(try classes(["AbNormal", "Normal"]) == ["+AbNormal", "Normal"])
     #expect(try classes(["healthy", "ill"]) == ["healthy", "+ill"])
     #expect(try classes(["cat", "dog"]) == ["cat", "+dog"])

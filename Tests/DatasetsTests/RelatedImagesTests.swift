@@ -119,11 +119,11 @@ import Testing
       let prepared = try folder.prepare("folder: .\nsize: [64, 64]")
       #expect(prepared.dividedCount { $0.replacing("x", with: "") } == 0)
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 40)
-      #expect(prepared.summary.duplicateCount == 0)
+      #expect(!prepared.hasWarning("in another split"))
     }
   }
 
-  /// Images of 32 pixels are only compared exactly.
+  /// Images of 32 pixels are compared by their pixels alone.
   @Test(arguments: [32, 64]) func `flipped or rotated copies are one case, also among new images`(side: Int) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
@@ -196,7 +196,7 @@ import Testing
       }
       try folder.write(table, to: "images.csv")
       let prepared = try folder.prepare("table: images.csv")
-      #expect(prepared.summary.duplicateCount == 0 && prepared.summary.grouping != nil)
+      #expect(!prepared.hasWarning("in another split") && prepared.summary.grouping != nil)
       #expect(Set(prepared.sets.all.patientNames).count == (namesPatients ? 60 : 0))
       let folds = try folder.prepare("table: images.csv\nsplit: {folds: 5}").sets
       let originals = (0..<5).map { Set(folds.fold($0, of: 5).test.names.map { (Int($0.dropLast(4)) ?? 0) % 40 }) }
@@ -261,11 +261,11 @@ import Testing
       }
       let prepared = try folder.prepare("folder: .\nslices: all")
       #expect(prepared.sets.all.imagesByPatient.count == 12)
-      #expect(prepared.summary.duplicateCount == 0 && !prepared.hasWarning("image in another class"))
+      #expect(!prepared.hasWarning("in another split") && !prepared.hasWarning("image in another class"))
     }
   }
 
-  /// Writes an image of noise, which is too small to be compared other than exactly.
+  /// Writes an image of noise.
   private func writeNoise(_ number: Int, to path: String, in folder: ImageFolder) throws {
     var random = RandomGenerator(seed: UInt64(number))
     try folder.write((0..<32 * 32).map { _ in UInt8(random.uniform(below: 256)) }, to: path)
@@ -276,12 +276,14 @@ import Testing
       let folder = try ImageFolder(url, [])
       var table = "image,label,patient,site\n"
       for number in 0..<30 {
-        try writeNoise(number < 20 ? number : number - 10, to: "\(number).png", in: folder)
+        try writeNoise(number < 20 || number > 25 ? number : number - 10, to: "\(number).png", in: folder)
         table += "\(number).png,\(["a", "b"][number % 2]),p\(number),\(["A", "B", "C"][number / 10])\n"
       }
       try folder.write(table, to: "images.csv")
       let prepared = try folder.prepare("table: images.csv\nsplit: {folds: site}")
-      #expect(prepared.hasWarning("10 images have a duplicate in another split, such as 20.png and 10.png:"))
+      #expect(
+        prepared.hasWarning("6 images have a duplicate in another split, such as 20.png and 10.png: they are left out")
+      )
     }
   }
 

@@ -64,7 +64,15 @@ import Training
       of: ImageSets(training: all.subset(0..<48), validation: all.subset(48..<64), test: all.subset(64..<96)))
   }
 
-  @Test(arguments: [0..<10, 80..<90]) func `masks in any split count instead of the attention`(images: Range<Int>)
+  @Test func `masks of test images teach nothing, and clicks are recorded`() throws {
+    let masks = try Self.masks(drawnIn: 54..<96)
+    #expect(try masks.mask(at: 7) == Self.masks(drawnIn: 54..<64).mask(at: 7))
+    #expect(try Self.masks(drawnIn: 80..<90).startsFromAttention)
+    let corrected = try masks.corrected(by: [Self.click(70, at: 0.9, isObject: true)])
+    #expect(corrected.examplePositions == Set(54..<64).union([70]))
+  }
+
+  @Test(arguments: [0..<10, 50..<60]) func `drawn masks count instead of the attention`(images: Range<Int>)
     throws
   {
     #expect(ObjectScenes.overlap(try Self.masks(drawnIn: images).mask(at: 70), Self.corner) > 0.7)

@@ -47,8 +47,10 @@ import TrialResults
   }
 
   @Test func `loss that the control shares is no reliance, but still a failure`() {
-    let report = photographs([[0.625, 0.5625], [1, 1]]).report()
+    let report = photographs([[0.625, 0.5625], [1, 1]], skill: 4).report()
     #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm1")
+    let costly = photographs([[0.625, 0.5625], [1, 1]]).report()
+    #expect(costly.verdicts == [.worse] && costly.choice?.arm == "arm0")
   }
 
   @Test func `photographs without objects get no all-clear`() {

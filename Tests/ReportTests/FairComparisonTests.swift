@@ -83,9 +83,7 @@ import Testing
       switch effect {
       case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
       case .background:
-        // The swap test runs on test images, which choose among arms, but not among the values of a list.
-        let isLastChosen = claims.choice?.arm == study.study.experiments[0].arms.last?.name
-        return claims.reliesOnBackground && (study.variation == .list ? !claims.replacesDefault : isLastChosen)
+        return claims.reliesOnBackground && claims.choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.
         let highest = study.records.filter(\.isIncluded).map(\.trial.arm.learningRate).max() ?? 0

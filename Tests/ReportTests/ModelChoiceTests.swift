@@ -1,5 +1,6 @@
 import Conclusions
 import Foundation
+import Mitigations
 import Report
 import Statistics
 import Studies
@@ -7,7 +8,7 @@ import TestKit
 import Testing
 import TrialResults
 
-/// The default arm is used unless another one has a significantly higher score.
+/// The model that is used follows the verdicts, unless another one has a significantly higher score.
 @Suite struct ModelChoiceTests {
   @Test(arguments: BrokenArmStudy.Defect.allCases)
   func `broken arm is used only as a default that the design cannot test`(defect: BrokenArmStudy.Defect) throws {
@@ -65,6 +66,44 @@ import TrialResults
     robustness: [Robustness.MisledAccuracy]
   ) {
     #expect(report(skills: [4, 4], robustness: robustness).choice?.reason == .default)
+  }
+
+  /// Returns a study whose second arm has the recommended mitigation.
+  private func mitigated(_ shape: PatientStudy.Shape) -> PatientStudy {
+    var study = PatientStudy(shape)
+    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.recommendedForFrozenNetworks)]
+    return study
+  }
+
+  @Test(arguments: [false, true]) func `mitigation is the default only if regions are marked`(hasMasks: Bool) {
+    let report = mitigated(.init(skills: [2, 2], hasMasks: hasMasks)).report()
+    #expect(report.verdicts[0] != .better && report.choice?.arm == (hasMasks ? "arm1" : "arm0"))
+  }
+
+  /// The lead in the swap test makes up for a part of the loss, so that the scores do not differ significantly.
+  @Test(arguments: [false, true]) func `arm whose verdict is worse is not used`(hasMasks: Bool) {
+    let report = mitigated(.init(skills: [4, 2.6], hasMasks: hasMasks, swaps: [[0.875, 0.875], [1, 1]])).report()
+    #expect(report.verdicts == [.worse] && report.choice?.arm == "arm0")
+    report.checkFirstScreen()
+  }
+
+  @Test func `arm that resists a shortcut is used, although its score is no better`() {
+    let report = PatientStudy(.init(skills: [6, 2], hasMasks: false, swaps: [[1, 0.5], [0.8125, 0.8125]])).report()
+    #expect(report.experiment.challenges.map(\.verdict.word) == ["undecided"])
+    #expect(report.verdicts == [.better] && report.choice?.arm == "arm1" && report.advisedArms == ["arm1"])
+  }
+
+  @Test func `check of the masks that fails for one model leaves all without a robust accuracy`() {
+    var study = mitigated(.init(skills: [6, 2]))
+    for index in study.records.indices {
+      let measured = Robustness(.measured(index < 5 ? 0.5 : 0.98))
+      study.records[index].result?.robustness = index == 1 ? Robustness(.unreliable(.missedShortcut)) : measured
+    }
+    let report = study.report()
+    #expect(!report.experiment.hasValues(.robustAccuracy))
+    #expect(!ResultsTable(report.analysis.records).header.contains("robust_accuracy"))
+    #expect(report.verdicts == [.undecided(.unreliableMasks)] && report.choice?.arm == "arm1")
+    report.checkFirstScreen()
   }
 
   @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {

@@ -128,7 +128,9 @@ import TrialResults
       examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), inference: nil)
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }
-    let page = try AuditReport(audit, model: "mine.onnx", testSet: "photos", command: "", notes: []).write(
+    let page = try AuditReport(
+      audit, model: "mine.onnx", testSet: "photos", command: "", notes: [], lacksPositiveClass: false
+    ).write(
       to: directory)
     let html = try String(contentsOf: page, encoding: .utf8)
     #expect(try errorRows(in: html).map { $0[2] } == [0.9523, 0.5243].map(NumberText.percent))

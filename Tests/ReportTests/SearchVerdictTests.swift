@@ -76,7 +76,7 @@ struct SearchVerdictTests {
 
   @Test(arguments: [nil, 5]) func `only the value that validation selects is compared`(foldCount: Int?) throws {
     let report = try list(skills: [0, 2, 4, 3], foldCount: foldCount).report()
-    #expect(report.experiment.challenges.map(\.arm.name) == ["b-batch_size_2"])
+    #expect(report.experiment.challenges.map { [$0.arm.name, $0.reference.name] } == [["a", "b-batch_size_2"]])
     #expect(report.choice?.arm == "b-batch_size_2" && report.advisedArms == ["b-batch_size_2"])
     #expect(report.verdicts == [.better, .undecided(.notSelected), .undecided(.notSelected)])
   }

@@ -103,7 +103,7 @@ import TrialResults
     let models = Models(robust: 0.95, unreliability: unreliability)
     let study = Self.study(try Self.stamps(), [("plain", models), ("mitigated", models)])
     let report = study.report()
-    #expect(report.differences[0].metric == .testAccuracy && report.verdicts == [.equivalent])
+    #expect(report.differences[0].metric == .testAccuracy && report.verdicts == [.undecided(.unreliableMasks)])
     #expect(report.shortcuts.isEmpty && report.warningKinds.contains(.untested))
   }
 
@@ -136,14 +136,10 @@ import TrialResults
   }
 
   /// All models are tested on the same masks.
-  @Test func `problem with the masks counts only if most models have it`() throws {
+  @Test func `problem with the masks counts if any model has it`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("mitigated", Models(robust: 0.98))])
-    let robustness = Robustness(.unreliable(.fewMasks))
-    study.records[3].result?.robustness = robustness
     #expect(study.report().differences[0].metric == .robustAccuracy)
-    for index in study.records.indices.dropFirst() {
-      study.records[index].result?.robustness = robustness
-    }
+    study.records[3].result?.robustness = Robustness(.unreliable(.fewMasks))
     let report = study.report()
     #expect(report.differences[0].metric == .testAccuracy && report.warningKinds.contains(.untested))
   }

@@ -19,7 +19,7 @@ import Testing
   @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
     let automatic = try Self.study(Self.frozen, settings: "precision: auto")
-    for study in [begun, automatic.keepingPrecision(of: begun)] {
+    for study in [begun, automatic.continuing(begun)] {
       let trial = study.trials()[0]
       #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
     }
@@ -35,8 +35,8 @@ import Testing
   @Test func `study that began in bfloat16 when that was the default keeps it`() throws {
     var begun = try Self.study(Self.frozen, settings: "precision: bfloat16")
     begun.experiments[0].precision = .auto
-    #expect(try Self.study(Self.frozen).keepingPrecision(of: begun) == begun)
-    let changed = try Self.study(Self.frozen, settings: "precision: float32").keepingPrecision(of: begun)
+    #expect(try Self.study(Self.frozen).continuing(begun) == begun)
+    let changed = try Self.study(Self.frozen, settings: "precision: float32").continuing(begun)
     #expect(StudyGrowth(from: begun, to: changed).violations.map(\.field) == ["precision"])
   }
 
@@ -51,6 +51,6 @@ import Testing
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
     var edited = try Self.study(Self.frozen, settings: "precision: auto")
     edited.experiments[0].arms.insert(Arm(name: "new", learningRate: 1e-3, epochs: 1, batchSize: 8), at: 0)
-    #expect(edited.keepingPrecision(of: begun).trials().last?.identity == begun.trials().last?.identity)
+    #expect(edited.continuing(begun).trials().last?.identity == begun.trials().last?.identity)
   }
 }

@@ -48,7 +48,7 @@ import Testing
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos --model compact` for 12 images of 2 classes."))
-      #expect(draft.text.contains("\n      folder: photos\n      positive: dog "), "\(draft.text)")
+      #expect(draft.text.contains("\n      folder: photos\n      # positive: CLASS "), "\(draft.text)")
       #expect(draft.text.contains("size: [96, 128] "))
       #expect(draft.notes.isEmpty)
       let study = try study(draft, directory)

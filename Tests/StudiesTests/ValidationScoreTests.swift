@@ -16,7 +16,7 @@ import TrialResults
       return Decision(logits: own == 0 ? [logit, 0] : [0, logit], operatingPoint: OperatingPoint(classCount: 2))
     }
     return ValidationScore(
-      metric, decisions: decisions, classes: classes, subgroups: subgroups, robustAccuracy: robust)
+      metric, decisions: decisions, classes: classes, subgroups: subgroups, misledAccuracy: robust)
   }
 
   @Test(arguments: [(nil, 0.5), (0.8, 0.5), (0.1, 0.1)] as [(Double?, Double)])
@@ -42,7 +42,7 @@ import TrialResults
   @Test func `score without a worst case is the balanced accuracy, and an undefined loss is the worst`() {
     #expect(score([true, false, true], [0, 0, 1]).value == 0.75)
     let undefined = Decision(logits: [.nan, 0], operatingPoint: OperatingPoint(classCount: 2))
-    #expect(ValidationScore(.loss, decisions: [undefined], classes: [0], subgroups: [], robustAccuracy: nil).value == 0)
+    #expect(ValidationScore(.loss, decisions: [undefined], classes: [0], subgroups: [], misledAccuracy: nil).value == 0)
   }
 
   @Test(arguments: [1, 50]) func `shortcut at 89 percent ranks below a robust model, on few images too`(size: Int) {
@@ -64,7 +64,7 @@ import TrialResults
       let logits = classes.map { _ in sizes.map { _ in Float(random.normal()) } }
       let rule = DecisionRule(logits: logits, classes: classes).withPrevalences(of: classes)
       return ValidationScore(
-        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], robustAccuracy: nil
+        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], misledAccuracy: nil
       ).value
     }
     let misled = score([true, true], [0, 1], robust: 0)

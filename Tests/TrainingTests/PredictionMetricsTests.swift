@@ -2,6 +2,7 @@ import Foundation
 import Images
 import Models
 import Networks
+import Randomness
 import Statistics
 import Studies
 import StudyTestKit
@@ -37,6 +38,27 @@ import TrialTestKit
       #expect(metrics.byClass[name]?[.sensitivity]?.value == evaluation.accuracy)
     }
     #expect(Set(metrics.byGroup.keys) == ["with marker", "without marker"])
+  }
+
+  /// The classes are arbitrary, so that the truth is 50 %. Intervals over the images would miss it every other time.
+  @Test func `intervals treat the images of a patient as one observation`() throws {
+    var random = RandomGenerator(seed: 1)
+    var format = Self.images.test.format
+    format.classes = ["a", "b"]
+    let patients = (0..<160).map { $0 / 8 }
+    let estimates = try (0..<100).flatMap { _ in
+      let levels = (0..<20).map { _ in Float(random.normal()) }
+      let odds = patients.map { levels[$0] + 0.1 * Float(random.normal()) }
+      let predictions = try #require(
+        ClassifierPredictions(
+          classCount: 2, trueClasses: patients.map { $0 % 2 }, predictedClasses: odds.map { $0 > 0 ? 1 : 0 },
+          logits: odds.flatMap { [0, $0] }))
+      let metrics = PredictionMetrics(
+        predictions, format: format, groups: patients.map { _ in "g" }, patients: patients)
+      return [metrics.overall[.auroc], metrics.byClass["a"]?[.sensitivity], metrics.byGroup["g"]?[.testAccuracy]]
+    }
+    let misses = try estimates.map { try #require($0?.interval) }.count { $0.lower > 0.5 || $0.upper < 0.5 }
+    #expect(misses <= 20)
   }
 
   @Test func `stored logits belong to the predictions`() throws {

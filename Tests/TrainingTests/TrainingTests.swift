@@ -1,7 +1,9 @@
 import Attribution
+import Autodiff
 import Foundation
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 import StudyTestKit
@@ -49,6 +51,20 @@ import TrialTestKit
     let result = try result(arm, learningRate: 1e12)
     #expect(result.divergence == "the loss on the validation images is not finite after epoch 1")
     #expect(result.epochs.isEmpty)
+  }
+
+  /// Otherwise, test images could take the winner of a search away.
+  @Test func `model that overflows on test images keeps a valid result`() throws {
+    let trial = TrainingSamples.trial(TrainingSamples.light())
+    let network = trial.baseNetwork
+    let initial = network.initialParameters(seed: 1)
+    let huge = initial.replacing(Dictionary(uniqueKeysWithValues: initial.names.map { ($0, initial[$0] * 1e30) }))
+    let sets = ImageSets(generating: .size, shortcutStrength: nil, counts: trial.experiment.images, seed: 1)
+    let tester = Tester(
+      TrainedModel(network, huge), classificationLoss: CrossEntropy(), evaluation: trial.experiment.evaluation)
+    let result = try tester.run(BatchedImages(sets.test), validation: BatchedImages(sets.validation), seed: 1)
+    #expect(result.test?.loss ?? 0 > 1e30 && result.state == .done && result.valueError(in: trial.experiment) == nil)
+    #expect(throws: Never.self) { try JSONEncoder().encode(result) }
   }
 
   private func train(_ arm: Arm, _ rate: Double) throws -> String? {

@@ -71,6 +71,12 @@ extension EndToEndTests {
       #expect(sandbox.text("checked/data.html").contains("M4 4h24v24h-24z"))
     }
 
+    @Test func `list of values is selected by the swap accuracy too`() throws {
+      try run(region: "", arms: "{name: baseline}, {name: a, mitigation: {grid: [none, recommended]}}")
+      let choice = try #require(sandbox.summary().choices.first)
+      #expect(choice.arm == "a-recommended" && choice.metric == "validation_score")
+    }
+
     @Test func `first screen says that nothing was tested without a region`() throws {
       try run(region: ", region: none", arms: "{name: baseline}")
       let sentence = "No test for shortcuts in the images could run, since `region` is `none`."

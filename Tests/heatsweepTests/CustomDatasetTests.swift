@@ -145,7 +145,7 @@ extension EndToEndTests {
       #expect(try export.waitForExit() == 0, "\(export.errors)")
       let test = try sandbox.run("test", "best.heatsweep", "new")
       #expect(
-        test.output.contains("(patients: 3 of a, 3 of b)") && test.output.contains("sensitivity (b)"),
+        test.output.contains("(patients: 3 of a, 3 of b)") && test.output.contains("recall (b)"),
         "\(test.output)\(test.errors)")
     }
 

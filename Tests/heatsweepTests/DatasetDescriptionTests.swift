@@ -128,16 +128,19 @@ extension EndToEndTests {
       #expect(try check.waitForExit() == 1 && check.errors.contains(problem), "\(check.errors)")
     }
 
-    @Test func `first and last screen say that the patients are not stated`() throws {
+    @Test func `run stops until the patients are stated, and check only warns`() throws {
       try writePhotos()
       #expect(try sandbox.succeed(Self.check).output.contains(Self.warning))
-      let run = try sandbox.succeed(Self.run)
-      let screens = (run.errors + run.output).components(separatedBy: "trials finished")
-      try #require(screens.count == 2, "\(run.errors)")
-      for screen in screens {
-        #expect(screen.contains(Self.warning) && screen.contains("`--patients PATTERN`"), "\(screen)")
+      let refused = try sandbox.start(Self.run)
+      #expect(try refused.waitForExit() == 1 && !FileManager.default.fileExists(atPath: sandbox.output.path))
+      for text in ["`healthy/p10_0.png`, `healthy/p10_1.png`", "--patients none"] {
+        #expect(refused.errorLines.last?.contains(text) == true, "\(refused.errors)")
       }
-      #expect(try sandbox.summary().firstScreen.warnings.contains { $0.contains("The patients are not stated") })
+      let ofFile = try sandbox.run("run", "photos.yaml")
+      #expect(ofFile.errorLines.last?.contains("In `data` of photos.yaml, add") == true, "\(ofFile.errors)")
+      try sandbox.succeed(Self.run + Self.patients)
+      // The refused run has other options than the check, and so has a file of its own.
+      #expect(sandbox.text("photos-2.yaml").contains("{patient}_*") && sandbox.text("photos-3.yaml").isEmpty)
     }
 
     @Test func `page of check shows each pair of duplicates side by side`() throws {

@@ -14,23 +14,27 @@ extension EndToEndTests {
       sandbox = try StudySandbox()
     }
 
+    private static let brief = [
+      "--patients", "none", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1",
+    ]
+
     private func text(_ file: String) throws -> String {
       try String(contentsOf: sandbox.root.appending(path: file), encoding: .utf8)
     }
 
     @Test func `folder of images without masks is trained on`() throws {
       try sandbox.writePhotos()
-      let run = try sandbox.start(["run", "photos/", "--model", "compact", "--workers", "2", "--output", "output"])
+      let options = ["--model", "compact", "--patients", "none"]
+      let run = try sandbox.start(["run", "photos/", "--workers", "2", "--output", "output"] + options)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
       let warnings = run.errors.split(separator: "\n").filter { $0.hasPrefix("warning:") }
-      try #require(warnings.count > 1 && warnings[0].contains("The patients are not stated"), "\(run.errors)")
-      #expect(warnings[1].lowercased().contains("border color alone tells “day”"), "\(run.errors)")
+      #expect(warnings.first?.lowercased().contains("border color alone tells “day”") == true, "\(run.errors)")
       #expect(try sandbox.summary().findings.contains("confounded"), "\(run.errors)")
-      #expect(run.errors.contains(/region +center/) && run.errors.contains(/positive +night/))
+      #expect(run.errors.contains(/region +center/) && !run.errors.contains(/positive +night/))
       #expect(
         try text("photos.yaml").hasPrefix(
-          "# Written by `heatsweep run photos --model compact` for 24 images of 2 classes."))
+          "# Written by `heatsweep run photos --model compact --patients none` for 24 images"))
       let results = try sandbox.results()
       #expect(
         results.keys.sorted() == ["baseline", "center"].flatMap { arm in (0..<3).map { "photos-\(arm)-0\($0)" } })
@@ -46,7 +50,7 @@ extension EndToEndTests {
 
       // The same command uses the file again, with its changes.
       try sandbox.write(try text("photos.yaml").replacing("seed: 1 ", with: "seed: 2 "), to: "photos.yaml")
-      let check = try sandbox.run("check", "./photos", "--model", "compact")
+      let check = try sandbox.start(["check", "./photos"] + options)
       #expect(try check.waitForExit() == 0, "\(check.errors)")
       #expect(check.errors.contains("study file: photos.yaml\n"), "\(check.errors)")
       #expect(check.output.hasPrefix("Dataset photos: 24 images\n"), "\(check.output)")
@@ -57,7 +61,7 @@ extension EndToEndTests {
       try sandbox.writePhotos()
       try FileManager.default.copyItem(
         at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "more"))
-      let experiment = "{name: e, data: {folder: photos, positive: night}, arms: [{name: a}]}"
+      let experiment = "{name: e, data: {folder: photos, patients: none, positive: night}, arms: [{name: a}]}"
       try sandbox.write("name: s\nepochs: 1\ntrials_per_arm: 1\nexperiments: [\(experiment)]\n", to: "s.yaml")
       try sandbox.succeed("run", "s.yaml", "--output", "output", "--workers", "1")
       let errors = try sandbox.run("test", "output", "more").errors
@@ -122,8 +126,7 @@ extension EndToEndTests {
       let rows = try GeneratedScans().write(0..<24, to: sandbox.root.appending(path: "scans"))
       let lines = rows.enumerated().map { "\($1[0]),\($1[1]),\($1[4]),\($0 % 3)\n" }
       try sandbox.write("image,label,mask,scanner\n" + lines.joined(), to: "scans/metadata.csv")
-      let run = try sandbox.start(
-        ["run", "scans", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"] + options)
+      let run = try sandbox.start(["run", "scans"] + Self.brief + options)
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       try sandbox.succeed("predict", "scans")
       let names = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.path)
@@ -134,7 +137,8 @@ extension EndToEndTests {
       let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}\n  - refuses")
       try sandbox.writePhotos()
       let options = ["--model", "compact", "--epochs", "1", "--hosts", "hosts.yaml", "--output", "output"]
-      try DetachedStudy(["run", "photos/"] + options, in: sandbox, environment: environment).waitForExit()
+      try DetachedStudy(["run", "photos/", "--patients", "none"] + options, in: sandbox, environment: environment)
+        .waitForExit()
       #expect(Set(try sandbox.column("finished_epochs").values) == ["1"])
       #expect(Set(try sandbox.column("worker").values) == ["here-1"])
     }
@@ -150,7 +154,7 @@ extension EndToEndTests {
 
     @Test func `new photographs need another output directory, which the folder then stands for`() throws {
       try sandbox.writePhotos()
-      let arguments = ["run", "photos", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"]
+      let arguments = ["run", "photos"] + Self.brief
       #expect(try sandbox.start(arguments).waitForExit() == 0)
       let photos = sandbox.root.appending(path: "photos/day")
       try FileManager.default.copyItem(at: photos.appending(path: "1.png"), to: photos.appending(path: "new.png"))
@@ -168,8 +172,7 @@ extension EndToEndTests {
       }
 
       func run(_ options: String...) throws {
-        let run = try sandbox.start(
-          ["run", "photos", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"] + options)
+        let run = try sandbox.start(["run", "photos"] + Self.brief + options)
         try #require(try run.waitForExit() == 0, "\(run.errors)")
       }
 
@@ -226,7 +229,7 @@ extension EndToEndTests {
         name: other
         model: compact
         external: photos
-        experiments: [{name: intact, data: {folder: intact}, arms: [{name: plain}]}]
+        experiments: [{name: intact, data: {folder: intact, patients: none}, arms: [{name: plain}]}]
         """, to: "other.yaml")
       let run = try sandbox.run("run", "other.yaml", "--output", "output")
       #expect(try run.waitForExit() == 1 && run.errors.contains("3 of 24 images cannot be used"), "\(run.errors)")

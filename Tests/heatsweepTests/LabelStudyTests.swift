@@ -12,7 +12,7 @@ extension EndToEndTests {
   /// Studies of images with several labels, and of properties that reveal the class.
   @Suite struct LabelStudyTests {
     private static let probe = "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1"
-    private static let data = "table: scans/labels.csv, split: {folds: 3}"
+    private static let data = "table: scans/labels.csv, patients: none, split: {folds: 3}"
     private let sandbox: StudySandbox
 
     init() throws {
@@ -131,7 +131,8 @@ extension EndToEndTests {
       }
       try sandbox.write(lines.joined(separator: "\n"), to: "scans/labels.csv")
       try sandbox.runStudy(
-        data: "table: scans/labels.csv, labels: all", arms: "{name: recommended, mitigation: recommended}",
+        data: "table: scans/labels.csv, patients: none, labels: all",
+        arms: "{name: recommended, mitigation: recommended}",
         settings: """
           \(try writeSmallNetwork())
           trainable_layers: conv2
@@ -191,7 +192,8 @@ extension EndToEndTests {
       }
       try sandbox.write(lines.joined(separator: "\n"), to: "labels.csv")
       try sandbox.runStudy(
-        data: "table: labels.csv, labels: all, slices: masked, split: {folds: 3}", arms: "{name: baseline}",
+        data: "table: labels.csv, patients: none, labels: all, slices: masked, split: {folds: 3}",
+        arms: "{name: baseline}",
         settings: "epochs: 1\nbatch_size: 4\ntrials_per_arm: 1")
       #expect(try sandbox.summary().labels.map(\.label) == ["Edema", "Mass", nil])
     }
@@ -201,7 +203,7 @@ extension EndToEndTests {
       let files = try ["spot", "[ghost, spot]"].map { labels in
         try? FileManager.default.removeItem(at: sandbox.output)
         try sandbox.runStudy(
-          data: "table: scans/labels.csv, labels: \(labels)", arms: "{name: a, mitigation: variance}",
+          data: "table: scans/labels.csv, patients: none, labels: \(labels)", arms: "{name: a, mitigation: variance}",
           settings: "epochs: 1\ntrials_per_arm: 1\naugmentation: {flip: horizontal}")
         return try Data(contentsOf: sandbox.file("models/scans-spot-a-00/weights.safetensors"))
       }
@@ -222,7 +224,8 @@ extension EndToEndTests {
       for dismissed in ["date", "borders, border color, compression"] {
         try? FileManager.default.removeItem(at: sandbox.output)
         try sandbox.runStudy(
-          data: "folder: scans, split: {folds: 3}, region: none, group: borders, not_shortcuts: [\(dismissed)]",
+          data: "folder: scans, patients: none, split: {folds: 3}, region: none, group: borders, "
+            + "not_shortcuts: [\(dismissed)]",
           arms: "{name: baseline}", settings: Self.probe)
         let summary = try sandbox.summary()
         #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")

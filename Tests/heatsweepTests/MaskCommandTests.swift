@@ -47,7 +47,7 @@ extension EndToEndTests {
         epochs: 12
         batch_size: 4
         experiments:
-          - {name: photos, data: {folder: my photos, size: [32, 32]}, arms: [{name: baseline}]}
+          - {name: photos, data: {folder: my photos, patients: none, size: [32, 32]}, arms: [{name: baseline}]}
 
         """, to: "photos.yaml")
     }

@@ -53,7 +53,8 @@ extension EndToEndTests {
         evaluation: {methods: [hirescam]}
         experiments:
           - name: train
-            data: {folder: "\(photos)", masks: heatsweep-masks-train/masks, size: [224, 224], split: {folds: 5}}
+            data: {folder: "\(photos)", patients: none, masks: heatsweep-masks-train/masks,
+              size: [224, 224], split: {folds: 5}}
             arms:
               - {name: baseline}
               - {name: recommended, mitigation: recommended}

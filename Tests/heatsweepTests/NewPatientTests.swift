@@ -355,7 +355,8 @@ extension EndToEndTests {
       for (site, classes) in sites.sorted(by: { $0.key < $1.key }) {
         try GeneratedScans(classes: classes).write(0..<24, to: url("\(site)/scans"))
         try FileManager.default.removeItem(at: url("\(site)/scans/images.csv"))
-        try sandbox.succeed("run", "\(site)/scans", "--model", "compact", "--epochs", "1", "--trials", "1")
+        try sandbox.succeed(
+          "run", "\(site)/scans", "--patients", "none", "--model", "compact", "--epochs", "1", "--trials", "1")
       }
       for (site, classes) in sites {
         try sandbox.succeed("predict", "\(site)/scans", "\(site)/scans", "--output", "p.csv")

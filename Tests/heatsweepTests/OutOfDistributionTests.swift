@@ -53,7 +53,7 @@ extension EndToEndTests {
     @Test mutating func `foreign images are marked by predict, test and an exported file`() throws {
       try writeImages()
       try sandbox.runStudy(
-        data: "folder: scans", arms: "{name: plain}",
+        data: "folder: scans, patients: none", arms: "{name: plain}",
         settings: "model: compact\nepochs: 3\nbatch_size: 8\ntrials_per_arm: 1")
       try sandbox.succeed("export", "output", "--output", "model.heatsweep")
       let sentence = "These images as a whole are out-of-distribution"

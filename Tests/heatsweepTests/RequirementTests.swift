@@ -39,7 +39,7 @@ extension EndToEndTests {
         batch_size: 8
         trials_per_arm: 1
         \(settings)
-        experiments: [{name: scans, data: {table: labels.csv, \(data)}}]
+        experiments: [{name: scans, data: {table: labels.csv, patients: none, \(data)}}]
         """, to: "scans.yaml")
     }
 

@@ -97,7 +97,8 @@ extension EndToEndTests {
       try sandbox.writePhotos()
       try sandbox.write("image,first,second\nphotos/day/1.png,day,night\n", to: "new.csv")
       let items = ["first", "second"].map { "{table: new.csv, columns: {label: \($0)}}" }.joined(separator: ", ")
-      let study = "{name: s, external: [\(items)], experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]}"
+      let study =
+        "{name: s, external: [\(items)], experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]}"
       try sandbox.write(study, to: "s.yaml")
       let run = try sandbox.run("check", "s.yaml")
       #expect(try run.waitForExit() == 1 && run.errors.contains("external[1]: "), "\(run.errors)")

@@ -84,6 +84,18 @@ extension EndToEndTests {
       #expect(try sandbox.succeed("test", "second", "renamed").errors.contains(notice))
     }
 
+    @Test func `weights that know the test patients stop a study`() throws {
+      _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
+      try sandbox.succeed("export", "first", "--output", "first.heatsweep", "--with-image-hashes")
+      // The other images get the names of the first patients.
+      let table = sandbox.text("new/images.csv").replacing(/,patient(\d+),/) { ",patient\((Int($0.1) ?? 0) - 20)," }
+      try sandbox.write(table, to: "new/images.csv")
+      let data = "table: new/images.csv, split: {folds: 3}"
+      _ = try text(of: "check", "second", start: "model: first.heatsweep", data: data)
+      let run = try sandbox.run("run", "second.yaml", "--output", "output")
+      #expect(try run.waitForExit() == 1 && run.errors.contains("trained on patients with the names"), "\(run.errors)")
+    }
+
     @Test func `training images of a model are named among later test images`() throws {
       _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
@@ -109,19 +121,17 @@ extension EndToEndTests {
       let test = try sandbox.succeed("test", "first.heatsweep", "renamed")
       #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
 
-      let second = try text(of: "run", "second", start: "model: first.heatsweep", data: "folder: new")
+      let second = try text(of: "run", "second", start: "model: first.heatsweep", data: "folder: new, patients: none")
       #expect(!second.contains("were trained on"), "\(second)")
       let external = try sandbox.succeed("test", "second", "renamed")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 
       try sandbox.succeed("export", "second", "--output", "second.heatsweep", "--with-image-hashes")
-      let third = try text(
-        of: "run", "third", start: "model: second.heatsweep", data: "folder: old, patients: none, split: {folds: 3}")
-      let warning = "The results may be far too good: the initial weights second.heatsweep \(leak)"
-      #expect(third.contains("\nwarning: \(warning)"))
-      #expect(try sandbox.summary(in: "third").firstScreen.warnings.first == warning)
-      let report = try String(contentsOf: sandbox.root.appending(path: "third/report.html"), encoding: .utf8)
-      #expect(report.contains(leak))
+      let data = "folder: old, patients: none, split: {folds: 3}"
+      _ = try text(of: "check", "third", start: "model: second.heatsweep", data: data)
+      let third = try sandbox.run("run", "third.yaml", "--output", "output")
+      #expect(try third.waitForExit() == 1 && !sandbox.exists("study.sqlite"))
+      #expect(third.errorLines.last?.contains("second.heatsweep \(leak)") == true, "\(third.errors)")
     }
   }
 }

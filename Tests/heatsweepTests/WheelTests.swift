@@ -297,7 +297,7 @@ extension EndToEndTests {
       let rows = (0..<24).map { "\($0.isMultiple(of: 2) ? "night" : "day")/\($0).png,\($0 % 2),\($0 / 12)\n" }
       try sandbox.write("image,bright,late\n" + rows.joined(), to: "photos/labels.csv")
       try sandbox.runStudy(
-        data: "table: photos/labels.csv, labels: [bright, late]", arms: "{name: a}",
+        data: "table: photos/labels.csv, patients: none, labels: [bright, late]", arms: "{name: a}",
         settings: "model: {layers: [conv 3x3x4, global average, dense 2]}\nepochs: 1\ntrials_per_arm: 1",
         into: "labels")
       let output = try runWithProgram(

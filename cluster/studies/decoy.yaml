@@ -19,7 +19,7 @@ evaluation: {methods: [hirescam]}
 experiments:
   # All losses have their default weights.
   - name: methods
-    data: {table: fashion-decoy/images.csv, irrelevant: [2]}
+    data: {table: fashion-decoy/images.csv, patients: none, irrelevant: [2]}
     arms:
       - {name: baseline}
       - {name: recommended, mitigation: recommended}
@@ -29,7 +29,7 @@ experiments:
       - {name: adversarial, mitigation: {type: adversarial}}
       - {name: energy, last_layer_init: uniform, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
-  - {name: ceiling, data: {table: fashion/images.csv}, arms: [{name: baseline}]}
+  - {name: ceiling, data: {table: fashion/images.csv, patients: none}, arms: [{name: baseline}]}
 
 comparisons:
   - {experiment: methods, reference: baseline, arms: [recommended, contrastive, right_reasons, energy], metrics: [test_accuracy]}

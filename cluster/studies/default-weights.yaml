@@ -50,14 +50,14 @@ experiments:
     batch_size: 4
   # A small patch whose gray level encodes one of ten classes.
   - name: decoy
-    data: {table: weights-decoy/images.csv, irrelevant: [2]}
+    data: {table: weights-decoy/images.csv, patients: none, irrelevant: [2]}
     model: {layers: [conv 5x5x16, pool, conv 5x5x32, pool, dense 64, dense 10]}
     learning_rate: 5e-3
     epochs: 3
     batch_size: 32
   # A timestamp on photographs, which is much easier to learn than the defects.
   - name: stamp
-    data: {table: weights-stamp/images.csv, irrelevant: [2]}
+    data: {table: weights-stamp/images.csv, patients: none, irrelevant: [2]}
     epochs: 4
     batch_size: 8
 

@@ -17,6 +17,7 @@ experiments:
   - name: birds
     data:
       table: waterbirds-boxes/metadata.csv
+      patients: none
       columns: {image: img_filename, label: y}
       annotations: waterbirds-boxes/annotations.json
       group: place

@@ -18,7 +18,7 @@ arms:
   - {name: baseline-pretrained, weights: timm/resnet18.a1_in1k}
 
 experiments:
-  - {name: cells, data: {table: cells/images.csv}}
+  - {name: cells, data: {table: cells/images.csv, patients: none}}
 
 comparisons:
   - {reference: baseline, arms: [baseline-pretrained], metrics: [test_accuracy]}

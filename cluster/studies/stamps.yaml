@@ -22,10 +22,10 @@ arms:
   - {name: contrastive-conv3, last_layer_init: uniform, mitigation: {type: contrastive, target_layers: [conv3]}}
 
 experiments:
-  - {name: corner, data: {table: cells-corner-swapped/images.csv, irrelevant: [2]}}
-  - {name: anywhere, data: {table: cells-anywhere-swapped/images.csv, irrelevant: [2]}}
+  - {name: corner, data: {table: cells-corner-swapped/images.csv, patients: none, irrelevant: [2]}}
+  - {name: anywhere, data: {table: cells-anywhere-swapped/images.csv, patients: none, irrelevant: [2]}}
   # The same photographs without timestamps, for reference.
-  - {name: ceiling, data: {table: cells/images.csv}, arms: [{name: baseline}]}
+  - {name: ceiling, data: {table: cells/images.csv, patients: none}, arms: [{name: baseline}]}
 
 comparisons:
   - {reference: baseline, arms: [recommended], metrics: [test_accuracy]}

@@ -16,6 +16,7 @@ experiments:
   - name: birds
     data:
       table: waterbirds-95-boxes/metadata.csv
+      patients: none
       columns: {image: img_filename, label: y}
       annotations: waterbirds-95-boxes/annotations.json
       group: place

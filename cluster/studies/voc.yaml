@@ -17,6 +17,7 @@ experiments:
   - name: voc
     data:
       images: JPEGImages/*.jpg
+      patients: none
       annotations: Annotations
       labels: all
       split: {training: ImageSets/Main/train.txt, validation: ImageSets/Main/val.txt, test: ImageSets/Main/test.txt}

@@ -21,6 +21,7 @@ experiments:
   - name: birds
     data:
       table: waterbirds-boxes/metadata.csv
+      patients: none
       columns: {image: img_filename, label: y}
       annotations: waterbirds-boxes/annotations.json
       group: place

@@ -66,7 +66,7 @@ def rates(directory, model, side, candidates):
     experiments = []
     for name in DATASETS:
         tuned = [{"name": "default"}] if name == DATASETS[-1] else [arm(*candidate) for candidate in candidates]
-        data = {"table": sample(name, directory, 112, 56, 224), "size": [side, side]}
+        data = {"table": sample(name, directory, 112, 56, 224), "size": [side, side]} | ({} if name == "busi" else {"patients": "none"})
         experiments.append({"name": name.split()[0], "data": data, "arms": [{"name": "probe", "trainable_layers": "head"}, *tuned]})
     return {"model": model, "trials_per_arm": 1, "experiments": experiments}
 
@@ -81,6 +81,7 @@ def methods(directory, names, seeds):
         "columns": {"image": "img_filename", "label": "y"},
         "annotations": str(folder / "annotations.json"),
         "group": "place",
+        "patients": "none",
         "size": [98, 126],
     }
     scans = {"table": sample("busi", directory, 320, 80, 247), "size": [98, 98]}

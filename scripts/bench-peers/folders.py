@@ -177,7 +177,7 @@ def run_heatsweep(program, train, test):
     """The first command of the README, and a classification of the test images."""
     with tempfile.TemporaryDirectory() as directory:
         environment = os.environ | {"HEATSWEEP_CACHE": f"{directory}/cache"}
-        commands = [["run", train], ["predict", train, test, "--output", "predictions.csv"]]
+        commands = [["run", train, "--patients", "none"], ["predict", train, test, "--output", "predictions.csv"]]
         for command in commands:
             subprocess.run([program, *command], cwd=directory, env=environment, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         with open(f"{directory}/predictions.csv") as file:

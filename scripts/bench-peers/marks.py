@@ -93,7 +93,7 @@ def birds(directory):
     rows = read_rows(folder / "metadata.csv")
     rows = [row for row in rows if row["split"] == "0"][:400] + [row for row in rows if row["split"] != "0"][::2]
     columns = {"image": "img_filename", "label": "y"}
-    return {"table": write_rows(rows, folder / "sample.csv"), "columns": columns, "annotations": str(folder / "annotations.json"), "group": "place"}
+    return {"table": write_rows(rows, folder / "sample.csv"), "columns": columns, "annotations": str(folder / "annotations.json"), "group": "place", "patients": "none"}
 
 
 def study(network, task, arms, seeds, directory):

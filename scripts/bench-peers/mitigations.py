@@ -220,7 +220,7 @@ def run_photographs(program, directory, task, network):
     folder = nature.prepare(PHOTOGRAPHS[task], directory)
     if not (folder / "heatsweep-masks-train").exists():
         subprocess.run([program, "masks", "train"], cwd=folder, check=True)
-    data = "folder: train, masks: heatsweep-masks-train/masks"
+    data = "folder: train, patients: none, masks: heatsweep-masks-train/masks"
     run_study(program, folder, f"{task}-{network}", network, data, "truth", "external_balanced_accuracy")
 
 

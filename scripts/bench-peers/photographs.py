@@ -180,14 +180,14 @@ def with_standard_columns(folder):
 def measure(program, name, directory):
     """Runs the study that heatsweep writes for a folder, on attention and with an arm without the loss, and tests the models."""
     folder = with_standard_columns(directory / name).resolve() if name.startswith("waterbirds") else name
-    subprocess.run([program, "check", folder], cwd=directory, check=True)
+    subprocess.run([program, "check", folder, "--patients", "none"], cwd=directory, check=True)
     study = directory / f"{name}.yaml"
     if "cam_variance-weight_0" not in study.read_text():
         text = study.read_text()
         if "# region: attention" in text:
             text = re.sub(r"# (?=region: attention|- {name: cam_variance)|- {name: center.*", "", text)
         study.write_text(text + "      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
-    subprocess.run([program, "run", folder], cwd=directory, check=True)
+    subprocess.run([program, "run", folder, "--patients", "none"], cwd=directory, check=True)
     if f"{name}-test" in WRITERS:
         subprocess.run([program, "test", name, f"{name}-test"], cwd=directory, check=True)
 

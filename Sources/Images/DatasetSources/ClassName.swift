@@ -52,10 +52,23 @@ package enum ClassName {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 
-  /// Guesses the index of the positive class in a binary task: that of the name that more clearly denotes a finding, or
-  /// else 1.
-  package static func positiveClass(among names: [String]) -> Int {
-    guard names.count == 2 else { return 1 }
-    return Positivity(of: names[0], beside: names[1]) > Positivity(of: names[1], beside: names[0]) ? 0 : 1
+  /// The names that say no beside any other name.
+  private static let negatives: Set = ["absent", "false", "healthy", "neg", "negative", "no", "none", "normal"]
+
+  /// The names that say no only beside a certain yes.
+  private static let answers = ["0": "1", "-1": "1", "n": "y", "benign": "malignant", "empty": "marked"]
+
+  /// Returns the index of the yes of two classes that are plainly no and yes, such as `0` and `1`, `normal` and
+  /// `pneumonia`, or `no_tumor` and `tumor`; `nil` for any others.
+  package static func positiveClass(among names: [String]) -> Int? {
+    guard names.count == 2 else { return nil }
+    let plain = names.map { Int($0) == nil ? $0.lowercased().filter { $0.isLetter || $0.isNumber } : $0 }
+    let byWord = [0, 1].filter { negatives.contains(plain[1 - $0]) || answers[plain[1 - $0]] == plain[$0] }
+    let byNegation = [0, 1].filter { yes in
+      (["no", "non", "not", "un"].map { $0 + plain[yes] } + ["free", "negative"].map { plain[yes] + $0 })
+        .contains(plain[1 - yes])
+    }
+    let found = byWord.isEmpty ? byNegation : byWord
+    return found.count == 1 ? found[0] : nil
   }
 }

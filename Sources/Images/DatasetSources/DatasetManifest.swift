@@ -38,6 +38,9 @@ package struct DatasetManifest {
   /// The absolute paths of the folders in which each image is either listed or counted in a note.
   var searchedFolders: [String] = []
 
+  /// The names of the images from whose masks or clicks the pseudo-masks of all were learned.
+  package var maskExamples: Set<String> = []
+
   /// The images that the table lists, but that do not exist.
   package var missingFiles: [UnusableFile] = []
 

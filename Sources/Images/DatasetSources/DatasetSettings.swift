@@ -25,7 +25,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The label of the experiment, if the dataset has `LabelRule.several`; `nil` for the dataset as a whole.
   package var label: String?
 
-  /// The positive class of a binary task, for sensitivity and AUROC; `nil` to choose it by the names of the classes.
+  /// The positive class of a binary task, for sensitivity and AUROC; `nil` if it is not stated.
   package var positive: String?
 
   package var maskValues = MaskValues()
@@ -164,9 +164,19 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     return (fields + [(irrelevant, maskValues.irrelevant)]).filter { !$0.values.isEmpty }
   }
 
+  /// Returns whether there are two classes, and neither `positive` nor their names say that `format.positiveClass` is
+  /// the one to be found. It is then only the class whose probability a threshold is given for.
+  package func lacksPositiveClass(in format: ImageFormat) -> Bool {
+    format.classes.count == 2 && positive == nil
+      && ClassName.positiveClass(among: format.classes) != format.positiveClass
+  }
+
+  /// Whether the settings belong to a study or model from before version 5, which keeps its images in their splits.
+  package var predatesVersion5: Bool { rules == nil }
+
   /// Returns the index of the class that `positive` names or, without that field, the default.
   package func positiveClass(among names: [String]) throws -> Int {
-    guard let positive else { return ClassName.positiveClass(among: names) }
+    guard let positive else { return ClassName.positiveClass(among: names) ?? ImageFormat.defaultPositiveClass }
     guard names.contains(positive) else {
       throw DatasetError(source.path, "`positive`: expected one of \(names.quotedList())")
     }

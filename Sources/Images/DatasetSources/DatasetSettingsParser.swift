@@ -159,9 +159,9 @@ extension DatasetSettingsParser {
     FieldDefinition(
       "positive",
       """
-      The positive class of a binary task, for sensitivity and the decision threshold. By default the one beside a \
-      name such as `normal` or `no_tumor`, or with a name such as `ill` or `defective`, or else the second. It \
-      changes neither the order of the classes nor the training.
+      The one of two classes that sensitivity refers to, such as the disease. It is known if the other class is \
+      `no`, `false`, `negative`, `absent`, `none`, `normal`, `healthy` or its negation, as in `no_tumor`, and for `0` \
+      and `1` or `benign` and `malignant`. Otherwise, reports name the recall of each class.
       """),
     FieldDefinition(
       "region",

@@ -10,6 +10,9 @@ package enum Patient: Hashable {
 
   package var isNamed: Bool { name != nil }
 
+  /// Whether the name is one that the user has stated.
+  package var isStated: Bool { if case .named = self { true } else { false } }
+
   /// The name of the patient; `nil` for an unknown patient.
   package var name: String? {
     switch self {

@@ -43,10 +43,8 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package struct Duplicate: Codable, Sendable, Equatable {
     package var first: String
     package var second: String
-    package var firstSplit: DatasetSplit
-    package var secondSplit: DatasetSplit
 
-    /// Whether the two are in different splits for some model.
+    /// Whether the dataset has the two in different splits for some model; see `Leaks`.
     package var isDivided: Bool
   }
 
@@ -80,11 +78,11 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// All pairs of duplicates, beginning with those that are divided.
   package var duplicates: [Duplicate]
 
-  /// The number of images that also occur in another split.
-  package var duplicateCount: Int { duplicates.count(where: \.isDivided) }
-
-  /// Whether the study file or the DICOM headers say which images belong to one patient.
+  /// Whether the study file or the DICOM headers name the patients of all but a tenth of the images.
   package var arePatientsStated = true
+
+  /// Why images that leak into another split could not be left out; `nil` if there are none, or they were.
+  package var leakObstacle: String?
 
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   package var grouping: String?

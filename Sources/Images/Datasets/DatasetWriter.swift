@@ -60,16 +60,20 @@ struct DatasetWriter {
     described.accountForLosses(
       in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
     described.countImagesInOtherFolders(of: settings)
+    let all = images.samples
+    let leaks = Leaks(
+      among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
+    images.samples = leaks.keptIndices.map { all[$0] }
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,
-      pixels: pixels, related: related)
+      pixels: pixels, related: related.subset(leaks.keptIndices), leaks: leaks)
     var labels: [LabelSummary] = []
     if let policy = settings.labelPolicy {
       labels = try addLabels(of: builder, by: policy, to: draft, progress: progress)
     } else {
       try draft.add(builder.metadata(of: draft, seed: seed))
     }
-    let table = splitTable(images.samples + builder.unselectedSlices(besides: images.samples))
+    let table = splitTable(all + builder.unselectedSlices(besides: all))
     try draft.finish(labels: labels, account: DatasetAccount(builder, labels: labels), splitTable: table)
   }
 

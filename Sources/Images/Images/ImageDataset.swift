@@ -166,6 +166,9 @@ package struct ImageDataset: Sendable {
   /// unless the images were read from files.
   package var hashes: [[UInt64]] { metadata.hashes ?? [] }
 
+  /// The hashes of the names and DICOM IDs of each image's patient; empty unless the images were read from files.
+  package var patientHashes: [[UInt64]] { metadata.patientHashes ?? [] }
+
   /// The indices of each patient's images, in the order of the patients' numbers.
   package var imagesByPatient: [[Int]] {
     guard !patientIndices.isEmpty else { return (0..<count).map { [$0] } }

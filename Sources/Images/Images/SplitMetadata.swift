@@ -33,6 +33,9 @@ package struct SplitMetadata: Codable, Sendable {
   /// The hashes by which each image is recognized in another dataset; `nil` unless the images were read from files.
   package var hashes: [[UInt64]]?
 
+  /// The hashes by which each image's patient is recognized in another dataset; `nil` like `hashes`.
+  package var patientHashes: [[UInt64]]?
+
   /// The digest of the images; `nil` until it is computed.
   package var digest: String?
 
@@ -48,7 +51,8 @@ package struct SplitMetadata: Codable, Sendable {
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
-    viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil, hashes: [[UInt64]]? = nil
+    viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil, hashes: [[UInt64]]? = nil,
+    patientHashes: [[UInt64]]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -63,6 +67,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.isForValidation = isForValidation
     self.uses = uses
     self.hashes = hashes
+    self.patientHashes = patientHashes
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -76,7 +81,8 @@ package struct SplitMetadata: Codable, Sendable {
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
       viewNames: viewNames.map(selected), uses: uses.map(selected),
-      isForValidation: isForValidation.map(selected), hashes: hashes.map(selected))
+      isForValidation: isForValidation.map(selected), hashes: hashes.map(selected),
+      patientHashes: patientHashes.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -88,7 +94,8 @@ package struct SplitMetadata: Codable, Sendable {
       patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
       viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) },
       isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) },
-      hashes: hashes.map { $0 + (other.hashes ?? []) })
+      hashes: hashes.map { $0 + (other.hashes ?? []) },
+      patientHashes: patientHashes.map { $0 + (other.patientHashes ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -103,7 +110,8 @@ package struct SplitMetadata: Codable, Sendable {
     let count = classIndices.count
     guard hasMask.count == count, names.count == count, (uses?.count ?? count) == count,
       [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
-      (isForValidation?.count ?? count) == count, (hashes?.count ?? count) == count,
+      (isForValidation?.count ?? count) == count,
+      [hashes, patientHashes].allSatisfy({ ($0?.count ?? count) == count }),
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
     else { return false }

@@ -49,8 +49,8 @@ struct ExportCommand: ParsableCommand {
 
   @Flag(
     help: """
-      Add the hashes of the training images to a .heatsweep or safetensors file, so that 'test' can leave them out. \
-      Whoever has the file and an image can then tell whether the model was trained on it.
+      Add the hashes of the training images and patients to a .heatsweep or safetensors file, so that 'test' can \
+      leave them out. Whoever has an image or an ID can then tell whether the model was trained on it.
       """)
   var withImageHashes = false
 

@@ -71,6 +71,9 @@ struct PredictCommand: ParsableCommand {
   @Option(help: .value("fraction", "For two classes: use the threshold for this sensitivity, such as 0.95."))
   var sensitivity: Double?
 
+  @Option(help: .value("class", "The class that --sensitivity refers to (default: `positive` of the study)."))
+  var positive: String?
+
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
 
   @OptionGroup var mismatch: MismatchOption
@@ -93,6 +96,7 @@ struct PredictCommand: ParsableCommand {
     if let sensitivity, !(0.01...1).contains(sensitivity) {
       throw ValidationError("--sensitivity: expected a number from 0.01 to 1, found \(sensitivity)")
     }
+    if sensitivity == nil, positive != nil { throw ValidationError("--positive applies to --sensitivity; add that") }
     if heatmaps == nil, !method.isEmpty || explainedClass != nil {
       throw ValidationError("--method and --class apply to heatmaps; add --heatmaps FOLDER")
     }
@@ -135,7 +139,7 @@ struct PredictCommand: ParsableCommand {
         selection.logSelection(ensembles.map(Predictor.modelsForTestImages), in: results)
         return try device.request.infer {
           try Predictor.classifyTestImages(
-            count: count, of: ensembles, in: results, sensitivity: sensitivity, heatmaps: writer)
+            count: count, of: ensembles, in: results, sensitivity: target, heatmaps: writer)
         }
       }
       selection.logSelection(ensembles, in: results)
@@ -150,8 +154,10 @@ struct PredictCommand: ParsableCommand {
   }
 
   private func classify(with pipelines: [Pipeline]) throws -> PredictionTable {
-    try device.request.infer { try Predictor(pipelines, sensitivity: sensitivity, heatmaps: writer).classify(input) }
+    try device.request.infer { try Predictor(pipelines, sensitivity: target, heatmaps: writer).classify(input) }
   }
+
+  private var target: Predictor.Sensitivity? { sensitivity.map { Predictor.Sensitivity($0, of: positive) } }
 
   private var writer: HeatmapWriter? {
     heatmaps.map { HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass) }

@@ -32,10 +32,10 @@ struct RunCommand: ParsableCommand {
       the progress, and fetches the results. For a running study, the same command reattaches to it, and can change \
       the number of workers.
 
-      Examples: heatsweep run photos
+      Examples: heatsweep run photos --patients none
                 heatsweep run study.yaml --hosts hosts.yaml --web 8080
                 heatsweep run study.yaml --slurm 20 -- --partition=gpu --gpus=1
-                heatsweep run photos --kubernetes 20 --image REGISTRY/heatsweep:TAG
+                heatsweep run study.yaml --kubernetes 20 --image REGISTRY/heatsweep:TAG
                 heatsweep run results --retry-failed
       """)
 

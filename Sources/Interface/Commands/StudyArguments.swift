@@ -26,9 +26,10 @@ struct StudyArgument: ParsableArguments {
     let datasets = launch.options.cache.makeDatasetStore()
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
+    let studyRun = try source.load(file, output: output, datasets: datasets)
+    try source.requireNewTestImages(in: studyRun, draft: folder.options)
     let session = try StudySession(
-      studyRun: source.load(file, output: output, datasets: datasets), launch: launch,
-      allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
+      studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
 }

@@ -35,12 +35,15 @@ package struct Audit: Sendable {
   /// One prediction per patient; `nil` unless `ImageDataset.hasPatients`.
   package let byPatient: ClassifierPredictions?
 
+  /// The `ImageDataset.patientIndices` of the `counted` predictions; empty if they are independent.
+  private let patients: [Int]
+
   package let examples: TrialExamples
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
     format: ImageFormat, region: RegionSource, result: TrialResult, byImage: ClassifierPredictions,
-    byPatient: ClassifierPredictions?,
+    byPatient: ClassifierPredictions?, patients: [Int] = [],
     examples: TrialExamples, inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
@@ -48,6 +51,7 @@ package struct Audit: Sendable {
     self.result = result
     self.byImage = byImage
     self.byPatient = byPatient
+    self.patients = byPatient == nil ? patients : []
     self.examples = examples
     self.inference = inference
   }
@@ -55,13 +59,18 @@ package struct Audit: Sendable {
   /// The predictions from which the metrics are computed: per patient if available, and otherwise per image.
   package var counted: ClassifierPredictions { byPatient ?? byImage }
 
+  package var metrics: PredictionMetrics.Estimates {
+    PredictionMetrics(counted, format: format, patients: patients).overall
+  }
+
   /// The number of classes that the test set has.
   package var testedClassCount: Int { Set(counted.trueClasses).count }
 
   /// The balanced accuracy or, if all images are of one class, the accuracy.
   package var accuracy: Estimate {
+    let metrics = metrics
     // There is at least one prediction.
-    counted.confusion.balancedAccuracy ?? counted.confusion.accuracy ?? Estimate(value: .nan, interval: nil)
+    return metrics[.balancedAccuracy] ?? metrics[.testAccuracy] ?? Estimate(value: .nan, interval: nil)
   }
 
   /// The swap test's accuracy with backgrounds from the object's own class, minus its accuracy with backgrounds from
@@ -85,9 +94,10 @@ package struct Audit: Sendable {
     let start = [inference.map(Finding.inference)].compactMap(\.self)
     let missed = MissedClass.all(in: MeanConfusion(counted.confusion), classes: format.classes)
     let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
+    let balanced = counted.accuracy(strata: counted.trueClasses)
+    let scores = ModelScores(patients.isEmpty ? balanced : balanced?.clustered(by: patients))
     // The swap test says nothing about a model that cannot classify the original images.
-    guard testedClassCount == 1 || ModelScores(counted.accuracy(strata: counted.trueClasses)).isAboveChance(chance)
-    else {
+    guard testedClassCount == 1 || scores.isAboveChance(chance) else {
       return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
     }
     guard let gap = backgroundGap else {

@@ -5,14 +5,14 @@ import TrialResults
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///
 /// A small test set cannot reliably pick the best of several methods, so a default arm is fixed before any test image
-/// is read. The default arm is used unless another arm is significantly better by the `SelectionMetric`. External test
-/// sets never affect the choice, so that they remain an independent test of the chosen model.
+/// is read. It gives way only to a verdict, or to an arm that is significantly better by the `SelectionMetric`.
+/// External test sets never affect the choice, so that they remain an independent test of the chosen model.
 package struct ModelChoice: Codable, Sendable, Equatable {
   package enum Reason: String, Codable, Sendable {
-    /// The arm is `ExperimentAnalysis.defaultArm`.
+    /// No arm is shown to be better.
     case `default`
 
-    /// The arm is significantly better than the default arm.
+    /// The arm has replaced the default arm, by its verdict or by its score.
     case better
   }
 
@@ -39,18 +39,19 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   package let value: Double
   package let loss: Double?
 
-  /// Returns `nil` if no arm has a model.
-  init?(in experiment: ExperimentAnalysis) {
+  /// Returns `nil` if the arm has no model.
+  /// - Parameter favorite: the `ExperimentAnalysis.favoredArm`.
+  init?(in experiment: ExperimentAnalysis, favorite: ArmAnalysis) {
     let leaderboard = experiment.leaderboard
     let better = experiment.challenges.filter { $0.verdict == .better }
     let winner = better.sorted { $0.arm.name < $1.arm.name }.max { $0.gain < $1.gain }?.arm
-    guard let name = (winner ?? experiment.defaultArm)?.name,
-      let configuration = leaderboard.ranking.best(where: { $0.name == name })
-    else { return nil }
+    let name = (winner ?? favorite).name
+    guard let configuration = leaderboard.ranking.best(where: { $0.name == name }) else { return nil }
     self.experiment = experiment.name
     label = experiment.source.label
     arm = name
-    reason = winner == nil ? .default : .better
+    let hasWonVerdict = name != experiment.defaultArm?.name && experiment.verdict(on: favorite) == .better
+    reason = winner != nil || hasWonVerdict ? .better : .default
     isOptimistic = experiment.source.foldCount != nil && experiment.searchedCount(with: configuration.arm) > 1
     trials = leaderboard.ensemble(of: configuration).map(\.trial.id)
     settings = Dictionary(
@@ -67,4 +68,61 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     let chosen = Set(trials)
     return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isUsable }
   }
+}
+
+extension ExperimentAnalysis {
+  /// The arm that is used if the study shows nothing; `nil` if no arm has a model.
+  ///
+  /// If the user has marked regions, it is the first arm that `isAlwaysRecommended`. Otherwise, a mitigation rests on a
+  /// guess of what matters, and it is the reference. If neither has a model, it is the best arm in validation.
+  fileprivate var defaultArm: ArmAnalysis? {
+    // A stored study predicts what it did, unless that is shown to be worse.
+    let prefersMitigation = source.hasMasks || source.customDataset?.settings.predatesVersion5 == true
+    let recommended = arms.first { prefersMitigation && $0.settings.isAlwaysRecommended && !members(of: $0).isEmpty }
+    return bestArm(inListOf: recommended ?? mainReference)
+      ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
+  }
+
+  /// The arm that the verdicts favor: one that beats the reference, or else the default one unless it is worse.
+  /// Among the better arms, the default arm comes first, and then the one with the best `selectionMetric`.
+  var favoredArm: ArmAnalysis? {
+    guard let defaultArm else { return nil }
+    let better = arms.filter { arm in
+      verdict(on: arm) == .better && (isBestOfList(arm) || arm.settings.baseName == mainReference.settings.baseName)
+    }
+    let sign = selectionMetric.quantity.higherIsBetter ? 1.0 : -1
+    func value(of arm: ArmAnalysis) -> Double { arm.mean(of: selectionMetric).map { sign * $0 } ?? -.infinity }
+    return better[named: defaultArm.name] ?? better.sorted { $0.name < $1.name }.max { value(of: $0) < value(of: $1) }
+      ?? (verdict(on: defaultArm) == .worse ? mainReference : defaultArm)
+  }
+
+  /// Returns the verdict on an arm against the `mainReference` on the study's own test images; `nil` unless it says
+  /// which model is better. A verdict on heatmaps does not, and neither does one by a metric that a shortcut raises.
+  fileprivate func verdict(on arm: ArmAnalysis) -> Verdict? {
+    let metric = testSets[0].metric
+    guard metric.method == nil, shortcutMetrics.isEmpty || (shortcutMetrics + [selectionMetric]).contains(metric) else {
+      return nil
+    }
+    return verdicts(on: testSets[0]).first { $0.arm.name == arm.name && $0.reference.name == mainReference.name }?
+      .verdict
+  }
+
+  /// Compares the other arms with an arm by the `selectionMetric`, except those whose verdict is "worse". Of a list of
+  /// values, only the best one in validation takes part.
+  func challenges(to favorite: ArmAnalysis, margin: Double) -> [ArmComparison] {
+    let trained = arms.filter { !$0.included.isEmpty }
+    let all = trained.filter { $0.name != favorite.name && isBestOfList($0) && verdict(on: $0) != .worse }.map {
+      ArmComparison([($0, favorite)], by: selectionMetric, experiment: name, role: .choice)
+    }
+    let count = testCount(of: trained.filter { $0.settings.baseName != favorite.settings.baseName }) * source.labelCount
+    return all.decided(margin: margin, otherCount: max(count - all.count, 0), isFinished: true)
+  }
+
+  /// Returns the arm of a list of values that is best on this label's validation images; `nil` if none has a model.
+  private func bestArm(inListOf arm: ArmAnalysis) -> ArmAnalysis? {
+    let names = arms.filter { $0.settings.baseName == arm.settings.baseName }.map(\.name)
+    return leaderboard.ranking.best { names.contains($0.name) }.flatMap { arms[named: $0.arm.name] }
+  }
+
+  private func isBestOfList(_ arm: ArmAnalysis) -> Bool { bestArm(inListOf: arm)?.name == arm.name }
 }

@@ -29,6 +29,9 @@ package enum Verdict: Sendable, Equatable {
     /// would.
     case upperBound = "upper_bound"
 
+    /// A check of the masks has failed, so that a shortcut may explain the lead of either arm.
+    case unreliableMasks = "unreliable_masks"
+
     /// The difference disappears if the heatmaps without a positive value are left out.
     case emptyHeatmaps = "empty_heatmaps"
 

@@ -177,15 +177,17 @@ extension DataReport.Item {
       return nil
     }
     var places: [String: (images: ImageDataset, index: Int)] = [:]
-    for (_, images) in sets.splits {
+    for images in sets.splits.map(\.images) + [sets.omitted] {
       for (index, name) in images.names.enumerated() { places[name] = (images, index) }
     }
+    let leftOut = Set(sets.omitted.names)
     let panels = try pairs.prefix(Self.maxDuplicateCount).enumerated().map { number, pair in
       let items = try [pair.first, pair.second].compactMap { places[$0] }.map { images, index in
         try ImageGrid.Item(
           images.bytes(of: index), images.format, label: images.className(of: index), description: images.names[index])
       }
-      let title = "\(number + 1): \(pair.isDivided ? "in two splits" : "in one split")"
+      let place = pair.isDivided ? "in two splits" : "in one split"
+      let title = "\(number + 1): \(leftOut.contains(pair.second) ? "the second is left out" : place)"
       return ImageGrid(title: title, format: source.format, items: items).panel
     }
     let shown = pairs.count > panels.count ? "the first \(panels.count) of \(pairs.count) pairs" : "each pair"
@@ -193,8 +195,7 @@ extension DataReport.Item {
     return Figure(
       name: "\(id)-duplicates", title: "Duplicates",
       caption: """
-        Images that are treated as copies, \(shown) side by side. Images with little detail can be taken for copies by \
-        mistake. The figure’s data has their files.
+        Images that are treated as copies, \(shown) side by side. The figure’s data has their files.
         """,
       panels: panels, data: DataTable(columns: ["pair", "first", "second", "in_two_splits"], rows: rows))
   }

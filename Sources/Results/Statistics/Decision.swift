@@ -49,6 +49,11 @@ package struct Decision: Sendable, Equatable {
     decisions[0].indices.map { observation in Decision(meanOf: decisions.map { $0[observation] }) }
   }
 
+  /// The decision itself or, if its logits have overflowed, one with equal probabilities for all classes.
+  package var finite: Decision {
+    logits.allSatisfy(\.isFinite) ? self : Decision(logits: logits.map { _ in 0 }, operatingPoint: operatingPoint)
+  }
+
   package var probabilities: [Float] { Statistics.probabilities(logits: logits) }
 
   package var classIndex: Int {

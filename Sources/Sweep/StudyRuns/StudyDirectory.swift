@@ -40,7 +40,7 @@ package struct StudyDirectory: Sendable {
     allRecords = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
       TrialRecord(trials[number], storedTrials[number], in: study)
     }
-    records = study.markingComparedTrials(study.withoutFormerWinners(allRecords))
+    records = study.markingComparedTrials(study.withoutFormerWinners(allRecords).heedingMaskChecks())
     let leftOut = stored.allTrials.dropFirst(trials.count).compactMap { [stored, study] row -> TrialRecord? in
       guard var trial = try? stored.decodedTrial(row) else { return nil }
       trial.number = row.number

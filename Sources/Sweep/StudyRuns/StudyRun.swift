@@ -58,7 +58,7 @@ package struct StudyRun: Sendable {
     guard let header = try? StoreHeader(directory: directory),
       let previous = try? StudyDirectory.study(of: header, in: directory)
     else { return try plan(study, trials: study.trials()) }
-    let continued = study.keepingPrecision(of: previous)
+    let continued = study.continuing(previous)
     let fresh = try plan(continued, trials: continued.trials())
     // The stored trials take seconds to read, so they are read only if they differ from the freshly sampled ones.
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint

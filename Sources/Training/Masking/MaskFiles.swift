@@ -64,11 +64,13 @@ package struct MaskFiles {
   package var irrelevantValues: [UInt8] { subject == .irrelevant ? keptValues + [Self.markedValue] : [] }
 
   /// Writes all files.
-  /// - Parameter regions: returns whether each pixel is marked, for the images at some positions.
+  /// - Parameters:
+  ///   - examples: the `ObjectMasks.examplePositions`.
+  ///   - regions: returns whether each pixel is marked, for the images at some positions.
   /// - Returns: the files that a study reads, and the number of images with marked pixels.
   /// - Throws: `HeatsweepError` or `ImageFileError` that names the file.
   package func write(
-    regions: ([Int]) throws -> [[Bool]], report: (String) -> Void = { _ in }
+    examples: Set<Int> = [], regions: ([Int]) throws -> [[Bool]], report: (String) -> Void = { _ in }
   ) throws -> (files: PseudoMaskManifest.Location, markedCount: Int) {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split, $0) } }
     var entries: [Entry] = []
@@ -85,8 +87,12 @@ package struct MaskFiles {
     }
     try writeAnnotations(of: entries)
     let folder = directory.appending(path: subject.folderName).standardizedFileURL
+    let names = examples.sorted().map { entries[$0].fileName }
+    try DurableFile.write(try JSONEncoder.stable.encode(names), to: folder.appending(path: MaskExamples.fileName).path)
+    // The table states the splits, and so omits the test images that no model may be tested on.
+    let rows = entries.enumerated().filter { $1.split != .test || !examples.contains($0) }.map(\.element)
     let files: PseudoMaskManifest.Location =
-      imageFiles == nil ? .table(try writeTable(of: entries).path) : .folder(folder.path)
+      imageFiles == nil ? .table(try writeTable(of: rows).path) : .folder(folder.path)
     return (files, entries.count { $0.region != nil })
   }
 

@@ -5,6 +5,7 @@ import Kernels
 import Mitigations
 import Models
 import Networks
+import Randomness
 
 /// Masks of the objects in images: the maps of a localizer, whose outlines are moved to the edges in the image.
 ///
@@ -70,16 +71,22 @@ package struct ObjectMasks: Sendable {
 
   private var localizer: RegionLocalizer
 
+  /// The positions of the images whose masks the localizer learns from, and of those with clicks.
+  private let maskedPositions: [Int]
+  private var clickedPositions: [Int] = []
+
+  /// The positions of the images that all masks depend on, and on which no model may therefore be tested.
+  package var examplePositions: Set<Int> { Set(maskedPositions + clickedPositions) }
+
   /// Creates the masks without clicks.
   /// - Parameter marksObjects: if `false`, clicks mark something else, and nothing is marked without them.
   /// - Throws: `FileError` if the features cannot be read.
   package init(_ features: PatchFeatures, marksObjects: Bool = true) throws {
     let fit = LocalizerFit(features.network, sets: features.sets, maskFraction: 1, seed: 0, batch: features.batch)
     let sets = features.sets
-    let hasMasks = DatasetSplit.allCases.contains { sets[$0].hasMask.contains(true) }
-    let hasObjectMasks = hasMasks && !sets.training.format.masksMarkIrrelevantRegion
-    // A user who has drawn five masks cannot know which of them are in the training split.
-    let found = try hasObjectMasks ? fit.maskExamples(at: Array(0..<sets.imageCount)) : fit.attentionExamples()
+    maskedPositions = marksObjects && !sets.training.format.masksMarkIrrelevantRegion ? sets.learnableMasks : []
+    let hasObjectMasks = !maskedPositions.isEmpty
+    let found = try hasObjectMasks ? fit.maskExamples(at: maskedPositions) : fit.attentionExamples()
     self.features = features
     start = !marksObjects ? .background : hasObjectMasks ? .drawnMasks : .attention
     examples = marksObjects ? found : found.asBackground
@@ -93,6 +100,7 @@ package struct ObjectMasks: Sendable {
   /// - Throws: `FileError` if the features cannot be read.
   package func corrected(by clicks: [Click]) throws -> ObjectMasks {
     var masks = self
+    masks.clickedPositions = clicks.map(\.image)
     let network = features.network
     guard !clicks.isEmpty, let inputIndex = network.localizerInputIndex else {
       masks.localizer = RegionLocalizer(network, learning: examples)
@@ -143,6 +151,18 @@ package struct ObjectMasks: Sendable {
       radius: max(Int(Self.edgeRadius * patchSide), 1), smoothing: 1e-3)
     let map = filter(scores.resized(from: grid, to: size))
     return map.map { $0 > 0 }.withoutSpecks(width: size.columns, minArea: Int(Self.minArea * patchSide * patchSide))
+  }
+}
+
+extension ImageSets {
+  /// The positions of the images whose masks a localizer may learn from. With a single split, these are no test images.
+  /// A cross-validation cannot test them, so they are at most a fifth of its images.
+  fileprivate var learnableMasks: [Int] {
+    let hasMask = DatasetSplit.allCases.flatMap { self[$0].hasMask }
+    let masked = hasMask.indices.filter { hasMask[$0] }
+    guard !training.foldIndices.isEmpty else { return masked.filter { $0 < position(.test, 0) } }
+    var random = RandomGenerator(seed: RandomGenerator.derive(0, "mask examples"))
+    return random.permutation(of: masked.count).prefix(max(imageCount / 5, 1)).map { masked[$0] }.sorted()
   }
 }
 

@@ -14,7 +14,7 @@ import Statistics
 package struct Pipeline: Codable, Sendable {
   package static let fileExtension = "heatsweep"
 
-  package let preprocessing: Preprocessing
+  package var preprocessing: Preprocessing
 
   /// The models, of which there is at least one.
   package private(set) var models: [TrainedModel]

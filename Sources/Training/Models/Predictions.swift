@@ -11,6 +11,9 @@ package struct Predictions: Sendable {
   /// The decision on the patient of each image; empty unless `ImageDataset.hasPatients`.
   package let patients: [Decision]
 
+  /// The predictions with equal probabilities for all classes wherever the logits have overflowed.
+  package var finite: Predictions { Predictions(images: images.map(\.finite), patients: patients.map(\.finite)) }
+
   /// Runs some models on the same images, a batch at a time, so that they share their frozen layers and steps.
   /// - Parameter inspect: receives each batch, its range among the images, and each model's decisions on it.
   /// - Returns: the predictions of each model.

@@ -17,7 +17,7 @@ struct BranchTrainer {
   private let probe: LinearProbe
   let recorder: TrainingRecorder
 
-  private let validator: Validator
+  var validator: Validator
 
   /// Prepares the network, and loads its latest checkpoint.
   /// - Parameter trial: one of `Trial.branches`.

@@ -81,7 +81,7 @@ extension Trial {
     // Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
     let counts = experiment.images
-    let bytesPerImage = 2 * ImageHashes.maxBytesPerHash
+    let bytesPerImage = 4 * ImageHashes.maxBytesPerHash
     let hashesSize = bytesPerImage * (counts.training + counts.validation + counts.test) + inheritedSize
     return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + hashesSize + 1_000_000
   }

@@ -49,13 +49,19 @@ package struct TrialTrainer {
     let checksRegions = measuresRobustness && trial.experiment.source.customDataset != nil
     let donors = RegionDonors(
       features.batches(.training, of: images.sets), selection: checksRegions ? .init(for: images.training) : .typical)
-    let validator = Validator(
+    var validator = Validator(
       trial: trial, images: images, features: features, shared: shared,
       donors: donors, measuresRobustness: measuresRobustness)
     var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, validator) }
     var result = TrialResult(test: nil, testByClass: [:])
     do {
+      if trial.experiment.evaluation.validatesSwaps == true, trial.swappedObjectCount > 0 {
+        let validation = features.batches(.validation, of: images.sets)
+        validator.swapTest = try swapTest(on: validation, donors: donors.training, trainers[0].preparation)
+      }
       for index in trainers.indices {
+        // Without a pruner, the kept epoch must not depend on whether the experiment has a list.
+        if trial.arm.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
         try timer.measure(.training) { try trainers[index].train() }
       }
       result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator) }
@@ -149,7 +155,6 @@ package struct TrialTrainer {
       try swapTest(on: test, donors: validator.donors.training, preparation)
         .run(tester.classifier, into: &result, &examples)
     }
-    guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
     try examples.write(to: stagingDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
   }

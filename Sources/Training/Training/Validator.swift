@@ -16,6 +16,9 @@ struct Validator {
   /// Whether the robust accuracy is measured, which takes long.
   var measuresRobustness: Bool
 
+  /// The swap test on the validation images; `nil` if the score leaves it out.
+  var swapTest: SwapTest?
+
   /// Returns the result of an epoch: its losses, and the accuracies and the score of its model.
   /// - Parameters:
   ///   - heldOut: the model's logits for the validation images.
@@ -34,21 +37,24 @@ struct Validator {
     model.rule = rule.withPrevalences(of: classes)
     let decisions = heldOut.logits.map { model.rule($0) }
     let robust = try robustAccuracy(of: model)
+    let swapped = try checkingDevice { try swapTest?.accuracy(of: classifier(of: model)) }
+    let misled = [trial.experiment.scoreIncludesRobustness ? robust : nil, swapped].compactMap(\.self).min()
     let score = ValidationScore(
       SelectionMetric(of: trial.experiment), decisions: decisions, classes: classes,
-      subgroups: images.validation.scoredSubgroups,
-      robustAccuracy: trial.experiment.scoreIncludesRobustness ? robust : nil)
+      subgroups: images.validation.scoredSubgroups, misledAccuracy: misled)
     return EpochResult(
       trainingLoss: training.loss, trainingAccuracy: training.accuracy, validationLoss: validationLoss,
       validationAccuracy: accuracy, balancedAccuracy: balanced == accuracy ? nil : balanced, robustAccuracy: robust,
-      score: score)
+      swapAccuracy: swapped, score: score)
+  }
+
+  private func classifier(of model: TrainedModel) -> EditedImageClassifier {
+    EditedImageClassifier(models: [model], isCancelled: features.progress.isCancelled, shared: shared)
   }
 
   private func robustAccuracy(of model: TrainedModel) throws -> Double? {
     guard measuresRobustness, images.validation.hasMask.contains(true) else { return nil }
-    let test = try RobustnessTest(
-      EditedImageClassifier(models: [model], isCancelled: features.progress.isCancelled, shared: shared),
-      on: images.validation, donors: donors, seed: trial.imageSeed)
+    let test = try RobustnessTest(classifier(of: model), on: images.validation, donors: donors, seed: trial.imageSeed)
     guard let test, test.hasDonors else { return nil }
     return try checkingDevice { try test.withMisleadingRegions().accuracy }
   }

@@ -142,7 +142,7 @@ extension EndToEndTests {
       #expect(try test().output.hasPrefix("The model probably needs --preprocessing unit"))
       let study = """
         {name: mine, model: {onnx: mine.onnx}, trials_per_arm: 1, arms: [{name: plain}],
-         experiments: [{name: photos, data: {folder: photos}}]}
+         experiments: [{name: photos, data: {folder: photos, patients: none}}]}
         """
       try sandbox.write(study, to: "study.yaml")
       let output = try sandbox.succeed("check", "study.yaml").output
@@ -173,7 +173,7 @@ extension EndToEndTests {
       let study = """
         {name: mine, model: {onnx: mine.onnx}, trials_per_arm: 1,
          arms: [{name: stated, classification_loss: normalized_sigmoid_cross_entropy}, {name: guessed}],
-         experiments: [{name: photos, data: {folder: photos}}]}
+         experiments: [{name: photos, data: {folder: photos, patients: none}}]}
         """
       try sandbox.write(study, to: "study.yaml")
       let output = try sandbox.succeed("check", "study.yaml").output

@@ -100,7 +100,7 @@ struct RandomDataset {
 
   private mutating func drawFolder(_ draw: inout Draw) {
     data["folder"] = "data/images"
-    data["patients"] = views.count > 1 ? "\"{patient}_*\"" : draw.one(of: ["none", nil])
+    data["patients"] = views.count > 1 ? "\"{patient}_*\"" : "none"
     masks = draw.one(of: [.none, .binary, .binary, .partial, .soft, .marker, .boxes])
     switch masks {
     case .none: data["masks"] = draw.one(of: ["none", nil])
@@ -150,6 +150,7 @@ struct RandomDataset {
 
   private mutating func drawArrays(_ draw: inout Draw) {
     views = ["front"]
+    data["patients"] = "none"
     masks = draw.one(of: [.none, .binary, .codes])
     if layout == .npz {
       data["npz"] = "data/arrays.npz"
@@ -198,7 +199,7 @@ struct RandomDataset {
     draw.some(of: ["classes": [yamlList(classes.reversed())]], 0.15, into: &data)
     if data["classes"] != nil { data["ordered"] = "true" }
     draw.some(of: ["stamp": [classes[0]]], 0.06, into: &data)
-    if classCount == 2 { draw.some(of: ["positive": classes], 0.2, into: &data) }
+    if classCount == 2 { draw.some(of: ["positive": classes], 0.5, into: &data) }
   }
 
   private mutating func drawSplit(_ draw: inout Draw) {

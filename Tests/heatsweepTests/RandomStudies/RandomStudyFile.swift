@@ -249,7 +249,10 @@ struct RandomStudyFile {
       "robustness": ["false"], "variants": ["false"], "swap_test": ["always", "always", "never", "auto"],
     ]
     draw.some(of: options, 0.25, into: &evaluation)
-    if format.classCount == 2 { draw.some(of: ["sensitivity": ["0.9", "1"]], 0.2, into: &evaluation) }
+    let hasPositiveClass = dataset.map { $0.data["positive"] != nil || $0.labels == .findings } ?? true
+    if format.classCount == 2, hasPositiveClass {
+      draw.some(of: ["sensitivity": ["0.9", "1"]], 0.3, into: &evaluation)
+    }
     let metrics = SelectionMetric.allCases.filter { $0 != .worstGroupAccuracy || dataset?.data["group"] != nil }
     draw.some(of: ["metric": metrics.map(\.rawValue)], 0.3, into: &evaluation)
     if !evaluation.names.isEmpty { experiment["evaluation"] = "\(evaluation)" }

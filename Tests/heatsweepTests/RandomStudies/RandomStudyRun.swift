@@ -85,6 +85,7 @@ final class RandomStudyRun {
     let changed = try sandbox.filesChangedByShowing()
     try require(changed.isEmpty, "showing the study changes \(changed)")
     try requireChoicesByValidation(among: records)
+    try StudyDirectory(sandbox.output).requireModelsThatFollowVerdicts()
     let trained = records.filter { $0.state == .done && $0.trial.isTested }
     if !trained.isEmpty {
       let record = draw.one(of: trained)
@@ -181,9 +182,8 @@ final class RandomStudyRun {
       }
       return analysis.experiments.flatMap { experiment in
         experiment.arms.map { arm in
-          let challenges = experiment.challenges.contains { $0.arm.name == arm.name }
           let models = [arm.included, experiment.members(of: arm)].map { $0.map(\.trial.id) }
-          return "\(experiment.name) \(arm.name) \(arm.isSelected) \(challenges) \(models)"
+          return "\(experiment.name) \(arm.name) \(arm.isSelected) \(models)"
         }
       }.sorted()
     }

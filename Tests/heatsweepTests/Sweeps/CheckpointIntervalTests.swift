@@ -9,7 +9,7 @@ extension EndToEndTests {
       let sandbox = try StudySandbox(
         study: """
           name: small
-          experiments: [{name: photos, data: {folder: photos, size: [32, 32]}}]
+          experiments: [{name: photos, data: {folder: photos, patients: none, size: [32, 32]}}]
           model: {layers: [conv 1x1x1, dense 8192, dense 2]}
           evaluation: {swap_test: never, robustness: false}
           epochs: 9999

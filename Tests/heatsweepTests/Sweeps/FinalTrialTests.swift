@@ -29,7 +29,7 @@ extension EndToEndTests {
         sampler: sobol
         trials_per_arm: \(trials)
         arms: [\(arms)]
-        experiments: [{name: e, data: {folder: photos}}]
+        experiments: [{name: e, data: {folder: photos, patients: none}}]
         \(fields)
         """
       try sandbox.write(text, to: "small.yaml")

@@ -22,7 +22,7 @@ extension EndToEndTests {
       sandbox = try StudySandbox(
         study: """
           name: small
-          experiments: [{name: photos, data: {folder: photos, size: [32, 32]}}]
+          experiments: [{name: photos, data: {folder: photos, patients: none, size: [32, 32]}}]
           model: compact
           weights: start.safetensors
           trainable_layers: head

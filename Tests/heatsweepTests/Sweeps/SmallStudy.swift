@@ -69,7 +69,7 @@ extension StudySandbox {
       epochs: 1
       trials_per_arm: 2
       arms: [{name: a}, {name: b, optimizer: sgd}]
-      experiments: [{name: e, data: {folder: photos, positive: day}}]
+      experiments: [{name: e, data: {folder: photos, patients: none, positive: day}}]
       """, to: "photos.yaml")
     try succeed(["run", "photos.yaml", "--workers", "1", "--output", output])
   }

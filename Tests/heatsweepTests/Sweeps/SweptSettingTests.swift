@@ -110,7 +110,7 @@ extension EndToEndTests {
         epochs: 1
         trials_per_arm: 2
         arms: [{name: a}]
-        experiments: [{name: e, data: {folder: photos, size: [32, 32]}}]
+        experiments: [{name: e, data: {folder: photos, patients: none, size: [32, 32]}}]
 
         """, to: "old/study.yaml")
       try sandbox.succeed(["run", "old/study.yaml", "--output", "old/output", "--workers", "1"])

@@ -15,6 +15,7 @@ package struct MaskAssignment {
     if let folder = settings.maskFolder {
       removeListedMasks(replacedBy: "masks")
       try manifest.addMasks(in: folder)
+      try manifest.addMaskExamples(in: folder)
       try settings.maskValues.applyLabelMap(ofMasksIn: folder)
     } else if let path = settings.annotations {
       removeListedMasks(replacedBy: "annotations")

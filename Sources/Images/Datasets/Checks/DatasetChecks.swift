@@ -13,7 +13,7 @@ final class DatasetChecks {
 
   let related: RelatedImages
   let summary: DatasetSummary
-  private var warnings: [DatasetWarning] = []
+  private var warnings: [DatasetWarning]
 
   init(_ dataset: DatasetBuilder, _ summary: DatasetSummary) {
     settings = dataset.settings
@@ -21,6 +21,7 @@ final class DatasetChecks {
     images = dataset.images
     related = dataset.related
     self.summary = summary
+    warnings = dataset.leaks.warnings
   }
 
   var samples: [Sample] { images.samples }
@@ -28,7 +29,7 @@ final class DatasetChecks {
   /// Runs all checks, and returns the warnings in the order in which users see them.
   func run() -> [DatasetWarning] {
     let checks = [
-      checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
+      checkClassSizes, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkMaskLikeImages, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkFoldCount, checkSites,
       checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,

@@ -49,18 +49,6 @@ extension DatasetChecks {
     }
   }
 
-  func checkDuplicates() {
-    guard let first = summary.duplicates.first(where: \.isDivided) else { return }
-    // In a cross-validation, the split of an image depends on the model.
-    let examples = [(first.second, first.secondSplit), (first.first, first.firstSplit)].map { name, split in
-      summary.foldCount == nil ? "\(name) (\(split.rawValue))" : name
-    }
-    let subject = summary.duplicateCount == 1 ? "1 image has" : "\(summary.duplicateCount) images have"
-    let message = DatasetMessage(
-      "\(subject) a duplicate in another split", suchAs: examples.list("and"), ": the splits are not independent.")
-    warn(DatasetWarning(message, canOverturnConclusion: true, topic: .leak))
-  }
-
   func checkPatients() {
     let isNamed = samples.contains(where: \.patient.isNamed)
     // In a cross-validation, all images are tested.

@@ -24,9 +24,10 @@ extension Preprocessing {
     let metadata = SplitMetadata(
       intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.mask.position ?? emptyMask },
       classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.mask.position != nil },
-      names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes))
+      names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes),
+      patientHashes: samples.map { $0.patientHashes(withHeader: list.heedsHeaders && !$0.patient.isStated) })
     var images = ImageDataset(format: target.format, file: try draft.data(), metadata: metadata)
-    let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.name.map(Patient.named) == $0.patient }
+    let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.isNamed }
     let names = samples.patientNames
     images.setPatients(samples.map(\.patient), names: hasPatients ? samples.map { names[$0.patient] ?? "" } : nil)
     images.setViews(samples.map(\.view))

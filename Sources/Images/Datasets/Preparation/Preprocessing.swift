@@ -5,7 +5,7 @@ import Images
 /// images in the same way.
 package struct Preprocessing: Codable, Sendable, Equatable {
   package private(set) var settings: DatasetSettings
-  package let format: ImageFormat
+  package private(set) var format: ImageFormat
 
   /// Statistics of the training files, like nnU-Net's dataset fingerprint; `nil` for synthetic images and for the
   /// networks of other programs.
@@ -30,6 +30,18 @@ package struct Preprocessing: Codable, Sendable, Equatable {
 
   /// The label that the model detects, or `nil` unless the model was trained on a multi-label dataset.
   package var label: String? { settings.label }
+
+  /// See `DatasetSettings.lacksPositiveClass(in:)`.
+  package var lacksPositiveClass: Bool { settings.lacksPositiveClass(in: format) }
+
+  /// Returns the preprocessing with a stated positive class; `nil` unless that is one of two classes.
+  package func withPositiveClass(_ name: String) -> Preprocessing? {
+    guard format.classes.count == 2, let index = format.classes.firstIndex(of: name) else { return nil }
+    var preprocessing = self
+    preprocessing.settings.positive = name
+    preprocessing.format.positiveClass = index
+    return preprocessing
+  }
 
   /// Returns whether two models detect different labels in images that are prepared in the same way.
   package func isOfOtherLabel(than other: Preprocessing) -> Bool {

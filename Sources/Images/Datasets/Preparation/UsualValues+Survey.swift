@@ -16,12 +16,17 @@ extension UsualValues {
     var holdsBytes = false
     var holdsFractions = false
 
+    /// The distance from the lowest values of the center to its upper quartile, which no small mark changes.
+    var contrast = 0.0
+
     init(_ stack: PixelStack, _ settings: DatasetSettings) {
       bitDepth = stack.storedDepth
       let hasWindow = settings.intensities == nil && stack.displayWindows(settings) != nil
       scale = hasWindow ? (stack.isCT ? .ctWindows : .windows) : bitDepth == .uint8 ? .bytes : .measurements
       guard scale == .measurements, settings.intensities == nil else { return }
       center = stack.centerBounds()
+      let bulk = stack.centerBounds(.percentiles(low: 0.5, high: 75))
+      contrast = bulk.high - bulk.low
       holdsBytes = stack.holdsBytes(white: 255)
       holdsFractions = stack.holdsBytes(white: 1)
     }
@@ -60,8 +65,15 @@ extension UsualValues {
   }
 
   /// Returns a range that holds the centers of most files. It is rounded coarsely, so that no single file decides it.
+  /// Returns `nil` if the files have no common unit, as in MRI, so that one range would leave many of them black.
   private static func range(of files: [File]) -> IntensityScaling? {
-    guard !files.isEmpty else { return nil }
+    func differs(_ measure: (File) -> Double) -> Bool {
+      let sorted = files.map(measure).sorted()
+      return sorted[files.count - 1 - files.count / 10] > 3 * sorted[files.count / 10]
+    }
+
+    // A gain changes both. A bright marker changes only the peak, and a dark background only the contrast.
+    guard !files.isEmpty, !(differs(\.contrast) && differs { $0.center.high - $0.center.low }) else { return nil }
     let low = files.map(\.center.low).sorted(by: <)[files.count / 10]
     let high = files.map(\.center.high).sorted(by: >)[files.count / 10]
     let step = high > low ? (high - low).binade / 4 : 1

@@ -345,7 +345,7 @@ extension DatasetReader {
 }
 
 extension BLAKE2b {
-  fileprivate var shortDigest: UInt64 { digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+  var shortDigest: UInt64 { digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
 }
 
 extension PixelStack {

@@ -28,6 +28,9 @@ package struct ImageList {
   /// The patients that a column of a table states.
   private var tablePatients: Set<Patient> = []
 
+  /// Whether the user has stated no rule for the patients, so that DICOM headers count for files without one.
+  private(set) var heedsHeaders = false
+
   enum Purpose {
     /// The entries have ground-truth classes. Images that a table lists may be missing.
     case test
@@ -71,6 +74,7 @@ package struct ImageList {
     if preprocessing.settings.labelPolicy == nil {
       keepImages(of: preprocessing.format.classes, in: dataset, warn: warn)
     }
+    addHeaderPatients(dataset.patients, preprocessing)
     try checkPatients(dataset.patients, preprocessing, location: dataset.path)
   }
 
@@ -145,6 +149,7 @@ package struct ImageList {
         unusableFiles.append(try UnusableFile(file.name, error))
       }
     }
+    addHeaderPatients(patients, preprocessing)
     try checkPatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
   }
 
@@ -198,6 +203,21 @@ package struct ImageList {
       if let volume = listed.position?.volume { entry.position?.volume = prefix + volume }
       if !listed.patient.isNamed { entry.patient = .unknown(file: entry.position?.volume ?? entry.name) }
       return entry
+    }
+  }
+
+  /// Takes the patients from the DICOM headers as a study does: if nothing else states them, and the IDs differ.
+  private mutating func addHeaderPatients(_ rule: PatientRule, _ model: Preprocessing) {
+    heedsHeaders = rule == .unstated
+    guard heedsHeaders, model.settings.patients != .eachFile, !entries.contains(where: \.patient.isNamed) else {
+      return
+    }
+    let ids = GroupedImages.headers(of: entries.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil }).map {
+      $0.flatMap { TextNormalization.normalizedPatient($0.patient) }
+    }
+    guard Set(ids.compactMap(\.self)).count > 1 else { return }
+    for (index, first) in ids.firstIndices.enumerated() where ids[index] != nil {
+      entries[index].patient = .related(entries[first].name)
     }
   }
 

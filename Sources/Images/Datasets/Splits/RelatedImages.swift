@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Files
 import Images
 import PixelProcessing
 
@@ -18,6 +19,10 @@ struct RelatedImages {
   /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
 
+  /// The same for copies alone, and for the patients in the headers if `usesHeaders`.
+  private(set) var copyGroups: [Int]
+  private(set) var headerGroups: [Int]
+
   /// A description of how related images were recognized and kept in one split; `nil` if there are none.
   private(set) var grouping: String?
 
@@ -25,11 +30,13 @@ struct RelatedImages {
   private(set) var warnings: [DatasetWarning] = []
 
   init(_ samples: [Sample], settings: DatasetSettings, pixels: StoredPixels) {
-    let finder = SimilarImageFinder(pixels: pixels, samples: samples)
+    let finder = SimilarImageFinder(
+      pixels: pixels, samples: samples, acceptsUnspecificDetails: settings.predatesVersion5)
     let rotatedPairs = finder.rotatedPairs()
+    let (byDetails, byPixels) = finder.pairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
-    let similarPairs = [finder.pairs() + rotatedPairs, rotatedPairs].flatMap { Self.distinctive($0, samples) }
-      .sorted { $0 < $1 }
+    let similarPairs = [byDetails + rotatedPairs, rotatedPairs, settings.predatesVersion5 ? [] : byPixels]
+      .flatMap { Self.distinctive($0, samples) }.sorted { $0 < $1 }
     var originals = pixels.originals(of: samples)
     // The outer slices of unrelated volumes are often blank.
     for (index, sample) in samples.enumerated() where originals[index] != nil && sample.file.stack.isVolume {
@@ -47,9 +54,17 @@ struct RelatedImages {
     func pairs(_ relatives: [Int?]) -> [(Int, Int)] { relatives.enumerated().map { ($0, $1 ?? $0) } }
 
     let ofHeaders = usesHeaders ? pairs(zip(ids, ids.firstIndices).map { $0 == nil ? nil : $1 }) : []
-    groups = connectedComponents(
-      count: samples.count, pairs: pairs(samples.patientNumbers) + ofHeaders + pairs(originals) + similarPairs)
+    let ofCopies = pairs(originals) + similarPairs
+    groups = connectedComponents(count: samples.count, pairs: pairs(samples.patientNumbers) + ofHeaders + ofCopies)
+    copyGroups = connectedComponents(count: samples.count, pairs: ofCopies)
+    headerGroups = connectedComponents(count: samples.count, pairs: ofHeaders)
   }
+
+  /// Whether the DICOM headers name the patients of all but a tenth of the images.
+  var areHeadersComplete: Bool { 10 * headerPatients.count { $0 == nil } <= headerPatients.count }
+
+  /// Returns the hashes by which the patient of a sample is recognized in another dataset.
+  func patientHashes(of sample: Sample) -> [UInt64] { sample.patientHashes(withHeader: !headerPatients.isEmpty) }
 
   /// Filters pairs of similar images. Pairs are dropped if they connect most images of a class, since similarity then
   /// does not indicate duplicates.
@@ -106,16 +121,10 @@ struct RelatedImages {
     let positions = Dictionary(uniqueKeysWithValues: zip(indices, 0...))
     var subset = self
     subset.originals = indices.map { originals[$0].flatMap { positions[$0] } }
-    subset.groups = indices.map { groups[$0] }.firstIndices
-    return subset
-  }
-
-  /// Returns the pairs of duplicates that are in different splits for at least one model, as indices in `samples`.
-  func dividedPairs(among samples: [Sample]) -> [(original: Int, copy: Int)] {
-    originals.enumerated().compactMap { copy, original in
-      guard let original, !samples[original].sharesSplits(with: samples[copy]) else { return nil }
-      return (original, copy)
+    for path in [\RelatedImages.groups, \.copyGroups, \.headerGroups] {
+      subset[keyPath: path] = indices.map { self[keyPath: path][$0] }.firstIndices
     }
+    return subset
   }
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
@@ -125,24 +134,22 @@ struct RelatedImages {
     let copyCount = zip(samples, originals).count { sample, original in
       original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
     }
-    // Another check reports copies in several splits.
-    guard Double(copyCount) > Self.minCopies * Double(samples.count), dividedPairs(among: samples).isEmpty else {
-      return
-    }
+    // `Leaks` reports copies in several splits.
+    let isDivided = zip(samples, copyGroups).contains { !$0.sharesSplits(with: samples[$1]) }
+    guard Double(copyCount) > Self.minCopies * Double(samples.count), !isDivided else { return }
     grouping =
       copyCount == 1
       ? "1 image is a duplicate or near-duplicate. It is in the same split as its original."
       : "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
   }
 
-  /// Warns if the patients in the DICOM headers are in several splits, are missing, or contradict the stated ones.
+  /// Warns if the patients in the DICOM headers are missing, or contradict the stated ones.
   private mutating func compareHeaders(with samples: [Sample]) {
     let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (id: $0, sample: sample) } }
     let byID = Dictionary(grouping: known, by: \.id).values.map { $0.map(\.sample) }
     let dividedCount = byID.count { Set($0.map(\.splitOrFold)).count > 1 }
-    if dividedCount > 0 {
-      let fix =
-        usesHeaders ? "Describe the images without their splits." : "Correct the patients, or do not state them."
+    if dividedCount > 0, !usesHeaders {
+      let fix = "Correct the patients, or do not state them."
       warnings.append(
         DatasetWarning(
           "\(dividedCount) of \(byID.count) patients in the DICOM headers are in several splits.", details: fix,
@@ -170,6 +177,14 @@ struct RelatedImages {
 }
 
 extension Sample {
+  /// Returns a hash of the patient's name if it is stated, and on request one of the ID in the DICOM header.
+  func patientHashes(withHeader: Bool) -> [UInt64] {
+    let names = [patient.isStated ? patient.name : nil, withHeader ? file.stack.origin.patient : nil].compactMap(\.self)
+    return names.compactMap(TextNormalization.normalizedPatient).uniqued().map { name in
+      Array("patient \(name)".utf8).withUnsafeBytes { BLAKE2b($0).shortDigest }
+    }
+  }
+
   /// Whether two different images are slices of one volume, or show a patient whom the dataset names.
   func isNeighbor(of other: Sample) -> Bool {
     guard case .named = patient else { return file === other.file }

@@ -20,6 +20,7 @@ struct DatasetBuilder {
 
   let pixels: StoredPixels
   var related: RelatedImages
+  let leaks: Leaks
 
   /// The images whose value for the selected label is unknown. They stay in the dataset file's image list, so that all
   /// labels have the same images and can share computed features.
@@ -29,6 +30,12 @@ struct DatasetBuilder {
 
   /// Whether the dataset or its DICOM headers name patients.
   var hasPatients: Bool { related.usesHeaders || manifest.entries.contains(where: \.patient.isNamed) }
+
+  /// Whether the dataset names the patients of all but a tenth of its images, apart from counterexamples.
+  private var areNamesComplete: Bool {
+    let own = manifest.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
+    return 10 * own.count { !$0.patient.isNamed } <= own.count
+  }
 
   /// Returns the builder for one label of a multi-label dataset.
   func selecting(_ label: String, by policy: LabelPolicy) -> DatasetBuilder {
@@ -47,9 +54,18 @@ struct DatasetBuilder {
   }
 
   /// Returns the splits in which a sample may be used. An image with an uncertain label may be used for training, but
-  /// never for validation or testing.
+  /// never for validation or testing. One from which the pseudo-masks were learned is never used for testing.
   private func uses(of sample: Sample) -> ImageUses {
-    settings.label.map { sample.labels[$0] } == .uncertain ? .training : .all
+    guard settings.label.map({ sample.labels[$0] }) != .uncertain else { return .training }
+    return manifest.maskExamples.contains(sample.fileName) ? [.training, .validation] : .all
+  }
+
+  private func requireTestImages() throws {
+    let tested = Dictionary(grouping: images.samples.filter { $0.fold != nil || $0.split == .test }, by: \.fold).values
+    guard tested.contains(where: { $0.allSatisfy { manifest.maskExamples.contains($0.fileName) } }) else { return }
+    throw DatasetError(
+      settings.source.path,
+      "the masks were learned from all test images of a model; add images, or use fewer folds or fewer clicks")
   }
 
   /// See `ImageFormat.backgroundClass`.
@@ -63,6 +79,7 @@ struct DatasetBuilder {
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     try checkGroupCount()
+    try requireTestImages()
     let stored = images.format
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
@@ -98,7 +115,7 @@ struct DatasetBuilder {
       if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }
       return versions
     }
-    versionsBySplit[selections.count] += unlabeled.map { ($0, .all) }
+    versionsBySplit[selections.count] += (unlabeled + leaks.leftOut).map { ($0, .all) }
     let metadata = versionsBySplit.map { versions in
       let samples = versions.map(\.sample)
       let patientNames = samples.map { (namesPatients ? $0.patient.name : nil) ?? volumeNames[$0.patient] ?? "" }
@@ -112,7 +129,7 @@ struct DatasetBuilder {
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
         viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? versions.map(\.uses) : nil,
         isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil,
-        hashes: samples.map(\.hashes))
+        hashes: samples.map(\.hashes), patientHashes: samples.map(related.patientHashes))
     }
     let properties = PropertyTest(
       samples: images.samples, randomSplits: manifest.randomSplits, pixels: pixels,
@@ -207,7 +224,9 @@ struct DatasetBuilder {
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
-    summary.arePatientsStated = hasPatients || settings.patients == .eachFile
+    summary.arePatientsStated =
+      settings.patients == .eachFile || (related.usesHeaders ? related.areHeadersComplete : areNamesComplete)
+    summary.leakObstacle = leaks.obstacle
     summary.layout = manifest.layoutDescription
     summary.labels = manifest.rawLabels
     summary.maskValues = MaskValueArea.all(in: images, settings)
@@ -250,15 +269,13 @@ struct DatasetBuilder {
   }
 
   private var duplicates: [DatasetSummary.Duplicate] {
-    let pairs = zip(images.samples, related.originals).compactMap { copy, original -> DatasetSummary.Duplicate? in
-      guard let first = original.map({ images.samples[$0] }), let firstSplit = first.split, let split = copy.split
-      else { return nil }
-      let isDivided = !first.sharesSplits(with: copy)
-      guard isDivided || !copy.isNeighbor(of: first) else { return nil }
-      return DatasetSummary.Duplicate(
-        first: first.name, second: copy.name, firstSplit: firstSplit, secondSplit: split, isDivided: isDivided)
+    let together = zip(images.samples, related.originals).compactMap { copy, index in
+      index.map { (copy, images.samples[$0]) }
+    }.filter { $0.sharesSplits(with: $1) && !$0.isNeighbor(of: $1) }
+    return leaks.copies.map {
+      DatasetSummary.Duplicate(first: $0.original.name, second: $0.leaked.name, isDivided: true)
     }
-    return pairs.filter(\.isDivided) + pairs.filter { !$0.isDivided }
+      + together.map { DatasetSummary.Duplicate(first: $1.name, second: $0.name, isDivided: false) }
   }
 }
 

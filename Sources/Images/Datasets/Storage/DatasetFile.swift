@@ -133,7 +133,7 @@ struct DatasetIndex: Codable {
 /// finally the `DatasetIndex` as JSON.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 11"
+  private static let formatName = "heatsweep dataset 12"
 
   static func header(indexPosition: Int) -> Data {
     let text = "\(formatName)\n\(indexPosition)\n"

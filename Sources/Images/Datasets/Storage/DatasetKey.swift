@@ -13,7 +13,9 @@ func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: 
   manifestWithoutEntries.entries = []
   // Missing files need not be hashed, since one of the manifest's notes counts them.
   manifestWithoutEntries.missingFiles = []
-  hash.add("\(manifestWithoutEntries)")
+  // The order of a set differs between processes.
+  manifestWithoutEntries.maskExamples = []
+  hash.add("\(manifestWithoutEntries)", "\(manifest.maskExamples.sorted())")
   // The arrays in an archive are not files of their own, so the archive itself is added.
   if case .archive(let path, _) = settings.source { hash.add(file: path) }
   for entry in manifest.entries {

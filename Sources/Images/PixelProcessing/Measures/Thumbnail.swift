@@ -8,6 +8,10 @@ struct Thumbnail: Sendable {
   private(set) var pixels: [Float]
   private let side: Int
 
+  /// The mean and the standard deviation of the gray levels, which `pixels` no longer have.
+  private let mean: Float
+  let deviation: Float
+
   init(_ stored: StoredPixels, _ image: Sample) {
     self.init(gray: stored.gray(of: image), size: stored.size)
   }
@@ -26,8 +30,10 @@ struct Thumbnail: Sendable {
   private init(_ values: [Float], side: Int) {
     let mean = values.reduce(0, +) / Float(values.count)
     let variance = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Float(values.count)
-    let scale = 1 / max(variance.squareRoot(), 0.5)
+    deviation = max(variance.squareRoot(), 0.5)
+    let scale = 1 / deviation
     pixels = values.map { ($0 - mean) * scale }
+    self.mean = mean
     self.side = side
   }
 
@@ -37,10 +43,18 @@ struct Thumbnail: Sendable {
   }
 
   /// The mean brightness of 8 x 8 parts.
-  func pattern(border: Int) -> ImageDescriptors.Descriptor {
+  private func parts(border: Int) -> [Float] {
     let size = PixelSize(rows: side - 2 * border, columns: side - 2 * border)
     let inner = pixels.cropped(rows: border..<side - border, columns: border..<side - border, width: side)
-    let parts = BilinearResize.resize(inner, from: size, channels: 1, to: PixelSize(rows: 8, columns: 8))
+    return BilinearResize.resize(inner, from: size, channels: 1, to: PixelSize(rows: 8, columns: 8))
+  }
+
+  /// The mean gray levels of 8 x 8 parts, from 0 to 255.
+  var levels: ImageDescriptors.Descriptor { ImageDescriptors.Descriptor(parts(border: 0)) * deviation + mean }
+
+  /// The brightness of 8 x 8 parts, with a mean of 0 and a standard deviation of 1.
+  func pattern(border: Int) -> ImageDescriptors.Descriptor {
+    let parts = parts(border: border)
     let mean = parts.reduce(0, +) / 64
     let deviation = (parts.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / 64).squareRoot()
     return ImageDescriptors.Descriptor(parts.map { ($0 - mean) / max(deviation, 1e-3) })
@@ -58,71 +72,20 @@ struct Thumbnail: Sendable {
       BilinearResize.resize(pixels, from: PixelSize(rows: side, columns: side), channels: 1, to: half), side: side / 2)
   }
 
-  /// The correlation of details that 60 % of the parts of two aligned images exceed; 0 for images with too few details.
-  func correlation(with other: Thumbnail) -> Float {
+  /// Returns whether the pixels correlate as those of a small JPEG file do with its original.
+  func hasNearlyThePixels(of other: Thumbnail) -> Bool { pixels.correlation(with: other.pixels) >= 0.98 }
+
+  /// Aligns two images, and compares their details; `nil` if they are too different, or have too few details.
+  func details(alignedWith other: Thumbnail) -> DetailMatch? {
     let small = halved
     let otherSmall = other.halved
     var alignment = Alignment()
     alignment.refine(small, to: otherSmall, steps: 8)
     // Most candidates are ruled out here, at a quarter of the cost.
-    guard Self.correlation(small.moved(by: alignment), otherSmall.pixels) > 0.7 else { return 0 }
+    guard small.moved(by: alignment).correlation(with: otherSmall.pixels) > 0.7 else { return nil }
     alignment.shift = (alignment.shift.x * 2, alignment.shift.y * 2)
     alignment.refine(self, to: other, steps: 4)
-    let first = Self.details(moved(by: alignment), side: side)
-    let second = Self.details(other.pixels, side: side)
-    // Near the edge, a cropped image has no counterpart.
-    let partSide = 8
-    var correlations: [Float] = []
-    for top in stride(from: 4, to: side - partSide, by: partSide) {
-      for left in stride(from: 4, to: side - partSide, by: partSide) {
-        let firstPart = first.cropped(rows: top..<top + partSide, columns: left..<left + partSide, width: side)
-        let secondPart = second.cropped(rows: top..<top + partSide, columns: left..<left + partSide, width: side)
-        let energy = max(firstPart.reduce(0) { $0 + $1 * $1 }, secondPart.reduce(0) { $0 + $1 * $1 })
-        if energy > Self.minEnergy { correlations.append(Self.correlation(firstPart, secondPart)) }
-      }
-    }
-    return correlations.count < 10 ? 0 : correlations.sorted()[correlations.count * 2 / 5]
-  }
-
-  /// The minimum sum of squared details in a part that counts. Rounding to 8 bits causes less.
-  private static let minEnergy: Float = 0.02
-
-  /// The difference between each pixel and the mean of its neighborhood, 5 x 5 pixels.
-  private static func details(_ pixels: [Float], side: Int) -> [Float] {
-    // The mean of five neighbors along lines whose pixels are `step` apart. Edge pixels are repeated.
-    func smoothed(_ pixels: [Float], lineStep: Int, step: Int) -> [Float] {
-      var result = pixels
-      var padded = [Float](repeating: 0, count: side + 4)
-      for line in 0..<side {
-        let start = line * lineStep
-        for index in padded.indices {
-          padded[index] = pixels[start + min(max(index - 2, 0), side - 1) * step]
-        }
-        for position in 0..<side {
-          let firstThree: Float = padded[position] + padded[position + 1] + padded[position + 2]
-          result[start + position * step] = (firstThree + padded[position + 3] + padded[position + 4]) / 5
-        }
-      }
-      return result
-    }
-
-    let smooth = smoothed(smoothed(pixels, lineStep: side, step: 1), lineStep: 1, step: side)
-    return zip(pixels, smooth).map { $0 - $1 }
-  }
-
-  private static func correlation(_ first: [Float], _ second: [Float]) -> Float {
-    let count = Float(first.count)
-    let meanA = first.reduce(0, +) / count
-    let meanB = second.reduce(0, +) / count
-    var product: Float = 0
-    var squareA: Float = 0
-    var squareB: Float = 0
-    for (a, b) in zip(first, second) {
-      product += (a - meanA) * (b - meanB)
-      squareA += (a - meanA) * (a - meanA)
-      squareB += (b - meanB) * (b - meanB)
-    }
-    return product / max((squareA * squareB).squareRoot(), 1e-9)
+    return DetailMatch(moved(by: alignment), other.pixels)
   }
 
   /// The image after scaling and shifting it.

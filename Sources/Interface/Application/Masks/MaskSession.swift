@@ -128,7 +128,8 @@ package struct MaskSession {
       planes: dataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (files, nonEmptyCount) = try writer.write(regions: masks.masks(at:), report: { progress.update($0) })
+    let (files, nonEmptyCount) = try writer.write(
+      examples: masks.examplePositions, regions: masks.masks(at:), report: { progress.update($0) })
     let manifest = PseudoMaskManifest(
       files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: source.path),
       studyText: job.studyFile.text, time: Date().timeIntervalSince1970)
@@ -138,7 +139,7 @@ package struct MaskSession {
   private func summary(of job: Job, manifest: PseudoMaskManifest, nonEmptyCount: Int, isGuess: Bool) throws -> String {
     // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
     let latest = try PseudoMaskManifest.latest(for: URL(filePath: source.path), in: .currentDirectory())
-    let needsEdit = !source.hasGeneratedFile || latest != manifest
+    let needsEdit = !source.hasGeneratedFile() || latest != manifest
     let replaced =
       if case .table = manifest.files { " in place of the fields that find, crop and split the images" } else { "" }
     let fields = manifest.yamlFields(from: job.studyFile.directory)

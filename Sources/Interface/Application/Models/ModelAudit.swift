@@ -92,7 +92,9 @@ package struct ModelAudit {
       Logger.console.warning("\(warning)")
       notes.append(warning)
     }
-    let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
+    let report = AuditReport(
+      audit, model: path, testSet: dataset.path, command: command, notes: notes,
+      lacksPositiveClass: pipeline.preprocessing.lacksPositiveClass)
     return (report, report.summary(details: details))
   }
 
@@ -121,8 +123,8 @@ package struct ModelAudit {
       try testBackground(of: region, result: &result, examples: &examples, progress: progress)
     }
     let audit = Audit(
-      format: images.format, region: region, result: result, byImage: byImage, byPatient: byPatient, examples: examples,
-      inference: inferenceFinding)
+      format: images.format, region: region, result: result, byImage: byImage, byPatient: byPatient,
+      patients: images.patientIndices, examples: examples, inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
 

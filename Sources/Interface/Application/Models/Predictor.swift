@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Files
 import Foundation
@@ -12,6 +13,19 @@ import TrialResults
 
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
 package struct Predictor {
+  /// The fraction of a class that the threshold must find.
+  package struct Sensitivity {
+    let fraction: Double
+
+    /// The class; `nil` for the model's positive class.
+    let positive: String?
+
+    package init(_ fraction: Double, of positive: String?) {
+      self.fraction = fraction
+      self.positive = positive
+    }
+  }
+
   /// The model, or one for each label, with the writer of its heatmaps.
   private let outputs: [(pipeline: Pipeline, writer: HeatmapWriter?)]
 
@@ -19,28 +33,37 @@ package struct Predictor {
   private var pipeline: Pipeline { outputs[0].pipeline }
 
   /// - Parameters:
-  ///   - sensitivity: the true positive rate that sets the decision threshold; `nil` for the model's own threshold.
+  ///   - sensitivity: what sets the decision threshold; `nil` for the model's own threshold.
   ///   - heatmaps: `nil` to write no heatmaps.
   /// - Throws: `HeatsweepError` if the model does not support the sensitivity or the heatmaps.
-  package init(_ pipelines: [Pipeline], sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
+  package init(_ pipelines: [Pipeline], sensitivity: Sensitivity?, heatmaps: HeatmapWriter?) throws {
     outputs = try pipelines.map { pipeline in
       let label = pipelines.count > 1 ? pipeline.preprocessing.label : nil
       let writer = try label.flatMap { try heatmaps?.forLabel($0) } ?? heatmaps
       try writer?.validate(for: pipeline)
-      return (try Self.adjusting(pipeline, to: sensitivity), writer)
+      return (try sensitivity.map { try Self.adjusting(pipeline, to: $0) } ?? pipeline, writer)
     }
   }
 
-  private static func adjusting(_ pipeline: Pipeline, to sensitivity: Double?) throws -> Pipeline {
-    let adjusted: Pipeline? = if let sensitivity { pipeline.withSensitivity(sensitivity) } else { pipeline }
-    guard let adjusted else {
+  private static func adjusting(_ original: Pipeline, to sensitivity: Sensitivity) throws -> Pipeline {
+    var pipeline = original
+    let classes = pipeline.classes.map(quoted).list("or")
+    if let name = sensitivity.positive, pipeline.classes.count == 2 {
+      guard let stated = pipeline.preprocessing.withPositiveClass(name) else {
+        throw UsageError("--positive: expected \(classes), found \(quoted(name))")
+      }
+      pipeline.preprocessing = stated
+    }
+    guard let adjusted = pipeline.withSensitivity(sensitivity.fraction) else {
       throw HeatsweepError("--sensitivity requires a two-class model from a study or a .\(Pipeline.fileExtension) file")
     }
-    let warnings = pipeline.models.compactMap { model in
-      sensitivity.flatMap {
-        (model.patientRule ?? model.rule).warning(
-          aboutSensitivity: $0, positiveClass: pipeline.preprocessing.format.positiveClass)
-      }
+    guard !pipeline.preprocessing.lacksPositiveClass else {
+      throw UsageError(
+        "--sensitivity: the study has no `positive` in `data`; name the class to find with --positive: \(classes)")
+    }
+    let warnings = pipeline.models.compactMap {
+      ($0.patientRule ?? $0.rule).warning(
+        aboutSensitivity: sensitivity.fraction, positiveClass: pipeline.preprocessing.format.positiveClass)
     }
     if let warning = warnings.first { Logger.console.warning("\(warning)") }
     return adjusted
@@ -55,7 +78,7 @@ package struct Predictor {
   /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
   /// - Parameter ensembles: the trials of the ensemble, or of one per label. See `modelsForTestImages(among:)`.
   package static func classifyTestImages(
-    count: Int, of ensembles: [[TrialRecord]], in results: StudyDirectory, sensitivity: Double?,
+    count: Int, of ensembles: [[TrialRecord]], in results: StudyDirectory, sensitivity: Sensitivity?,
     heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = ensembles[0][0].trial

@@ -5,6 +5,7 @@ import Files
 import Foundation
 import Logging
 import Studies
+import StudyRuns
 import Terminal
 
 /// The study file of a folder of images, in the current directory.
@@ -100,17 +101,27 @@ struct FolderStudy {
   /// Returns the name of the study, and the checksum of its file, which is `nil` if there is no file yet.
   private func findFile() -> (name: String, checksum: StudyFileChecksum?) {
     let command = StudyDraft.command(for: folder, options, in: directory)
+    var unstated = options
+    unstated.patients = .unstated
+    let unstatedCommand = StudyDraft.command(for: folder, unstated, in: directory)
     let folderName = StudyDraft.name(of: folder)
+    var reusable: (name: String, checksum: StudyFileChecksum?)?
     var name = folderName
     var number = 1
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       let text = (try? String(contentsOfFile: "\(name).yaml", encoding: .utf8)) ?? ""
       if let checksum = StudyFileChecksum(in: text, command: command) { return (name, checksum) }
+      // `check`, and a `run` that has asked for the patients, leave a file that lacks only these.
+      if let checksum = StudyFileChecksum(in: text, command: unstatedCommand), !checksum.isEdited,
+        !FileManager.default.fileExists(atPath: StudyDirectory.defaultName(study: name))
+      {
+        reusable = reusable ?? (name, checksum)
+      }
       // This file is for another command, or the user wrote it.
       number += 1
       name = "\(folderName.prefix(Self.numberedNamePrefixLength))-\(number)"
     }
-    return (name, nil)
+    return reusable ?? (name, nil)
   }
 
   private func write(_ draft: StudyDraft, to path: String, datasets: DatasetStore) throws {

@@ -77,8 +77,11 @@ extension Experiment {
   /// The settings that follow from what the images are.
   fileprivate var choiceRows: [DatasetAccount.Row] {
     let format = source.format
+    let positive =
+      source.lacksPositiveClass
+      ? "not stated: reports name the recall of each class" : format.classes[format.positiveClass]
     let texts: KeyValuePairs<String, String?> = [
-      "positive": source.label == nil && format.classes.count == 2 ? format.classes[format.positiveClass] : nil,
+      "positive": source.label == nil && format.classes.count == 2 ? positive : nil,
       "region": source.region.text
         + (source.customDataset?.statedRegion == nil && source.region != .attention
           ? "; \(RegionSource.defaultRule)" : ""),

@@ -29,9 +29,9 @@ package struct StudySource {
   /// Whether the path is any other directory, in which images are then looked for.
   package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }
 
-  /// Whether the study file is written anew each time, since it is that of a folder, and the user has not edited it.
-  var hasGeneratedFile: Bool {
-    let folder = FolderStudy(folder: url, options: .init(), pseudoMasks: nil, skipsDamagedFiles: skipsDamagedFiles)
+  /// Returns whether the study file is written anew each time: it is that of a folder, and the user has not edited it.
+  func hasGeneratedFile(draft options: StudyDraft.Options = .init()) -> Bool {
+    let folder = FolderStudy(folder: url, options: options, pseudoMasks: nil, skipsDamagedFiles: skipsDamagedFiles)
     return isFolderOfImages && !folder.isEdited
   }
 

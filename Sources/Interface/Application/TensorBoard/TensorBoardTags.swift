@@ -25,13 +25,17 @@ extension TrialRecord {
     guard let test = result?.test else { return [] }
     let metrics = Metric.all(regions: trial.experiment.source.format.regionNames)
     return [(tag: "test/loss", value: test.loss)]
-      + metrics.compactMap { metric in metric.value(of: self).map { (metric.tensorBoardTag, $0) } }
+      + metrics.compactMap { metric in
+        metric.value(of: self).map { (metric.tensorBoardTag(in: trial.experiment.source), $0) }
+      }
   }
 }
 
 extension Metric {
-  /// The tag of the metric, such as `test/hirescam_inside`.
-  fileprivate var tensorBoardTag: String { "test/" + (self == .testAccuracy ? "accuracy" : name) }
+  /// Returns the tag of the metric, such as `test/hirescam_inside`.
+  fileprivate func tensorBoardTag(in source: ImageSource) -> String {
+    "test/" + (self == .testAccuracy ? "accuracy" : columnName(in: source))
+  }
 }
 
 extension Trial {

@@ -18,7 +18,7 @@ package struct Analysis: Sendable {
 
   /// - Parameter titles: takes the arms of an experiment, and returns the title that each arm has in figures.
   package init(study: Study, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]) {
-    let sorted = study.markingComparedTrials(testSets.completing(records).sortedByNumber())
+    let sorted = study.markingComparedTrials(testSets.completing(records.heedingMaskChecks()).sortedByNumber())
     let names = study.experiments.flatMap(\.arms).map(\.name).uniqued()
     let styleIndices = Dictionary(uniqueKeysWithValues: zip(names, 0...))
     let leaderboards = study.leaderboards(of: sorted)
@@ -46,6 +46,11 @@ package struct Analysis: Sendable {
         })
     }
     replaceComparisons(by: comparisons.decided(margin: study.equivalenceMargin, isFinished: isFinished))
+    for task in tasks.indices {
+      for label in tasks[task].experiments.indices {
+        tasks[task].experiments[label].chooseModel(in: study, isFinished: isFinished)
+      }
+    }
     let main =
       tasks.firstIndex { $0.verdicts.contains { $0.role != .secondary && $0.test != nil } }
       ?? tasks.firstIndex { $0.experiments.contains { $0.choice != nil } }

@@ -38,6 +38,9 @@ package struct ArmAnalysis: Sendable {
   /// same for all arms of an experiment.
   var scoreMetrics: (accuracy: Metric, worstCases: [Metric]) = (Metric(.balancedAccuracy), [])
 
+  /// The metrics that give no verdict, since a check of the masks has failed. What the masks leave out may raise them.
+  var undecidableMetrics: [Metric] = []
+
   /// Whether validation images have selected this arm among those that were expanded from the same list of values.
   /// It is `true` without a list. With several labels, it is the same for all.
   package internal(set) var isSelected = true

@@ -94,6 +94,9 @@ package struct ArmComparison: Sendable {
 
   fileprivate func verdict(margin: Double) -> Verdict {
     guard let test, let adjustedP else { return .undecided(.noValues) }
+    guard role == .exploratory || !pairs.contains(where: { $0.arm.undecidableMetrics.contains(metric) }) else {
+      return .undecided(.unreliableMasks)
+    }
     // Arms that have their lists in common show the effect of the values, or are compared at equal values.
     guard role == .choice || arm.isSelected || arm.isNamed || arm.settings.sharesLists(with: reference.settings) else {
       return .undecided(.notSelected)

@@ -26,6 +26,9 @@ package struct ExperimentAnalysis: Sendable {
   package private(set) var columns: [ColumnAnalysis] = []
   package private(set) var shortcuts: [Shortcut] = []
 
+  /// The metrics that measure resistance to a shortcut which the reference relies on, or which masks mark.
+  private(set) var shortcutMetrics: [Metric] = []
+
   /// The names of the columns that merely restate the labels, and are therefore not tested as shortcuts. Such a column
   /// is constant within each class or, in a multi-label dataset, identifies the positive images of most labels; see
   /// `ScreenedColumn.marks(classIndex:)`.
@@ -38,8 +41,7 @@ package struct ExperimentAnalysis: Sendable {
   /// `TestSet.metric`, and then has the other planned comparisons.
   package internal(set) var comparisons: [ArmComparison] = []
 
-  /// The comparisons by which the model is chosen: every other arm against the `defaultArm`, by the `selectionMetric`.
-  /// Of a list of values, only the best value in validation takes part.
+  /// The comparisons that can replace the arm which the verdicts favor; see `ModelChoice`.
   package private(set) var challenges: [ArmComparison] = []
 
   /// The chosen model; `nil` if no arm has a model.
@@ -50,22 +52,26 @@ package struct ExperimentAnalysis: Sendable {
     planned: [PlannedComparison], isFinished: Bool
   ) {
     self.leaderboard = leaderboard
-    arms = Self.scoring(Self.selecting(unscored, ranked: ranked, in: study))
+    let stated = study.comparisons.isEmpty ? [] : planned.map(\.metric)
+    arms = Self.scoring(Self.selecting(unscored, ranked: ranked, in: study), stated: stated, in: leaderboard.experiment)
     self.ranked = ranked
     metrics = Self.reportedMetrics(leaderboard.experiment, planned).filter(arms.haveValues)
     references = Self.references(among: arms, in: planned, ranked: ranked)
-    if isFinished, let defaultArm {
-      let others = arms.filter { $0.settings.baseName != defaultArm.settings.baseName && !$0.included.isEmpty }
-      let all = others.filter { bestArm(inListOf: $0)?.name == $0.name }.map {
-        ArmComparison([($0, defaultArm)], by: selectionMetric, experiment: name, role: .choice)
-      }
-      let count = testCount(of: others) * source.labelCount
-      challenges = all.decided(margin: study.equivalenceMargin, otherCount: count - all.count, isFinished: true)
-    }
-    choice = ModelChoice(in: self)
+    // The reference alone decides what the verdicts are about, since the choice of an arm follows from them.
     if isFinished { findShortcuts(in: study) }
-    testSets = makeTestSets(named: study.comparisons.isEmpty ? [] : planned.map(\.metric))
+    let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
+    shortcutMetrics = (shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])).filter(arms.haveValues)
+    testSets = makeTestSets(named: stated)
     comparisons = testSets.flatMap { comparisons(on: $0, planned: planned, areDefaults: study.comparisons.isEmpty) }
+  }
+
+  /// Chooses the model, and tests it for shortcuts.
+  /// - Precondition: the `comparisons` are decided.
+  mutating func chooseModel(in study: Study, isFinished: Bool) {
+    guard let favorite = favoredArm else { return }
+    if isFinished { challenges = challenges(to: favorite, margin: study.equivalenceMargin) }
+    choice = ModelChoice(in: self, favorite: favorite)
+    if isFinished, chosenArm.name != mainReference.name { findShortcuts(in: study) }
   }
 
   package var settings: Experiment { leaderboard.experiment }
@@ -123,15 +129,23 @@ package struct ExperimentAnalysis: Sendable {
   /// Returns the arms with their `scoreMetrics` set. The worst case of the score is the lowest of the worst-group
   /// accuracy, the robust accuracy and the swap test's accuracy, as far as any arm has them. An arm that lacks a metric
   /// which another arm has gets no score, since ignoring the missing metric would favor that arm.
-  private static func scoring(_ arms: [ArmAnalysis]) -> [ArmAnalysis] {
-    let source = arms[0].source
+  /// - Parameter stated: the metrics in the field `comparisons`.
+  private static func scoring(_ arms: [ArmAnalysis], stated: [Metric], in experiment: Experiment) -> [ArmAnalysis] {
+    let source = experiment.source
     let others =
       source.customDataset == nil ? source.misleadingVariants.map(Quantity.accuracy(on:)) : [.worstGroupAccuracy]
     let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter(arms.haveValues)
-    let accuracy = TestSet(arms).accuracy
+    let set = TestSet(arms)
+    // A lack of masks does not harm the swap test, which finds the missing ones. Wrong masks do.
+    let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.robustness?.failedMaskCheck).contains {
+      source.customDataset != nil && ($0 != .fewMasks || !worstCases.contains(.swapAccuracy))
+    }
+    let doubtful = lacksEvidence && experiment.evaluation.metric == .score
+    let undecidable = [set.overall, set.accuracy, Metric(.score), .swapAccuracy].filter { !stated.contains($0) }
     return arms.map { unscored in
       var arm = unscored
-      arm.scoreMetrics = (accuracy, worstCases)
+      arm.scoreMetrics = (set.accuracy, worstCases)
+      arm.undecidableMetrics = doubtful ? undecidable : []
       return arm
     }
   }
@@ -150,22 +164,6 @@ package struct ExperimentAnalysis: Sendable {
     case .worstGroupAccuracy: Metric(.worstGroupAccuracy)
     case .loss: Metric(.logLoss)
     }
-  }
-
-  /// The arm whose model is used unless another arm is significantly better; `nil` if no arm has a model.
-  ///
-  /// It is the first arm that `isAlwaysRecommended` and has a model, or else the reference. If that arm was
-  /// expanded from a list of values, the list's best arm in validation is used. If none of these arms has a model, the
-  /// best of all arms in validation is used.
-  package var defaultArm: ArmAnalysis? {
-    let intended = arms.first { $0.settings.isAlwaysRecommended && !members(of: $0).isEmpty } ?? mainReference
-    return bestArm(inListOf: intended) ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
-  }
-
-  /// Returns the arm of a list of values that is best on this label's validation images; `nil` if none has a model.
-  private func bestArm(inListOf arm: ArmAnalysis) -> ArmAnalysis? {
-    let names = arms.filter { $0.settings.baseName == arm.settings.baseName }.map(\.name)
-    return leaderboard.ranking.best { names.contains($0.name) }.flatMap { arms[named: $0.arm.name] }
   }
 
   /// The arm of the chosen model, or the `mainReference` if no arm has a model.
@@ -229,15 +227,13 @@ package struct ExperimentAnalysis: Sendable {
 
   /// Returns the study's own test set and the external test sets, each with the metric that its verdicts are about.
   ///
-  /// That metric is the first one that the study file names. If the file names none, it is the metric that measures
-  /// resistance to a shortcut which was found, or which masks mark. Multi-label experiments do not use the metrics of
-  /// shortcuts, since each label may have different shortcuts.
+  /// That metric is the first one that the study file names, or else the first of the `shortcutMetrics`. Multi-label
+  /// experiments do not use these, since each label may have different shortcuts.
   private func makeTestSets(named: [Metric]) -> [TestSet] {
     let named = named + (settings.evaluation.metric == .score ? [] : [selectionMetric])
-    let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
-    let ofShortcuts = shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])
     let preferred =
-      named.filter { !$0.scope.contains(.external) } + (arms.count > 1 && source.labelCount == 1 ? ofShortcuts : [])
+      named.filter { !$0.scope.contains(.external) }
+      + (arms.count > 1 && source.labelCount == 1 ? shortcutMetrics : [])
     let ofPredictions = named.prefix(1).filter { Quantity.predictionQuantities.contains($0.quantity) }
     let external =
       named.filter { $0.scope.contains(.external) }

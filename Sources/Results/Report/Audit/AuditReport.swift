@@ -22,8 +22,14 @@ package struct AuditReport {
   /// Notes about the assumptions made for the model, and about images that were left out. They name no file.
   private let notes: [String]
 
-  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [String]) {
+  /// See `DatasetSettings.lacksPositiveClass(in:)`.
+  private let lacksPositiveClass: Bool
+
+  package init(
+    _ audit: Audit, model: String, testSet: String, command: String, notes: [String], lacksPositiveClass: Bool
+  ) {
     self.audit = audit
+    self.lacksPositiveClass = lacksPositiveClass
     self.model = model
     self.testSet = testSet
     self.command = command
@@ -35,7 +41,7 @@ package struct AuditReport {
   package func summary(details: [String]) -> [String] {
     let rows = metrics.map { quantity, estimate -> [String] in
       let interval = estimate.interval.map { "\(NumberText.fixed($0.lower, 3)) to \(NumberText.fixed($0.upper, 3))" }
-      return [Metric(quantity).name + positiveClass(of: quantity), NumberText.fixed(estimate.value, 3), interval ?? ""]
+      return [title(Metric(quantity).name, of: quantity), NumberText.fixed(estimate.value, 3), interval ?? ""]
     }
     let table =
       TerminalText.lines(["On \(testSetTitle):"])
@@ -87,16 +93,18 @@ package struct AuditReport {
   }
 
   private var metrics: [(quantity: Metric.Quantity, estimate: Estimate)] {
-    let all = PredictionMetrics(audit.counted, format: audit.format).overall
+    let all = audit.metrics
     return Metric.Quantity.predictionQuantities.compactMap { quantity in all[quantity].map { (quantity, $0) } }
   }
 
-  /// Returns a suffix that names the positive class, such as " (malignant)", for the sensitivity, AUROC and average
-  /// precision of a binary task. Returns an empty string otherwise.
-  private func positiveClass(of quantity: Metric.Quantity) -> String {
+  /// Returns the title of a metric, with the class that it refers to in a binary task, as in "AUROC (malignant)".
+  private func title(_ title: String, of quantity: Metric.Quantity) -> String {
     let format = audit.format
+    if lacksPositiveClass, let name = quantity.recalledClass(in: format) {
+      return "\(title == quantity.title ? "Recall" : "recall") (\(name))"
+    }
     let isOfClass = format.classes.count == 2 && [.sensitivity, .auroc, .averagePrecision].contains(quantity)
-    return isOfClass ? " (\(format.classes[format.positiveClass]))" : ""
+    return title + (isOfClass ? " (\(format.classes[format.positiveClass]))" : "")
   }
 
   private var metricTable: Table {
@@ -106,7 +114,7 @@ package struct AuditReport {
       rows: metrics.map { quantity, estimate in
         let unit = quantity.unit
         return [
-          quantity.title + positiveClass(of: quantity), unit.text(estimate.value), unit.text(estimate.interval) ?? "",
+          title(quantity.title, of: quantity), unit.text(estimate.value), unit.text(estimate.interval) ?? "",
         ]
         .map { RichText($0) }
       })

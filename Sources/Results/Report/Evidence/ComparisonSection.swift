@@ -17,7 +17,7 @@ struct ComparisonSection {
     let means = analysis.tasks.map {
       Block.table(table(of: $0.meanComparisons, caption: "Means over the labels of \($0.name)."))
     }
-    let choice = "The choice of the model. An arm replaces the default arm only if its verdict here is “better”."
+    let choice = "The choice of the model. An arm replaces the one that the verdicts favor only if it is “better” here."
     let plots = analysis.experiments.filter { $0.source.labelCount == 1 }.map { ForestPlot(experiment: $0).figure }
     return Section(
       id: "comparisons", title: "Comparisons and the chosen model", style: .expandedInPrint,

@@ -42,15 +42,12 @@ struct MetricSection {
           + experiment.arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) })
     }
     let sample = source.countsPatients(in: set.accuracy) ? "test set" : "models"
-    let hasPositiveClass = source.format.classes.count == 2 && source.label == nil
-    let positive =
-      hasPositiveClass ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : ""
     // Arms are columns because there are many more metrics than arms.
     return Table(
       caption:
         """
         Means of each arm’s models on the \(set.arms[0].testSetTitle), with 95\u{A0}% confidence intervals over the \
-        \(sample).\(positive)
+        \(sample).\(source.positiveClassNote)
         """,
       columns: [.text("metric")] + experiment.arms.map { .number($0.name) }, rows: rows)
   }
@@ -76,7 +73,10 @@ struct MetricSection {
     return Table(
       caption:
         "Each class against all others, per image of the \(set.arms[0].testSetTitle), as the mean of the models.",
-      columns: [.text("class"), .text("arm")] + Table.Column.metrics(shown, in: source), rows: rows)
+      columns: [.text("class"), .text("arm")]
+        + shown.enumerated().map {
+          .number($1.method == nil ? $1.quantity.title : $1.title(in: source), isHiddenOnPhones: $0 > 1)
+        }, rows: rows)
   }
 
   /// Returns a table of the test images that an arm misclassifies with the highest confidence. The table is empty for

@@ -12,11 +12,11 @@ struct ModelTable: Encodable {
     /// The name of an external test set, or `internal`.
     let name: String
 
-    /// The estimates, keyed by `Quantity.rawValue`.
+    /// The estimates, keyed by `Metric.columnName(in:)`.
     let metrics: [String: Estimate]
 
-    /// The title of each metric, which says whether it is computed per patient.
-    let titles: [Quantity: String]
+    /// The key of each metric in `metrics`, and its title, which says whether it is computed per patient.
+    let titles: [Quantity: (key: String, text: String)]
 
     private enum CodingKeys: CodingKey { case name, metrics }
   }
@@ -33,6 +33,10 @@ struct ModelTable: Encodable {
 
   let testSets: [Row]
 
+  private let positiveClass: String
+
+  private enum CodingKeys: CodingKey { case experiment, arm, trials, threshold, testSets }
+
   /// Returns `nil` if the chosen arm has no trained model.
   init?(_ experiment: ExperimentAnalysis) {
     let chosen = experiment.chosenArm
@@ -40,6 +44,7 @@ struct ModelTable: Encodable {
     guard !members.isEmpty else { return nil }
     self.experiment = experiment.name
     arm = chosen.name
+    positiveClass = experiment.source.positiveClassName.inQuotes
     trials = members.map(\.trial.id)
     let points = members.compactMap { $0.result?.operatingPoint }
     threshold =
@@ -49,13 +54,21 @@ struct ModelTable: Encodable {
         quantity -> (String, Estimate?) in
         let metric = Metric(quantity, scope: set.accuracy.scope)
         return (
-          quantity.rawValue,
+          Metric(quantity).columnName(in: experiment.source),
           set.name == nil
             ? chosen.estimate(of: metric) : set.arms[0].testSets.scores(ofMeanOf: members, by: metric).mean()
         )
       }
       let scope = set.accuracy.scope.subtracting(.external)
-      let titles = Self.quantities.map { ($0, Metric($0, scope: scope).title(in: experiment.source)) }
+      let titles = Self.quantities.map {
+        (
+          $0,
+          (
+            key: Metric($0).columnName(in: experiment.source),
+            text: Metric($0, scope: scope).title(in: experiment.source)
+          )
+        )
+      }
       return Row(
         name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: estimates).compactMapValues(\.self),
         titles: Dictionary(uniqueKeysWithValues: titles))
@@ -65,14 +78,14 @@ struct ModelTable: Encodable {
   var table: Table {
     // One test set may have patients, and another only images.
     let shown = Self.quantities.flatMap { quantity in
-      testSets.filter { $0.metrics[quantity.rawValue] != nil }.compactMap { $0.titles[quantity] }.uniqued()
-        .map { (quantity: quantity, title: $0) }
+      testSets.compactMap { row in row.titles[quantity].flatMap { row.metrics[$0.key] == nil ? nil : $0 } }
+        .uniqued(by: \.text).map { (quantity: quantity, key: $0.key, title: $0.text) }
     }
     return Table(
       caption: """
         The model that predict uses, with 95\u{A0}% confidence intervals. It is an ensemble if it has several members. \
         The internal results are those of the single members, on images that they had not seen. The threshold is the \
-        probability above which an image is positive.
+        probability above which an image is classified as \(positiveClass).
         """,
       columns: [.text("arm"), .number("threshold"), .text("test set")] + shown.map { .number($0.title) },
       rows: testSets.map { row in
@@ -81,7 +94,7 @@ struct ModelTable: Encodable {
           RichText(row.name),
         ]
           + shown.map {
-            .estimate(row.titles[$0.quantity] == $0.title ? row.metrics[$0.quantity.rawValue] : nil, $0.quantity.unit)
+            .estimate(row.titles[$0.quantity]?.text == $0.title ? row.metrics[$0.key] : nil, $0.quantity.unit)
           }
       })
   }

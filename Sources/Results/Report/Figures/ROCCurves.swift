@@ -82,12 +82,16 @@ struct ROCCurves {
     let plot = Plot(height: 350)
     let x = Scale.linear([0, 1], unit: .fraction, on: plot.xRange)
     let y = Scale.linear([0, 1], unit: .fraction, on: plot.yRange)
+    let source = curves[0].arm.source
+    let names = [Metric(.sensitivity), Metric(.specificity)].map { $0.phrase(in: source) }
     let descriptions = curves.map { "\($0.arm.name): \(NumberText.percent($0.truePositiveRates[10]))" }
     return plot.panel(
-      title: title, description: "Sensitivity at a specificity of 90\u{A0}%: \(descriptions.joined(separator: "; "))."
+      title: title,
+      description:
+        "\(names[0].capitalizedStart) at a \(names[1]) of 90\u{A0}%: \(descriptions.joined(separator: "; "))."
     ) {
-      plot.yAxis(y, title: "sensitivity")
-      plot.xAxis(x, title: "1 − specificity")
+      plot.yAxis(y, title: names[0])
+      plot.xAxis(x, title: "1 − \(names[1])")
       Plot.line(from: (x.position(0), y.position(0)), to: (x.position(1), y.position(1)), style: "threshold")
       for curve in curves {
         let points = zip([0] + Self.falsePositiveRates, [0] + curve.truePositiveRates).map {
@@ -95,7 +99,7 @@ struct ROCCurves {
         }
         curve.arm.style.path(points, style: "curve main", title: curve.arm.name)
         if let point = curve.operatingPoint {
-          let rates = "sensitivity \(NumberText.percent(point[1])), specificity \(NumberText.percent(1 - point[0]))"
+          let rates = "\(names[0]) \(NumberText.percent(point[1])), \(names[1]) \(NumberText.percent(1 - point[0]))"
           curve.arm.style.mark(
             x: x.position(point[0]), y: y.position(point[1]), radius: 4.5, title: "\(curve.arm.name): \(rates)")
         }

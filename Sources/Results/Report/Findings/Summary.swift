@@ -39,7 +39,7 @@ struct Summary: Encodable {
   let arms: [ArmSummary]
   let comparisons: [Difference]
 
-  /// The comparisons of each arm with the default arm, which determined the chosen models.
+  /// The comparisons of each arm with the one that the verdicts favor, which determined the chosen models.
   let challenges: [Difference]
 
   let versions: SoftwareVersions
@@ -101,7 +101,7 @@ struct Summary: Encodable {
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
       var means: [String: [String: Double]] = [:]
       for metric in experiment.metrics {
-        means[metric.name] = arm.estimate(of: metric).map {
+        means[metric.columnName(in: experiment.source)] = arm.estimate(of: metric).map {
           ["mean": $0.value, "lower": $0.interval?.lower, "upper": $0.interval?.upper].compactMapValues(\.self)
         }
       }

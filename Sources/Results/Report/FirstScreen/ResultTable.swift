@@ -145,18 +145,22 @@ extension TaskAnalysis {
       !hasLabels || armNames.count > 1
     else { return nil }
     let start = "* \(isFinished ? "Used" : "Currently used") by predict and export"
-    guard !experiment.challenges.isEmpty else { return "\(start)." }
+    guard let favorite = experiment.challenges.first?.reference else { return "\(start)." }
     let metric = (testSet.name == nil ? "" : "internal ") + experiment.selectionMetric.phrase(in: source)
     let hasBound = experiment.arms.contains { $0.isUpperBound(experiment.selectionMetric) }
     let correction = experiment.challenges.count > 1 ? ", corrected for the number of arms" : ""
     let reason =
       if hasLabels {
-        "each label has the default arm, unless another has a significantly better \(metric)"
+        "each label has the default arm, unless another is shown to be better"
+      } else if choice.arm != favorite.name {
+        "its trained model has a significantly better \(metric) than that of \(favorite.quotedName)"
       } else if choice.reason == .better {
         """
-        its trained model has a significantly better \(metric) than that of \
-        \(experiment.challenges[0].reference.quotedName)
+        its \(testSet.name == nil ? "" : "internal ")verdict is “better”, and no arm has a significantly better \
+        \(metric)
         """
+      } else if experiment.challenges.allSatisfy({ $0.verdict.reason == .unreliableMasks }) {
+        "it is the default"
       } else if experiment.challenges.allSatisfy({ $0.test == nil }) {
         "it is the default, and the arms cannot be compared by their \(metric)"
       } else {
@@ -186,13 +190,12 @@ extension TaskAnalysis {
       (sizes[0] < arm.included.count ? "\(sizes[0]) to " : "") + arm.included.count.counted("model")
       + (sizes.count > 1 ? " per arm" : "")
     let folds = source.foldCount.map { $0.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold") }
-    let showsRates = !hasLabels && verdicts.isEmpty && source.format.classes.count == 2
     return
       """
       Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \
       \(testSet.name == nil ? folds ?? models : models).
       """
-        + (showsRates ? " The positive class is \(source.format.classes[source.format.positiveClass].inQuotes)." : "")
+        + (verdicts.isEmpty ? source.positiveClassNote : "")
   }
 
   /// The sentences that explain what would look like a contradiction in the table.

@@ -30,6 +30,7 @@ extension ArmComparison {
     case .optimistic: "a verdict on the method needs an external test set, since a search has seen these images"
     case .lostModels: "excluded models may explain the result"
     case .upperBound: "an upper bound (≤) allows no verdict"
+    case .unreliableMasks: "a failed check of the masks allows no verdict"
     case .emptyHeatmaps: "empty heatmaps explain the difference"
     case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil:
       "a verdict on the method needs more models"

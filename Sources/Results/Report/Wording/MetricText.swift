@@ -3,6 +3,12 @@ import Studies
 
 extension Metric.Quantity {
   package var unit: MetricUnit { isPercentage ? .fraction : .number }
+
+  /// Returns the title for two classes of which neither is known to be positive.
+  func title(namingClassesOf format: ImageFormat) -> String {
+    if let recalled = recalledClass(in: format) { return "Recall of \(recalled)" }
+    return self == .averagePrecision ? "\(title) for \(format.classes[format.positiveClass])" : title
+  }
 }
 
 extension Metric {
@@ -11,6 +17,7 @@ extension Metric {
   package func title(in source: ImageSource) -> String {
     var title = quantity.title.replacing("{target}", with: source.targetLocation)
     if let method { return "\(method.title.capitalizedStart) \(title)" }
+    if source.lacksPositiveClass { title = quantity.title(namingClassesOf: source.format) }
     if !scope.isEmpty, quantity == .testAccuracy { title = "Accuracy" }
     if scope.contains(.external) { title = "External \(title.lowercasedStart)" }
     return scope.contains(.patients) ? "\(title) per patient" : title
@@ -68,6 +75,12 @@ extension ImageSource {
   }
 
   var positiveClassName: String { className(at: format.positiveClass) }
+
+  /// The sentence that names the positive one of two classes, after a space; empty if there is none.
+  var positiveClassNote: String {
+    guard format.classes.count == 2, label == nil, !lacksPositiveClass else { return "" }
+    return " The positive class is \(format.classes[format.positiveClass].inQuotes)."
+  }
 
   /// Returns the full name of a class, such as "Normal (NOR)".
   func classTitle(_ name: String) -> String {

@@ -19,14 +19,14 @@ package struct ValidationScore: Codable, Sendable, Equatable {
   ///   - classes: the true class of each validation image.
   ///   - subgroups: the image indices of each subgroup that is large enough for the worst-group accuracy; empty without
   ///     groups.
-  ///   - robustAccuracy: `nil` without masks.
+  ///   - misledAccuracy: the lowest accuracy with misleading regions; `nil` if none was measured.
   package init(
-    _ metric: SelectionMetric, decisions: [Decision], classes: [Int], subgroups: [[Int]], robustAccuracy: Double?
+    _ metric: SelectionMetric, decisions: [Decision], classes: [Int], subgroups: [[Int]], misledAccuracy: Double?
   ) {
     let areCorrect = zip(decisions, classes).map { $0.classIndex == $1 }
     let balanced = balancedAccuracy(areCorrect, classes: classes)
     let worstGroup = subgroups.map { images in Double(images.count { areCorrect[$0] }) / Double(images.count) }.min()
-    let worstCase = [worstGroup, robustAccuracy].compactMap(\.self).min()
+    let worstCase = [worstGroup, misledAccuracy].compactMap(\.self).min()
     let value: Double? =
       switch metric {
       case .score: SelectionMetric.termsOfScore(balancedAccuracy: balanced, worstCase: worstCase).mean
@@ -43,5 +43,15 @@ package struct ValidationScore: Codable, Sendable, Equatable {
 
 extension TrialRecord {
   /// The `ValidationScore` in the tested epoch or, for a pruned trial, in the last one; `nil` if there is none.
-  package var selectionValue: Double? { isValidated ? result?.selectedEpoch?.score.value : nil }
+  ///
+  /// If a study has grown by its first list, the earlier models lack the swap test on validation images, which would
+  /// favor them. Their swap test on the test images takes its place.
+  package var selectionValue: Double? {
+    guard isValidated, let score = result?.selectedEpoch?.score else { return nil }
+    guard trial.experiment.evaluation.validatesSwaps == true, score.metric == .balancedAccuracy else {
+      return score.value
+    }
+    return SelectionMetric.termsOfScore(balancedAccuracy: score.value, worstCase: Metric.swapAccuracy.value(of: self))
+      .mean
+  }
 }

@@ -113,6 +113,7 @@ package struct ResultsColumn: Sendable {
     ResultsColumn("tested_epoch") { $0.result?.testedEpoch.map { "\($0)" } },
     ResultsColumn("validation_accuracy", number: { $0.result?.selectedEpoch?.validationAccuracy }),
     ResultsColumn("validation_robust_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
+    ResultsColumn("validation_swap_accuracy", number: { $0.result?.selectedEpoch?.swapAccuracy }),
     ResultsColumn("validation_loss", number: { $0.result?.selectedEpoch?.validationLoss }),
     ResultsColumn(
       "threshold",
@@ -205,6 +206,32 @@ package struct ResultsColumn: Sendable {
 }
 
 extension [ResultsColumn] {
+  /// Returns the columns with `recall_CLASS` in place of `sensitivity` and `specificity` for the datasets that lack a
+  /// positive class.
+  func namingRecalls(in sources: [ImageSource]) -> [ResultsColumn] {
+    let classes = sources.filter(\.lacksPositiveClass).flatMap(\.format.classes).uniqued()
+    guard !classes.isEmpty else { return self }
+    let byName = Dictionary(map { ($0.name, $0) }) { first, _ in first }
+    return flatMap { column -> [ResultsColumn] in
+      guard
+        let (_, prefix, rate, suffix) = column.name.wholeMatch(of: /(.*)(sensitivity|specificity)(_lower|_upper|)/)?
+          .output
+      else { return [column] }
+      let known = ResultsColumn(column.name) { $0.trial.experiment.source.lacksPositiveClass ? nil : column.text($0) }
+      let recalls = (rate == "specificity" ? classes : []).map { name in
+        ResultsColumn("\(prefix)recall_\(name)\(suffix)") { record -> String? in
+          let source = record.trial.experiment.source
+          let quantity = [Metric.Quantity.sensitivity, .specificity].first {
+            $0.recalledClass(in: source.format) == name
+          }
+          guard source.lacksPositiveClass, let quantity else { return nil }
+          return byName["\(prefix)\(quantity.rawValue)\(suffix)"]?.text(record)
+        }
+      }
+      return [known] + recalls
+    }
+  }
+
   /// Returns these columns plus one column for each further setting that varies among the trials, inserted after
   /// `seed`. If a setting has the name of another column, its column gets the prefix `setting_`.
   func addingSettings(of trials: [Trial]) -> [ResultsColumn] {

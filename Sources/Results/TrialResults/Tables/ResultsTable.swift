@@ -22,7 +22,9 @@ package struct ResultsTable: Sendable {
     let matchIDs = Self.matchIDs(sorted)
     let columns =
       ResultsColumn.all(for: sorted, groups: Self.groups(sorted), scoped: scoped)
-      .addingSettings(of: sorted.map(\.trial)) + [ResultsColumn("match_id") { matchIDs[$0.trial.number] }]
+      .namingRecalls(in: sorted.map(\.trial.experiment.source)).addingSettings(of: sorted.map(\.trial)) + [
+        ResultsColumn("match_id") { matchIDs[$0.trial.number] }
+      ]
     self.init(names: columns.map(\.name), fields: sorted.map { record in columns.map { $0.text(record) } })
   }
 

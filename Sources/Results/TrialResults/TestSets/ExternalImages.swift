@@ -61,7 +61,7 @@ package struct ExternalImages {
     labels = (list.labels, new.labels)
     choices = DataChoices(
       layout: list.layout, patients: dataset.patients.patterns, hasPatients: list.patientCount > 0,
-      format: preprocessing.format)
+      model: preprocessing)
     unusableFiles = new.unusableFiles
     // The report must mention files that were tested although they do not match the model's preprocessing.
     let mismatches = new.remarks.filter(\.isMismatch).messages.map { "Tested despite a mismatch: " + $0 + "." }
@@ -114,6 +114,17 @@ package struct ExternalImages {
     exclude(
       Array(images.imagesByPatient.filter { !known.isDisjoint(with: $0) }.joined()),
       because: "they or other images of their patients were training images of the model or its initial weights")
+    excludePatients(in: trainingImages)
+  }
+
+  /// A patient with the same name is excluded even if the class differs, since a diagnosis can change.
+  private mutating func excludePatients(in known: ImageHashes) {
+    exclude(
+      known.indices(ofPatientsIn: images),
+      because: """
+        training patients have the same names or DICOM IDs, and are taken for the same people; if they are not, state \
+        other names for this test set
+        """)
   }
 
   /// Excludes the patients that a model of the study may have been trained or validated on. In a cross-validation, this
@@ -131,17 +142,7 @@ package struct ExternalImages {
       members.contains { originals[$0].map { $0 < learnedCount } ?? (otherOriginals[$0] != nil) }
     }
     exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
-    let learnedNames = Set(
-      (own.patientNames.prefix(learnedCount) + others.patientNames).compactMap(TextNormalization.normalizedPatient))
-    // A patient with the same name is excluded even if the class differs, since a diagnosis can change.
-    exclude(
-      images.patientNames.indices.filter {
-        TextNormalization.normalizedPatient(images.patientNames[$0]).map(learnedNames.contains) == true
-      },
-      because: """
-        training patients have the same names, and are taken for the same people; if they are not, put the site \
-        before the names of this test set
-        """)
+    excludePatients(in: ImageHashes(unionOf: [own.subset(0..<learnedCount), others].map(ImageHashes.init(of:))))
     let testedCount = includedImages.count { originals[$0] != nil }
     if testedCount > 0 {
       omissions.append(

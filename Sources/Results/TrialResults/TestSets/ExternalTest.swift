@@ -123,11 +123,12 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
     let format = experiment.source.format
     let evidence = stored.includedImages
+    let patients = stored.images.patients.isEmpty ? [] : evidence.map { stored.images.patients[$0] }
     for record in records {
       guard let logits = stored.logits[record.trial.id] else { continue }
       modelDigests[record.trial.id] = record.result?.modelDigest
       let all = ClassLogits.mean(of: [(logits, record.result?.operatingPoint)], stored.trueClasses)
-      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format) }
+      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format, patients: patients) }
     }
     predictions[experiment.name] = stored
     predictions[experiment.name]?.positiveClass = format.positiveClass

@@ -21,6 +21,9 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
   package var robustAccuracy: Double?
 
+  /// The accuracy of the swap test on the validation images; `nil` if it was not computed.
+  package var swapAccuracy: Double?
+
   package var score: ValidationScore
 
   /// The norms of the gradients for the epoch's first batch; `nil` without a heatmap term.
@@ -28,7 +31,7 @@ package struct EpochResult: Codable, Sendable, Equatable {
 
   package init(
     trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
-    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, score: ValidationScore,
+    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, swapAccuracy: Double? = nil, score: ValidationScore,
     gradientNorms: GradientNorms? = nil
   ) {
     self.trainingLoss = trainingLoss
@@ -37,6 +40,7 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.validationAccuracy = validationAccuracy
     self.balancedAccuracy = balancedAccuracy
     self.robustAccuracy = robustAccuracy
+    self.swapAccuracy = swapAccuracy
     self.score = score
     self.gradientNorms = gradientNorms
   }

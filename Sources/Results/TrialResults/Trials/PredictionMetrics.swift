@@ -2,7 +2,7 @@ import Images
 import Statistics
 import Studies
 
-/// The metrics of a model's predictions for the test images, each with its 95 % confidence interval over the images.
+/// The metrics of a model's predictions for the test images, each with its 95 % confidence interval over the patients.
 ///
 /// With two classes, sensitivity, specificity and average precision refer to the positive class. With more classes,
 /// AUROC and average precision are means of the one-vs-rest values of the classes. Classes without images are left out
@@ -25,13 +25,18 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
     self.byGroup = byGroup
   }
 
-  /// - Parameter groups: see `ImageDataset.groupNames`.
-  package init(_ predictions: ClassifierPredictions, format: ImageFormat, groups: [String] = []) {
+  /// - Parameters:
+  ///   - groups: see `ImageDataset.groupNames`.
+  ///   - patients: see `ImageDataset.patientIndices`.
+  package init(
+    _ predictions: ClassifierPredictions, format: ImageFormat, groups: [String] = [], patients: [Int] = []
+  ) {
     let all = predictions.withPositiveClass(format.positiveClass)
     let confusion = all.confusion
     let auroc = all.auroc
     let averagePrecision = all.averagePrecision
     self.init(overall: all.estimates(in: format, auroc: auroc.overall, averagePrecision: averagePrecision.overall))
+    overall = all.clustering(overall, by: patients)
     for (index, name) in format.classes.enumerated() {
       let estimates: [Metric.Quantity: Estimate?] = [
         .auroc: auroc.byClass[index], .averagePrecision: averagePrecision.byClass[index],
@@ -39,9 +44,14 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
       ]
       byClass[name] = estimates.compactMapValues(\.self)
     }
+    for (name, binary) in zip(format.classes, Set(patients).count < patients.count ? all.oneVersusRest : []) {
+      byClass[name] = binary.clustering(byClass[name] ?? [:], by: patients)
+    }
     for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) where !group.isEmpty {
       byGroup[group] = all.subset(indices).map {
-        $0.estimates(in: format, auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
+        $0.clustering(
+          $0.estimates(in: format, auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall),
+          by: patients.isEmpty ? [] : indices.map { patients[$0] })
       }
     }
   }
@@ -64,6 +74,31 @@ extension ClassifierPredictions {
     case .quadraticKappa: linearizedQuadraticKappa
     case .meanAbsoluteError: linearizedMeanAbsoluteError
     default: nil
+    }
+  }
+
+  /// Returns estimates with intervals over the patients, if any of these has several images.
+  fileprivate func clustering(_ estimates: PredictionMetrics.Estimates, by patients: [Int])
+    -> PredictionMetrics.Estimates
+  {
+    guard Set(patients).count < patients.count else { return estimates }
+    var clustered = estimates
+    for quantity in estimates.keys {
+      var scores = ModelScores(linearized(quantity, patients: patients)?.clustered(by: patients))
+      scores.range = quantity.range
+      clustered[quantity]?.interval = scores.mean()?.interval
+    }
+    return clustered
+  }
+
+  /// For each class, the predictions of whether an image has it.
+  fileprivate var oneVersusRest: [ClassifierPredictions] {
+    let odds = trueClasses.indices.map { logOdds(logits: logits(of: $0)) }
+    return (0..<classCount).compactMap { positive in
+      ClassifierPredictions(
+        classCount: 2, trueClasses: trueClasses.map { $0 == positive ? 1 : 0 },
+        predictedClasses: predictedClasses.map { $0 == positive ? 1 : 0 },
+        logits: odds.flatMap { [0, Float(min(max($0[positive], -1e30), 1e30))] })
     }
   }
 

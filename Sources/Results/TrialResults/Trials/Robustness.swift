@@ -105,6 +105,12 @@ package struct Robustness: Codable, Sendable, Equatable {
     }
   }
 
+  /// The check of the masks that has failed; `nil` if none has.
+  package var failedMaskCheck: Unreliability? {
+    guard case .unreliable(let reason) = misledAccuracy, reason != .notTested else { return nil }
+    return reason
+  }
+
   /// Turns the measured `robustAccuracy` into an upper bound of the true one.
   package mutating func limitToUpperBound(because reason: Unreliability) {
     misledAccuracy = robustAccuracy.map { .atMost($0, because: reason) } ?? .unreliable(reason)
@@ -113,6 +119,27 @@ package struct Robustness: Codable, Sendable, Equatable {
   package var accuracies: [Double] {
     [robustAccuracy, maxRobustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self)
       + accuracyByGroup.values
+  }
+}
+
+extension [TrialRecord] {
+  /// Returns the records without the accuracies on edited regions in each experiment in which a check of the masks has
+  /// failed for any model. The masks are the same for all, but only a model that uses what they miss can show it.
+  package func heedingMaskChecks() -> [TrialRecord] {
+    let failures = compactMap { record in
+      record.result?.robustness?.failedMaskCheck.map { (record.trial.experiment.name, $0) }
+    }
+    guard !failures.isEmpty else { return self }
+    let reasons = Dictionary(failures) { first, second in first == .fewMasks ? second : first }
+    return map { record in
+      guard let reason = reasons[record.trial.experiment.name], let own = record.result?.robustness else {
+        return record
+      }
+      var withheld = record
+      withheld.result?.robustness = Robustness(
+        .unreliable(own.failedMaskCheck ?? reason), accuracyByGroup: own.accuracyByGroup)
+      return withheld
+    }
   }
 }
 

@@ -151,7 +151,9 @@ extension EpochResult {
   /// An error message for the first value that no training can produce; `nil` if there is none.
   package var rejectionReason: String? {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
-    let fractions: [Double?] = [trainingAccuracy, validationAccuracy, balancedAccuracy, robustAccuracy, score.value]
+    let fractions: [Double?] = [
+      trainingAccuracy, validationAccuracy, balancedAccuracy, robustAccuracy, swapAccuracy, score.value,
+    ]
     return fractions.compactMap(\.self).compactMap(fractionError).first
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first
   }

@@ -76,6 +76,12 @@ package struct Metric: Sendable, Hashable {
     return prefix + quantity.unprefixedName
   }
 
+  /// Returns the `name` for a dataset. Without a positive class, it has `recall_CLASS` for sensitivity and specificity.
+  package func columnName(in source: ImageSource) -> String {
+    guard source.lacksPositiveClass, let recalled = quantity.recalledClass(in: source.format) else { return name }
+    return name.replacing(quantity.rawValue, with: "recall_\(recalled)")
+  }
+
   package init?(name: String) {
     guard let metric = Self.byName[name] ?? Self.regionMetric(named: name) else { return nil }
     self = metric

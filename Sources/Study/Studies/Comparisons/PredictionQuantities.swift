@@ -123,3 +123,11 @@ extension Quantity {
       higherIsBetter: false)
   }
 }
+
+extension Quantity {
+  /// Returns the class whose recall is the sensitivity or the specificity; `nil` for other quantities.
+  package func recalledClass(in format: ImageFormat) -> String? {
+    guard format.classes.count == 2, self == .sensitivity || self == .specificity else { return nil }
+    return format.classes[self == .sensitivity ? format.positiveClass : 1 - format.positiveClass]
+  }
+}

@@ -25,7 +25,7 @@ extension StudyDraft {
   /// The settings in the field `data` of the study file, except `group`, which the confounder check chooses later.
   package var dataset: DatasetSettings {
     var settings = pseudoMasks?.replacingMasks(of: scan.settings) ?? scan.settings
-    if scan.classes.count == 2 { settings.positive = scan.classes[ClassName.positiveClass(among: scan.classes)] }
+    settings.positive = ClassName.positiveClass(among: scan.classes).map { scan.classes[$0] }
     settings.size = size
     settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)

@@ -38,6 +38,9 @@ extension StudyDraft {
     if let patients = dataset.patients.yamlValue { fields.append(.field("patients", patients)) }
     if let positive = dataset.positive {
       fields.append(.field("positive", .text(positive), comment: "the class to which the sensitivity refers"))
+    } else if scan.classes.count == 2 {
+      let reason = "\(scan.classes.list("or")): the class to which a sensitivity would refer"
+      fields.append(.disabled(.field("positive", "CLASS", comment: reason)))
     }
     if let count = foldCount {
       let reason = "cross-validation: each model is tested on a different fold"

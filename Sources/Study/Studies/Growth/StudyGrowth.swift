@@ -93,6 +93,7 @@ package struct StudyGrowth {
     require("min_selection_accuracy", old.minSelectionAccuracy == new.minSelectionAccuracy)
     var evaluation = new.evaluation
     evaluation.swapTest = old.evaluation.swapTest
+    evaluation.validatesSwaps = old.evaluation.validatesSwaps
     require("evaluation", old.evaluation == evaluation && old.runsSwapTest == new.runsSwapTest)
     requireAll(old.arms.map(new.nameOfSuccessor), in: new.arms.map(\.name), of: "arms")
   }

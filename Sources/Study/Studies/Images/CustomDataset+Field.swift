@@ -22,8 +22,15 @@ extension CustomDataset {
     }
     if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
     let begun = context.storedStudy?.experiments.first { $0.baseName == experiment }?.source.customDataset
-    if let begun, begun.settings.rules == nil { settings.rules = nil }
-    let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
+    var asRead = settings
+    if let begun, begun.settings.predatesVersion5 {
+      settings.rules = nil
+      settings.positive = settings.positive ?? begun.settings.positive
+      asRead = settings
+      // Its thresholds refer to the class that was guessed then.
+      asRead.positive = settings.positive ?? begun.resolvedSettings.positive
+    }
+    let images = try context.datasets.dataset(asRead, seed: seed, progress: context.datasets.report)
     self.init(settings: settings, seed: seed, images: images)
     statedRegion = stated == .masks ? nil : stated
     guard let regionField, stated != region else { return }

@@ -1,4 +1,5 @@
 import DatasetSources
+import Datasets
 import Documents
 import Images
 
@@ -11,10 +12,11 @@ package struct DataChoices: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - layout: the layout of the image files; `nil` if the images are stored in arrays.
   ///   - patients: the path patterns that extract patient IDs, in addition to any patterns in `layout`.
-  package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, format: ImageFormat) {
+  package init(layout: DatasetLayout?, patients: [WildcardPattern], hasPatients: Bool, model: Preprocessing) {
+    let format = model.format
     let source = patients.isEmpty ? "named by the layout or the files" : patients.map(\.text).joined(separator: ", ")
     lines = (layout?.summaryLines ?? []) + ["patients: \(hasPatients ? source : "one per file")"]
-    if layout?.labelRule.policy == nil, format.classes.count == 2 {
+    if layout?.labelRule.policy == nil, format.classes.count == 2, !model.lacksPositiveClass {
       lines.append("positive: \(format.classes[format.positiveClass])")
     }
   }

@@ -1,6 +1,7 @@
 import DatasetSources
 import Datasets
 import Demos
+import Documents
 import Images
 
 /// The dataset of an experiment.
@@ -44,6 +45,9 @@ package enum ImageSource: Codable, Sendable, Equatable {
   package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }
 
   package var foldCount: Int? { foldCounts?.count }
+
+  /// See `DatasetSettings.lacksPositiveClass(in:)`.
+  package var lacksPositiveClass: Bool { customDataset?.settings.lacksPositiveClass(in: format) == true }
 
   /// The accuracy of guessing uniformly at random.
   package var chanceAccuracy: Double { 1 / Double(max(format.classes.count, 2)) }
@@ -94,6 +98,13 @@ package enum ImageSource: Codable, Sendable, Equatable {
   /// The steps that turn an image file into the input of a model.
   package var preprocessing: Preprocessing {
     Preprocessing(customDataset?.settings, format: format, fingerprint: customDataset?.fingerprint)
+  }
+
+  /// Returns an error message about a setting or metric that needs the positive class, if that is unknown.
+  func missingPositiveError(for name: String) -> String? {
+    lacksPositiveClass
+      ? "`\(name)` needs the class to find; set `positive` in `data` to \(format.classes.map(quoted).list("or"))"
+      : nil
   }
 
   /// Returns an error message about a setting or metric that needs masks, if no image has one; otherwise `nil`.

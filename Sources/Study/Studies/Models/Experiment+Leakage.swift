@@ -13,8 +13,10 @@ extension Experiment {
 
       func overlap(with folds: [ImageDataset], noun: String) -> String? {
         let count = folds.reduce(0) { $0 + trainingHashes.indices(in: $1).count }
+        let ofPatients = folds.reduce(0) { $0 + trainingHashes.indices(ofPatientsIn: $1).count }
         let total = folds.reduce(0) { $0 + $1.count }
-        return count > 0 ? "\(count) of the \(total.counted(noun))" : nil
+        guard count == 0 else { return "\(count) of the \(total.counted(noun))" }
+        return ofPatients > 0 ? "patients with the names or IDs of \(ofPatients) of the \(total.counted(noun))" : nil
       }
 
       let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()

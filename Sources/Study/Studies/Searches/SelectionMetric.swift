@@ -23,9 +23,9 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
   }
 
   /// Creates the metric that an experiment uses on validation images. `score` becomes `balancedAccuracy` if the
-  /// experiment measures neither robust accuracy nor worst-group accuracy.
+  /// experiment measures no worst case on them.
   package init(of experiment: Experiment) {
-    let hasWorstCase = experiment.scoreIncludesRobustness || experiment.source.format.hasGroupColumn
+    let hasWorstCase = !experiment.validatedWorstCases.isEmpty
     self = experiment.evaluation.metric == .score && !hasWorstCase ? .balancedAccuracy : experiment.evaluation.metric
   }
 
@@ -48,8 +48,16 @@ extension Experiment {
 
   /// The formula of the score on validation images.
   package var scoreDefinition: String {
-    let withGroups = scoreIncludesRobustness ? "min(worst-group accuracy, robust accuracy)" : "worst-group accuracy"
-    return "(2 × balanced accuracy + \(source.format.hasGroupColumn ? withGroups : "robust accuracy")) / 3"
+    let list = validatedWorstCases.joined(separator: ", ")
+    return "(2 × balanced accuracy + \(validatedWorstCases.count > 1 ? "min(\(list))" : list)) / 3"
+  }
+
+  /// The names of the accuracies whose minimum is the worst case of the score on validation images.
+  fileprivate var validatedWorstCases: [String] {
+    [
+      source.format.hasGroupColumn ? "worst-group accuracy" : nil, scoreIncludesRobustness ? "robust accuracy" : nil,
+      evaluation.validatesSwaps == true ? "swap accuracy" : nil,
+    ].compactMap(\.self)
   }
 
   /// Whether models are chosen by their robust accuracy, which takes long to measure.

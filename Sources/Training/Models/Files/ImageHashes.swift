@@ -2,7 +2,8 @@ import Foundation
 import Images
 import Networks
 
-/// The hashes of the images that a model has learned from, by which they are recognized among later test images.
+/// The hashes of the images that a model has learned from and of their patients, by which later test images are
+/// recognized.
 ///
 /// They are sorted, so that they disclose neither the order nor the classes of the images.
 package struct ImageHashes: Sendable, Hashable {
@@ -27,7 +28,7 @@ package struct ImageHashes: Sendable, Hashable {
   }
 
   package init(of images: ImageDataset) {
-    self.init(Set(images.hashes.joined()))
+    self.init(Set(images.hashes.joined()).union(images.patientHashes.joined()))
   }
 
   package init(unionOf all: [ImageHashes]) {
@@ -71,9 +72,13 @@ package struct ImageHashes: Sendable, Hashable {
   package var count: Int { bytes.count / 8 }
 
   /// Returns the indices of the images that have one of these hashes.
-  package func indices(in images: ImageDataset) -> [Int] {
+  package func indices(in images: ImageDataset) -> [Int] { indices(in: images.hashes) }
+
+  /// Returns the indices of the images whose patients have one of these hashes.
+  package func indices(ofPatientsIn images: ImageDataset) -> [Int] { indices(in: images.patientHashes) }
+
+  private func indices(in hashes: [[UInt64]]) -> [Int] {
     let known = Set(values)
-    let hashes = images.hashes
     return hashes.indices.filter { !known.isDisjoint(with: hashes[$0]) }
   }
 

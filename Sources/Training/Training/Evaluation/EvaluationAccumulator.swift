@@ -79,7 +79,4 @@ extension TrialResult {
     }
     self.init(test: overall.mean, testByClass: Dictionary(uniqueKeysWithValues: evaluations))
   }
-
-  /// Whether all losses of the test are finite. All other values are always finite.
-  var hasFiniteLosses: Bool { testByClass.values.allSatisfy(\.loss.isFinite) && test?.loss.isFinite == true }
 }

@@ -90,6 +90,15 @@ package struct SwapTest {
     try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false }), into: &result, &examples)
   }
 
+  /// Returns a model's accuracy in the backgrounds of other classes; `nil` if the test cannot run.
+  func accuracy(of classifier: EditedImageClassifier) throws -> Double? {
+    guard obstacle == nil, !swaps.isEmpty else { return nil }
+    let tested = swaps.map(\.image)
+    let decisions = try RegionInterventions(classifier, images: images, donors: backgrounds.images)
+      .decisions(on: tested) { [exchange(of: tested[$0], with: swaps[$0].other)] }
+    return Double(zip(decisions, images.classIndices(tested)).count { $0.classIndex == $1 }) / Double(tested.count)
+  }
+
   /// Tests a model, and adds the result and images of the first objects on which the background misleads it.
   func run(_ classifier: EditedImageClassifier, into result: inout TrialResult, _ examples: inout TrialExamples) throws
   {

@@ -52,8 +52,9 @@ package struct Tester {
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: classes.count)
     var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
     var regions: [RegionMap] = []
+    // A model that overflows on a test image stays a result. Otherwise, test images could change a search's winner.
     let predictions = try Predictions.all(of: [model], for: input) { batch, range, decisions in
-      let predicted = decisions[0].map(\.classIndex)
+      let predicted = decisions[0].map(\.finite.classIndex)
       let losses = losses(try model.observations(of: batch), images.classIndices(range))
       let mapsByMethod = try maps(batch, range, of: images, predicted, &slowMethodTime)
       regions += try model.regions(in: batch) ?? []
@@ -74,7 +75,7 @@ package struct Tester {
         }
         accumulators[trueClass].add(evaluation)
       }
-    }[0]
+    }[0].finite
     var result = TrialResult(accumulators, classes: classes)
     result.iouThresholds = thresholds.mapValues(Double.init)
     result.imageMetrics = imageMetrics
@@ -90,7 +91,7 @@ package struct Tester {
     result.trueClasses = images.classIndices
     result.predictions = predictions.images.map(\.classIndex)
     result.predictionMetrics = ClassifierPredictions(predictions.images, trueClasses: images.classIndices).map {
-      PredictionMetrics($0, format: images.format, groups: images.groupNames)
+      PredictionMetrics($0, format: images.format, groups: images.groupNames, patients: images.patientIndices)
     }
     result.logits = ClassLogits(of: predictions.images)
     result.operatingPoint = model.rule.operatingPoint
@@ -225,7 +226,8 @@ package struct Tester {
     // The losses are computed in main memory, since a device would take longer for so few numbers.
     onCPU {
       zip(observations.map(\.logits), classes).map { logits, trueClass in
-        Double(classificationLoss(logits: Tensor([1, logits.count], logits), classes: [trueClass]).scalar)
+        let loss = classificationLoss(logits: Tensor([1, logits.count], logits), classes: [trueClass]).scalar
+        return Double(loss.isFinite ? loss : .greatestFiniteMagnitude)
       }
     }
   }

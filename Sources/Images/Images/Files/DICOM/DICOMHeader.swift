@@ -78,6 +78,9 @@ package struct DICOMHeader: Sendable {
   /// Whether the image served to plan the scan.
   package let isLocalizer: Bool
 
+  /// The ID of the patient, which must not be displayed; empty unless `init(contentsOf:)` has found one.
+  package private(set) var patient = ""
+
   /// The identifier of the series; empty if the file states none.
   package let series: String
 
@@ -102,8 +105,10 @@ package struct DICOMHeader: Sendable {
 
   /// Fails if the file cannot be parsed.
   package init?(contentsOf url: URL) {
-    guard let elements = try? DICOMDecoder.shared.read(url.path, includesPixels: false).elements else { return nil }
+    guard let answer = try? DICOMDecoder.shared.read(url.path, includesPixels: false), let elements = answer.elements
+    else { return nil }
     self.init(elements)
+    patient = String(cArray: answer.image.patient)
   }
 
   init?(_ elements: DICOMElements) {

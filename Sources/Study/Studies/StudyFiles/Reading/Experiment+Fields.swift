@@ -53,8 +53,8 @@ extension Experiment {
       """
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
-      `occlusion`, deletion and insertion. `robustness: false` skips the tests that edit irrelevant regions; a \
-      search then maximizes the accuracy on unedited images. `variants: false` skips the tests with a demo dataset's \
+      `occlusion`, deletion and insertion. `robustness: false` skips the tests that edit irrelevant regions. \
+      `variants: false` skips the tests with a demo dataset's \
       shortcut removed, added or swapped. For two classes, `sensitivity: 0.9` sets the \
       [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
       accuracy. `swap_test` is `auto`, which runs the [swap test](swap-test.md) unless there are masks, `always` or \
@@ -117,6 +117,7 @@ extension Experiment {
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
     usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision?.usesBFloat16 == true
+    if isSearch, runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
     roundTrialsUpToFolds()
   }
 
@@ -159,6 +160,9 @@ extension Experiment {
     try readImages(own: ownFields, all: fields, seed: seed, context: context)
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
+    }
+    if evaluation.sensitivity != nil, let error = source.missingPositiveError(for: "sensitivity") {
+      throw try fields.required("evaluation").error(error)
     }
   }
 

@@ -49,6 +49,11 @@ extension PlannedComparison {
       {
         throw field.error("`\(metric.name)` needs ordered classes; set `classes` and `ordered: true` in `data`")
       }
+      if [.sensitivity, .specificity].contains(metric.quantity),
+        let error = compared.compactMap({ $0.source.missingPositiveError(for: metric.name) }).first
+      {
+        throw field.error(error)
+      }
       return metric
     }
     return arms.flatMap { arm in

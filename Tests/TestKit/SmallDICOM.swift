@@ -1,36 +1,61 @@
 import Foundation
 
 /// A DICOM file of signed 16-bit pixels, with a functional group per frame.
-struct SmallDICOM {
-  struct Frame {
-    var values: [Int16]
+package struct SmallDICOM {
+  package struct Frame {
+    package var values: [Int16]
 
     /// The position of the first pixel, in DICOM's coordinates.
-    var position: SIMD3<Double>?
+    package var position: SIMD3<Double>?
 
     /// The directions from a column and from a row to the next one.
-    var right: SIMD3<Double> = [1, 0, 0]
-    var down: SIMD3<Double> = [0, 1, 0]
+    package var right: SIMD3<Double>
+    package var down: SIMD3<Double>
 
-    var stack = "1"
-    var time: Int?
-    var intercept = 0
+    package var stack: String
+    package var time: Int?
+    package var intercept: Int
+
+    package init(
+      values: [Int16], position: SIMD3<Double>? = nil, right: SIMD3<Double> = [1, 0, 0],
+      down: SIMD3<Double> = [0, 1, 0], stack: String = "1", time: Int? = nil, intercept: Int = 0
+    ) {
+      self.values = values
+      self.position = position
+      self.right = right
+      self.down = down
+      self.stack = stack
+      self.time = time
+      self.intercept = intercept
+    }
   }
 
-  var frames: [Frame]
-  var rows = 32
-  var columns = 32
-  var spacing = (rows: 1.0, columns: 1.0)
-  var colors = "MONOCHROME2"
+  package var frames: [Frame]
+  package var rows: Int
+  package var columns: Int
+  package var spacing: (rows: Double, columns: Double)
+  package var colors: String
 
   /// Further elements, by their tags.
-  var others: [Int: (type: String, value: Data)] = [:]
+  package var others: [Int: (type: String, value: Data)]
 
-  static func word(_ number: Int) -> Data {
+  package init(
+    frames: [Frame], rows: Int = 32, columns: Int = 32, spacing: (rows: Double, columns: Double) = (1, 1),
+    colors: String = "MONOCHROME2", others: [Int: (type: String, value: Data)] = [:]
+  ) {
+    self.frames = frames
+    self.rows = rows
+    self.columns = columns
+    self.spacing = spacing
+    self.colors = colors
+    self.others = others
+  }
+
+  package static func word(_ number: Int) -> Data {
     Data([UInt8(number & 255), UInt8(number >> 8 & 255)])
   }
 
-  static func element(_ group: Int, _ element: Int, _ type: String, _ value: Data) -> Data {
+  package static func element(_ group: Int, _ element: Int, _ type: String, _ value: Data) -> Data {
     // Values have an even length.
     var padded = value
     if value.count % 2 == 1 { padded.append(type == "UI" ? 0 : 32) }
@@ -39,7 +64,7 @@ struct SmallDICOM {
   }
 
   /// The beginning of a file, up to its first element of group 8.
-  static var preamble: Data {
+  package static var preamble: Data {
     let meta =
       element(2, 2, "UI", Data("1.2.840.10008.5.1.4.1.1.7".utf8))
       + element(2, 16, "UI", Data("1.2.840.10008.1.2.1".utf8))
@@ -73,7 +98,7 @@ struct SmallDICOM {
     return groups.reduce(Data()) { $0 + Self.element($1.0, $1.1, "SQ", Self.items([$1.2])) }
   }
 
-  var file: Data {
+  package var file: Data {
     var all = others
     all[0x0008_0016] = ("UI", Data("1.2.840.10008.5.1.4.1.1.7".utf8))
     all[0x0020_000E] = ("UI", Data("1.2.3".utf8))
@@ -90,7 +115,7 @@ struct SmallDICOM {
   }
 
   /// The same frames in a file each.
-  var series: [Data] {
+  package var series: [Data] {
     frames.map { frame in
       var single = self
       single.frames = [frame]

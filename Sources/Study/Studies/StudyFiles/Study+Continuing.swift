@@ -1,13 +1,14 @@
 extension Study {
-  /// Returns this study with `precision: auto` resolved in the same way as when the study began.
+  /// Returns this study with `precision: auto` resolved, and searches scored, in the same way as when the study began.
   ///
   /// `auto` depends on the CPU. Resolving it differently on another machine would invalidate the results of the arms
   /// that use bfloat16. Before version 5, `auto` was also the default.
   /// - Parameter storedStudy: the study that is stored in the output directory.
-  package func keepingPrecision(of storedStudy: Study) -> Study {
-    func withStoredPrecision(_ experiment: Experiment) -> Experiment {
+  package func continuing(_ storedStudy: Study) -> Study {
+    func continued(_ experiment: Experiment) -> Experiment {
       guard let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
       var experiment = experiment
+      if stored.isSearch { experiment.evaluation.validatesSwaps = stored.evaluation.validatesSwaps }
       if experiment.precision == nil, stored.precision == .auto { experiment.precision = .auto }
       guard experiment.precision == .auto,
         stored.arms.contains(where: stored.gainsFromBFloat16),
@@ -18,8 +19,8 @@ extension Study {
     }
 
     var study = self
-    study.experiments = experiments.map(withStoredPrecision)
-    study.subset?.fullExperiments = fullExperiments.map(withStoredPrecision)
+    study.experiments = experiments.map(continued)
+    study.subset?.fullExperiments = fullExperiments.map(continued)
     return study
   }
 }

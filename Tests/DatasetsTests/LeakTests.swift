@@ -1,0 +1,129 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Randomness
+import StudyTestKit
+import TestKit
+import Testing
+
+/// Images that models have seen are in no test, and all others are.
+@Suite struct LeakTests {
+  private func write(_ pixels: [Double], side: Int, to path: String, in folder: ImageFolder) throws {
+    let bytes = pixels.map { UInt8(min(max($0.rounded(), 0), 255)) }
+    try folder.write(PNGWriter.encode(bytes, width: side, height: side, as: .gray), to: path)
+  }
+
+  private func label(_ number: Int) -> String { ["a", "b"][number % 2] }
+
+  /// Writes 20 training and 12 test images. The first 6 test images are training images with the noise of compression.
+  private func withCopies(side: Int, maxFrequency: Double, _ check: (ImageFolder) throws -> Void) throws {
+    try ImageFolder.withNoise([]) { folder in
+      var random = RandomGenerator(seed: 1)
+      for number in 0..<32 {
+        let original = (20..<26).contains(number) ? number - 20 : number
+        let pixels = waves(seed: UInt64(original), count: 12, maxFrequency: maxFrequency, side: side)
+          .map { 128 + 12 * $0 + random.normal() }
+        try write(
+          pixels, side: side, to: "\(number < 20 ? "train" : "test")/\(label(number))/\(number).png", in: folder)
+      }
+      try check(folder)
+    }
+  }
+
+  @Test(arguments: [(32, 0.9), (64, 0.9), (64, 0.08), (200, 0.3)])
+  func `test images that copy training images are counted and left out, however small or blurred`(
+    side: Int, maxFrequency: Double
+  ) throws {
+    try withCopies(side: side, maxFrequency: maxFrequency) { folder in
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.names[.test] == (26..<32).map { "test/\(label($0))/\($0).png" }.sorted())
+      #expect(prepared.training.count + prepared.validation.count == 20)
+      let leak = try #require(prepared.summary.warnings.first { $0.topic == .leak })
+      #expect(leak.text.hasPrefix("6 images have a duplicate in another split") && leak.text.hasSuffix("left out."))
+      let all = prepared.sets.all
+      #expect(prepared.omitted.copies(of: all).compactMap(\.self).count == 6)
+      #expect(prepared.test.copies(of: prepared.training).allSatisfy { $0 == nil })
+    }
+  }
+
+  @Test func `study of an earlier version keeps its test images`() throws {
+    try ImageFolder.withNoise((0..<32).map { "\($0 < 20 ? "train" : "test")/\(label($0))/\($0).png" }) { folder in
+      try folder.write(Data(contentsOf: folder.url.appending(path: "train/a/0.png")), to: "test/a/copy.png")
+      var stored = try settings("folder: .", in: folder.url)
+      #expect(try stored.prepare(seed: 1).test.count == 12)
+      stored.rules = nil
+      let prepared = try stored.prepare(seed: 1)
+      #expect(prepared.test.count == 13 && prepared.hasWarning("the splits are not independent"))
+    }
+  }
+
+  /// The round edge and the shading are all that such images have, as in photographs of eyes with a cataract.
+  @Test func `different blurred images behind the same aperture are no copies`() throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<80 {
+        let isBlurred = number % 4 == 0
+        let shading = waves(seed: UInt64(number), count: 6, maxFrequency: isBlurred ? 0.03 : 0.9, side: 96)
+        let pixels = shading.enumerated().map { pixel, value -> Double in
+          let radius = hypot(Double(pixel / 96) - 47.5, Double(pixel % 96) - 47.5)
+          return (130 + 8 * value - radius * radius / 60) * min(max(44 - radius, 0), 1)
+        }
+        try write(pixels, side: 96, to: "\(number < 40 ? "train" : "test")/\(label(number))/\(number).png", in: folder)
+      }
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.duplicates.isEmpty && prepared.test.count == 40)
+      #expect(prepared.test.copies(of: prepared.training).allSatisfy { $0 == nil })
+      var stored = try settings("folder: .", in: folder.url)
+      stored.rules = nil
+      #expect(try !stored.prepare(seed: 1).summary.duplicates.isEmpty, "the images must be hard to tell apart")
+    }
+  }
+
+  @Test func `copy in another given fold is left out, so that its original is tested`() throws {
+    try ImageFolder.withNoise((0..<24).map { "\($0).png" }) { folder in
+      try folder.write(Data(contentsOf: folder.url.appending(path: "0.png")), to: "24.png")
+      try folder.write(
+        "image,label,fold", (0..<25).map { "\($0).png,\(label($0)),\($0 / 2 % 3 + $0 / 24)" }, to: "t.csv")
+      let sets = try folder.prepare("table: t.csv\nsplit: {folds: fold}").sets
+      #expect((0..<3).flatMap { sets.fold($0, of: 3).test.names }.sorted() == (0..<24).map { "\($0).png" }.sorted())
+    }
+  }
+
+  @Test func `test set that has only copies of a class is refused`() throws {
+    try ImageFolder.withNoise((0..<20).map { "train/\(label($0))/\($0).png" } + ["test/b/new.png"]) { folder in
+      try folder.write(Data(contentsOf: folder.url.appending(path: "train/a/0.png")), to: "test/a/copy.png")
+      let problem = try #require(try folder.prepare("folder: .").summary.leakObstacle)
+      #expect(problem.contains("all test images of the class `a`, such as `test/a/copy.png`, have a duplicate"))
+    }
+  }
+
+  @Test(arguments: [2, 3]) func `patients are stated only if nine in ten images have one`(missing: Int) throws {
+    try ImageFolder.withNoise((0..<20).map { "\($0).png" }) { folder in
+      let rows = (0..<20).map { "\($0).png,\(label($0)),\($0 < missing ? "" : "p\($0)")" }
+      try folder.write("image,label,patient", rows, to: "t.csv")
+      #expect(try folder.prepare("table: t.csv").summary.arePatientsStated == (missing == 2))
+    }
+  }
+
+  @Test(arguments: ["", "\nsplit: {folds: 3}"]) func `images from which pseudo-masks were learned are not tested`(
+    split: String
+  ) throws {
+    let names = (0..<30).map { "\(label($0))/\($0).png" }
+    try ImageFolder.withNoise(names.map { "scans/\($0)" }) { folder in
+      for name in names {
+        try folder.write((0..<1024).map { $0 % 32 < 9 ? 255 : 0 }, to: "made/\(name)")
+      }
+
+      func tested() throws -> Set<String> {
+        let prepared = try folder.prepare("folder: scans\nmasks: made\(split)")
+        let count = prepared.foldCount ?? 1
+        return Set((0..<count).flatMap { prepared.sets.fold($0, of: count).test.names })
+      }
+
+      let before = try tested()
+      let example = try #require(before.min())
+      try folder.write(JSONEncoder().encode([example]), to: "made/\(MaskExamples.fileName)")
+      #expect(try tested() == before.subtracting([example]))
+    }
+  }
+}

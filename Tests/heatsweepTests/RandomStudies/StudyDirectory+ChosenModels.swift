@@ -1,0 +1,32 @@
+import Conclusions
+import Studies
+import StudyRuns
+import TrialResults
+
+extension StudyDirectory {
+  /// Throws a `Violation` unless the models that `predict` loads follow the verdicts.
+  func requireModelsThatFollowVerdicts() throws {
+    for experiment in report().analysis.experiments where experiment.choice != nil {
+      func require(_ condition: Bool, _ problem: String) throws {
+        if !condition { throw Violation(description: "\(experiment.name): \(problem)") }
+      }
+
+      let used = try ensembleMembers(experiment: experiment.name, arm: nil)[0].trial.arm
+      let set = experiment.testSets[0]
+      let verdict = experiment.verdicts(on: set).first { $0.arm.name == used.name }?.verdict
+      let isAboutModels =
+        set.metric.method == nil && experiment.shortcuts.isEmpty && experiment.source.customDataset != nil
+      try require(used.name == experiment.chosenArm.name, "`predict` uses \(used.name), which is not marked")
+      try require(verdict != .worse || !isAboutModels, "\(used.name) is used, although it is worse")
+      let reference = experiment.mainReference
+      if !experiment.source.hasMasks, !reference.included.isEmpty, used.baseName != reference.settings.baseName {
+        let hasWon = experiment.challenges.contains { $0.arm.name == used.name && $0.verdict == .better }
+        try require(verdict == .better || hasWon, "\(used.name) replaces the reference without being better")
+      }
+      let results = experiment.arms.flatMap(\.records).compactMap(\.result?.robustness)
+      if results.contains(where: { $0.failedMaskCheck != nil }) {
+        try require(!experiment.hasValues(.robustAccuracy), "a check of the masks has failed without an effect")
+      }
+    }
+  }
+}
