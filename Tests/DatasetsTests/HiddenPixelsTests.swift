@@ -68,12 +68,30 @@ import Testing
     let padded = Self.scan(rows: rows, columns: 48 + bars[2] + bars[3], scale: scale) { row, column in
       let (y, x) = (row - bars[0], column - bars[2])
       if (0..<40).contains(y), (0..<48).contains(x) { return scale * UInt16(40 + texture[y * 48 + x] / 2) }
-      return row >= rows - 4 && column < 6 ? 200 * scale : 0
+      return row >= rows - 4 && column < 30 ? 200 * scale : 0
     }
     try withModel(trainedOn: [padded], "npy", "size: [32, 32]") { model in
       let slices = try [plain, padded].map { try model.read($0, "npy").slices }
       #expect(slices[0] == slices[1] && slices[0].count == 1)
       #expect(model.prepared.summary.warnings.contains { $0.text.contains("has black bars") })
+    }
+  }
+
+  @Test func `black strip in some of the files does not change the center`() throws {
+    let plain = Self.scan(rows: 64, columns: 64, scale: 1)
+    let redacted = Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in row < 6 ? 0 : nil }
+    try withModel(trainedOn: [plain, redacted], "npy") { model in
+      let centers = try [plain, redacted].map { try center(of: model.read($0, "npy")) }
+      #expect(centers[0] == centers[1])
+    }
+  }
+
+  @Test func `brighter file of a dim dataset keeps its units`() throws {
+    let dim = Self.scan(rows: 64, columns: 64, scale: 1)
+    let bright = Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in (30..<34).contains(row) ? 356 : nil }
+    try withModel(trainedOn: [dim], "npy") { model in
+      let slices = try [dim, bright].flatMap { try model.read($0, "npy").slices }
+      #expect(slices.count == 2 && slices[0].prefix(64 * 30) == slices[1].prefix(64 * 30))
     }
   }
 

@@ -47,6 +47,21 @@ import Testing
     }
   }
 
+  @Test(arguments: [32, 64]) func `images of one shape with a noise of their own are no copies`(side: Int) throws {
+    try ImageFolder.withNoise([]) { folder in
+      var random = RandomGenerator(seed: 1)
+      for number in 0..<32 {
+        let pixels = (0..<side * side).map { pixel in
+          let distance = hypot(Double(pixel / side * 32 / side - 8 - number % 8), Double(pixel % side * 32 / side - 12))
+          return (distance < 8 ? 150 : 40) + 5 * random.normal()
+        }
+        try write(
+          pixels, side: side, to: "\(number < 20 ? "train" : "test")/\(label(number))/\(number).png", in: folder)
+      }
+      #expect(try folder.prepare("folder: .").summary.duplicates.isEmpty)
+    }
+  }
+
   @Test func `study of an earlier version keeps its test images`() throws {
     try ImageFolder.withNoise((0..<32).map { "\($0 < 20 ? "train" : "test")/\(label($0))/\($0).png" }) { folder in
       try folder.write(Data(contentsOf: folder.url.appending(path: "train/a/0.png")), to: "test/a/copy.png")

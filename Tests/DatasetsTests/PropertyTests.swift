@@ -176,7 +176,7 @@ import Testing
   }
 
   @Test(arguments: [
-    ("glaucoma", "normal"), ("DR", "No_DR"), ("demented", "nondemented"), ("benign", "normal"), ("1", "0"), ("1", "-1"),
+    ("glaucoma", "normal"), ("DR", "No_DR"), ("benign", "normal"), ("1", "0"), ("1", "-1"),
     ("unhealthy", "healthy"), ("pos", "neg"), ("TRUE", "FALSE"), ("malignant", "benign"), ("Cancer", "CancerFree"),
     ("Yes", "No"),
   ])
@@ -209,9 +209,9 @@ import Testing
     #expect(try classes(["defect", "defect-free"]) == ["+defect", "defect-free"])
     #expect(try classes(["cancer_triple_negative", "normal"]) == ["+cancer_triple_negative", "normal"])
     #expect(try classes(["non_small_cell_carcinoma", "normal"]) == ["+non_small_cell_carcinoma", "normal"])
-    #expect(try classes(["brain_tumor", "non_brain_tumor"]) == ["+brain_tumor", "non_brain_tumor"])
+    #expect(try classes(["brain_tumor", "no_brain_tumor"]) == ["+brain_tumor", "no_brain_tumor"])
+    #expect([["ok", "not_ok"], ["benign", "non_benign"]].allSatisfy { ClassName.positiveClass(among: $0) == nil })
     #expect(try classes(["Cancer", "CancerFree"]) == ["+Cancer", "CancerFree"])
-    #expect(try classes(["Infected", "UnInfected"]) == ["+Infected", "UnInfected"])
     #expect(try classes(["AbNormal", "Normal"]) == ["+AbNormal", "Normal"])
     #expect(try classes(["healthy", "ill"]) == ["healthy", "+ill"])
     #expect(try classes(["cat", "dog"]) == ["cat", "+dog"])

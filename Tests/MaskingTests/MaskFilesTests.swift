@@ -132,8 +132,10 @@ import Testing
         // The split does not change, so that results can be compared.
         #expect(marked[split].names == sets[split].names)
         for index in 0..<marked[split].count {
-          #expect(
-            marked[split].irrelevantPixels(of: index) == region(at: sets.position(split, index)), "\(split) \(index)")
+          let (found, written) = (marked[split].irrelevantPixels(of: index), region(at: sets.position(split, index)))
+          // Resizing spreads an artifact by a pixel, which the mask then includes.
+          #expect(zip(found, written).allSatisfy { $0 || !$1 }, "\(split) \(index)")
+          #expect(found.count { $0 } == (written.contains(true) ? 9 * 18 : 0), "\(split) \(index)")
         }
       }
     }

@@ -89,10 +89,6 @@ import Testing
     let counts = try [2, 7].map {
       try StudyReport(labels: Array(repeating: label, count: $0)).html().components(separatedBy: "<table").count - 1
     }
-    for n in [2, 7] {
-      try StudyReport(labels: Array(repeating: label, count: n)).html().write(
-        toFile: "/tmp/scratch-lead/l\(n).html", atomically: true, encoding: .utf8)
-    }  // TEMP
     #expect(counts[0] == counts[1] && counts[1] <= 23, "\(counts)")
   }
 }

@@ -19,7 +19,7 @@ import TrialTestKit
     "equivalence_margin": adding("equivalence_margin: 0.2"), "published": adding(published),
     "external": adding("external: scans"), "subset": adding("subset: {trials_per_arm: 2}"),
     "instruction_set": adding("instruction_set: avx2"), "device": adding("device: cpu"),
-    "precision": adding("precision: float32"), "images": ["training: 16", "training: 32"],
+    "precision": adding("precision: bfloat16"), "images": ["training: 16", "training: 32"],
     "trials_per_arm": ["trials_per_arm: 3", "trials_per_arm: 2"],
     "min_selection_accuracy": adding("min_selection_accuracy: 0"),
     "min_validation_accuracy": adding("min_validation_accuracy: 0.5"),

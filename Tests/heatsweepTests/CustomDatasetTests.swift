@@ -225,7 +225,7 @@ extension EndToEndTests {
         let refused = try sandbox.start(arguments)
         #expect(try refused.waitForExit() == 1 && refused.errors.contains("--allow-mismatch"), "\(refused.errors)")
         let allowed = try sandbox.start(arguments + ["--allow-mismatch"])
-        #expect(try allowed.waitForExit() == 0 && allowed.errors.contains("has 16 bits"), "\(allowed.errors)")
+        #expect(try allowed.waitForExit() == 0 && allowed.errors.contains("have 8 bits"), "\(allowed.errors)")
       }
       #expect(sandbox.text("output/external.json").contains("Tested despite a mismatch"))
 

@@ -167,7 +167,7 @@ extension EndToEndTests {
         try sandbox.write(lines.joined(separator: "\n"), to: "\(folder)/labels.csv")
       }
       try sandbox.runStudy(
-        data: "\(Self.data), labels: all, group: borders",
+        data: "table: scans/labels.csv, split: {folds: 3}, labels: all, group: borders",
         arms: "{name: baseline}, {name: adjusted, mitigation: group_adjustment}",
         settings: Self.probe)
       let results = try StudyDirectory(sandbox.output)

@@ -37,6 +37,8 @@ extension EndToEndTests {
       try run()
       let test = try sandbox.succeed("test", "output", "later")
       #expect(test.errors.contains("40 of 48 images do not count: training patients have the same"), "\(test.errors)")
+      let renamed = try sandbox.succeed("test", "output", "later", "--patients", "{patient}.dcm")
+      #expect(renamed.errors.contains("40 of 48 images do not count"), "\(renamed.errors)")
       try sandbox.succeed("export", "output", "--with-image-hashes", "--output", "model.heatsweep")
       let audit = try sandbox.succeed("test", "model.heatsweep", "later", "--region", "none")
       #expect(audit.errors.contains("40 of 48 images do not count"), "\(audit.errors)")
@@ -47,6 +49,12 @@ extension EndToEndTests {
       for text in [test.errors, predict.errors, sandbox.text("later.csv"), sandbox.text("output/external.json")] {
         #expect(!text.lowercased().contains("secret"))
       }
+    }
+
+    @Test func `files are not taken for separate patients if their headers deny it`() throws {
+      let run = try sandbox.run("run", "scans", "--patients", "none", "--model", "compact", "--output", "output")
+      #expect(try run.waitForExit() == 1 && !sandbox.exists("study.sqlite"))
+      #expect(run.errorLines.last?.contains("in the DICOM headers would be in several") == true, "\(run.errors)")
     }
 
     @Test func `no class is positive by its place in the alphabet`() throws {

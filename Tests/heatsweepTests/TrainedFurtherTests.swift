@@ -88,7 +88,7 @@ extension EndToEndTests {
       _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
       try sandbox.succeed("export", "first", "--output", "first.heatsweep", "--with-image-hashes")
       // The other images get the names of the first patients.
-      let table = sandbox.text("new/images.csv").replacing(/,patient(\d+),/) { ",patient\((Int($0.1) ?? 0) - 20)," }
+      let table = sandbox.text("new/images.csv").replacing(/,patient(\d+)/) { ",patient\((Int($0.1) ?? 0) - 20)" }
       try sandbox.write(table, to: "new/images.csv")
       let data = "table: new/images.csv, split: {folds: 3}"
       _ = try text(of: "check", "second", start: "model: first.heatsweep", data: data)

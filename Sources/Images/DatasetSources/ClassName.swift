@@ -65,8 +65,8 @@ package enum ClassName {
     let plain = names.map { Int($0) == nil ? $0.lowercased().filter { $0.isLetter || $0.isNumber } : $0 }
     let byWord = [0, 1].filter { negatives.contains(plain[1 - $0]) || answers[plain[1 - $0]] == plain[$0] }
     let byNegation = [0, 1].filter { yes in
-      (["no", "non", "not", "un"].map { $0 + plain[yes] } + ["free", "negative"].map { plain[yes] + $0 })
-        .contains(plain[1 - yes])
+      // Other negations may name the ill class, as in `non_benign` or `unstable`.
+      ["no\(plain[yes])", "\(plain[yes])free", "\(plain[yes])negative"].contains(plain[1 - yes])
     }
     let found = byWord.isEmpty ? byNegation : byWord
     return found.count == 1 ? found[0] : nil

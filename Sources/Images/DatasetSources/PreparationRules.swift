@@ -61,7 +61,12 @@ package struct UsualValues: Codable, Sendable, Equatable {
   /// The range by which all measurements are scaled; `nil` to scale each file by its percentiles.
   package let commonScaling: IntensityScaling?
 
-  package init(scale: Scale, bitDepth: BitDepth, commonScaling: IntensityScaling? = nil) {
+  /// Whether nearly all files have black bars, which are then cut off. Bars in fewer files may be a shortcut, which
+  /// cutting would carry into the center.
+  package let hasBars: Bool
+
+  package init(scale: Scale, bitDepth: BitDepth, commonScaling: IntensityScaling? = nil, hasBars: Bool = false) {
+    self.hasBars = hasBars
     self.scale = scale
     self.bitDepth = bitDepth
     self.commonScaling = commonScaling

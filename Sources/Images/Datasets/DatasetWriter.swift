@@ -61,8 +61,9 @@ struct DatasetWriter {
       in: images, originals: related.originals, classes: classes, areSelected: settings.classes != nil)
     described.countImagesInOtherFolders(of: settings)
     let all = images.samples
-    let leaks = Leaks(
+    var leaks = Leaks(
       among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
+    if settings.patients == .eachFile { leaks.noteDividedPatients(related.dividedHeaderCount(in: all)) }
     images.samples = leaks.keptIndices.map { all[$0] }
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,

@@ -1,7 +1,7 @@
 /// Finds the scan between the black bars with which an image was padded.
 ///
-/// A bar ends at a straight edge, at which more than half of the scan's width lights up from one line to the next. The
-/// black around a round object has no such edge, and a small mark in a bar does not move it.
+/// A bar ends at a straight edge, where three quarters of the scan's width are lit, and a quarter more than a line
+/// before. The black around a round object has no such edge, and a narrower caption in a bar does not move it.
 extension PixelRectangle {
   /// The level, from 0 to 1, up to which a pixel counts as black. Compression leaves some noise in the bars.
   package static let maxBlackLevel: Float = 1 / 32
@@ -31,8 +31,8 @@ extension PixelRectangle {
     let widest = counts.max() ?? 0
 
     func barWidth(before counts: [Int]) -> Int {
-      guard let first = counts.firstIndex(where: { 2 * $0 > widest }), first > 0 else { return 0 }
-      return 2 * (counts[first] - counts[first - 1]) > widest ? first : 0
+      guard let first = counts.firstIndex(where: { 4 * $0 > 3 * widest }), first > 0 else { return 0 }
+      return 4 * (counts[first] - counts[first - 1]) > widest ? first : 0
     }
 
     return barWidth(before: counts)..<counts.count - barWidth(before: counts.reversed())

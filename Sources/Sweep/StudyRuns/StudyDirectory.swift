@@ -47,8 +47,10 @@ package struct StudyDirectory: Sendable {
       return TrialRecord(relocation.relocated(trial), row, in: study)
     }
     let numbers = Set(records.map(\.trial.number))
-    replacedRecords = (allRecords + leftOut).filter { $0.result != nil && !numbers.contains($0.trial.number) }
-      .map(\.asReplaced)
+    replacedRecords = (allRecords + leftOut).heedingMaskChecks().filter {
+      $0.result != nil && !numbers.contains($0.trial.number)
+    }
+    .map(\.asReplaced)
   }
 
   package static func containsStudy(_ url: URL) -> Bool {

@@ -77,7 +77,9 @@ import Testing
       return try source.preprocessing.read(list, allowsMismatch: true).images
     }
     let seen = source.region.centerBox ?? CenterBox(left: 0.45, top: 0.45, right: 0.55, bottom: 0.55)
-    let pixels = images.map { zip($0.pixels(of: 0, channels: 1), seen.mask(in: source.format)).filter(\.1).map(\.0) }
+    let channels = source.format.channels
+    let isSeen = seen.mask(in: source.format).flatMap { repeatElement($0, count: channels) }
+    let pixels = images.map { zip($0.pixels(of: 0, channels: channels), isSeen).filter(\.1).map(\.0) }
     #expect(pixels[0] == pixels[1], "\(file.text)")
     let cropping = trials.first { $0.arm.mitigations.contains { $0.centerBox != nil && $0.type == .secondPass } }
     guard let trial = cropping, let model = try InProcessWorker(in: sandbox, datasets: datasets).train(trial)?.model

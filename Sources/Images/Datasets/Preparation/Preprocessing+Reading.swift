@@ -25,7 +25,7 @@ extension Preprocessing {
       intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.mask.position ?? emptyMask },
       classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.mask.position != nil },
       names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes),
-      patientHashes: samples.map { $0.patientHashes(withHeader: list.heedsHeaders && !$0.patient.isStated) })
+      patientHashes: samples.map { $0.patientHashes(withHeader: list.heedsHeaders) })
     var images = ImageDataset(format: target.format, file: try draft.data(), metadata: metadata)
     let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.isNamed }
     let names = samples.patientNames

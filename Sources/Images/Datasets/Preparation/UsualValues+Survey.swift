@@ -1,5 +1,7 @@
 import DatasetSources
+import Documents
 import Foundation
+import Images
 import Parallelism
 import PixelProcessing
 import Processes
@@ -10,6 +12,7 @@ extension UsualValues {
   private struct File {
     let scale: Scale
     let bitDepth: BitDepth
+    let hasBars: Bool
 
     /// The usual percentiles of the center, and whether it holds the 256 levels up to 255, and up to 1.
     var center = (low: 0.0, high: 0.0)
@@ -21,6 +24,7 @@ extension UsualValues {
 
     init(_ stack: PixelStack, _ settings: DatasetSettings) {
       bitDepth = stack.storedDepth
+      hasBars = settings.rules?.centerBox != nil && stack.scan(settings) != PixelRectangle(stack.size)
       let hasWindow = settings.intensities == nil && stack.displayWindows(settings) != nil
       scale = hasWindow ? (stack.isCT ? .ctWindows : .windows) : bitDepth == .uint8 ? .bytes : .measurements
       guard scale == .measurements, settings.intensities == nil else { return }
@@ -37,15 +41,22 @@ extension UsualValues {
   /// Looks at a sample of the files, without those that are stated to be for the test. Fails if none can be read.
   init?(surveying entries: [ManifestEntry], _ settings: DatasetSettings) {
     let candidates = entries.filter { $0.split != .test }.uniqued(by: \.pixels)
+    // The files that are the slices of a volume count as the one file that they could be.
+    let firstIndices = candidates.map(\.position?.volume).firstIndices
+    let volumes = Dictionary(grouping: candidates.indices) { candidates[$0].position == nil ? $0 : firstIndices[$0] }
+      .valuesInKeyOrder
     var random = RandomGenerator(seed: 0)
-    let sample = random.permutation(of: candidates.count).prefix(Self.sampleSize).map { candidates[$0] }
-    let files = concurrentMap(sample.count, threads: AvailableCores.count) { index in
-      var entry = sample[index]
-      entry.mask = nil
-      // Damaged files are reported together when all are read.
-      return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first.map {
-        File($0, settings)
+    let sample = random.permutation(of: volumes.count).prefix(Self.sampleSize).map { volumes[$0] }
+    let files = concurrentMap(sample.count, threads: AvailableCores.count) { index -> File? in
+      let stacks = sample[index].compactMap { position in
+        var entry = candidates[position]
+        entry.mask = nil
+        // Damaged files are reported together when all are read.
+        return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first
       }
+      guard let first = stacks.first else { return nil }
+      let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
+      return File(volume ?? first, settings)
     }.compactMap(\.self)
     guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
     let usual = files.filter { $0.scale == scale }
@@ -55,7 +66,8 @@ extension UsualValues {
     let sharesRange = settings.rules?.region == .objects && settings.intensities == nil
     self.init(
       scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,
-      commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil)
+      commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil,
+      hasBars: 10 * files.count(where: \.hasBars) >= 9 * files.count)
   }
 
   private static func mostFrequent<Value: CaseIterable & Equatable>(_ values: [Value]) -> Value? {

@@ -208,8 +208,8 @@ package struct ImageList {
 
   /// Takes the patients from the DICOM headers as a study does: if nothing else states them, and the IDs differ.
   private mutating func addHeaderPatients(_ rule: PatientRule, _ model: Preprocessing) {
-    heedsHeaders = rule == .unstated
-    guard heedsHeaders, model.settings.patients != .eachFile, !entries.contains(where: \.patient.isNamed) else {
+    heedsHeaders = rule != .eachFile
+    guard rule == .unstated, model.settings.patients != .eachFile, !entries.contains(where: \.patient.isNamed) else {
       return
     }
     let ids = GroupedImages.headers(of: entries.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil }).map {

@@ -17,7 +17,7 @@ struct Leaks {
   /// The indices of the samples that stay.
   private(set) var keptIndices: [Int]
 
-  /// Why the leaked images cannot be left out; `nil` if they can.
+  /// Why leaked images cannot be left out; `nil` if they can.
   private(set) var obstacle: String?
 
   /// Whether the leaked images stay too, in a study that has begun with them, or because of the `obstacle`.
@@ -46,9 +46,18 @@ struct Leaks {
     self.ofPatients = ofPatients.filter { copies[$0.key] == nil }.valuesInKeyOrder
     guard !areKept else { return }
     let isNew = { copies[$0] == nil && ofPatients[$0] == nil }
-    obstacle = obstacle(keeping: shown.filter(isNew).map { samples[$0] }, classes: classes)
+    obstacle = obstacle(keeping: keptIndices.filter(isNew).map { samples[$0] }, classes: classes, isBlank)
     self.areKept = obstacle != nil
     if obstacle == nil { keptIndices = keptIndices.filter(isNew) }
+  }
+
+  /// Makes it an obstacle that the files were stated to be of different patients, although their headers say otherwise.
+  mutating func noteDividedPatients(_ count: Int) {
+    guard count > 0 else { return }
+    obstacle = """
+      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients as `none` \
+      or, if the headers are wrong, use the pattern `{patient}.*`
+      """
   }
 
   /// The images that are in no split.
@@ -69,11 +78,12 @@ struct Leaks {
   }
 
   /// Returns a message if a split would lose a class, or a fold all of its images.
-  private func obstacle(keeping kept: [Sample], classes: [String]) -> String? {
+  private func obstacle(keeping kept: [Sample], classes: [String], _ isBlank: (Sample) -> Bool) -> String? {
     func place(of sample: Sample) -> [Int] { [sample.splitOrFold, sample.fold == nil ? sample.classIndex : 0] }
 
-    let remaining = Set(kept.map(place))
-    guard let lost = leftOut.first(where: { !remaining.contains(place(of: $0)) }) else { return nil }
+    let remaining = Dictionary(grouping: kept, by: place)
+    let lost = leftOut.uniqued(by: place).first { remaining[place(of: $0), default: []].allSatisfy(isBlank) }
+    guard let lost else { return nil }
     let name = classes[lost.classIndex]
     let images =
       lost.fold.map { "images of fold \($0 + 1)" }

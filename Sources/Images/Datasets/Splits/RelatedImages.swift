@@ -60,6 +60,12 @@ struct RelatedImages {
     headerGroups = connectedComponents(count: samples.count, pairs: ofHeaders)
   }
 
+  /// Returns the number of patients in the headers whose images are in several splits.
+  func dividedHeaderCount(in samples: [Sample]) -> Int {
+    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { ($0, Set([sample.splitOrFold])) } }
+    return Dictionary(known) { $0.union($1) }.values.count { $0.count > 1 }
+  }
+
   /// Whether the DICOM headers name the patients of all but a tenth of the images.
   var areHeadersComplete: Bool { 10 * headerPatients.count { $0 == nil } <= headerPatients.count }
 
@@ -147,7 +153,7 @@ struct RelatedImages {
   private mutating func compareHeaders(with samples: [Sample]) {
     let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (id: $0, sample: sample) } }
     let byID = Dictionary(grouping: known, by: \.id).values.map { $0.map(\.sample) }
-    let dividedCount = byID.count { Set($0.map(\.splitOrFold)).count > 1 }
+    let dividedCount = dividedHeaderCount(in: samples)
     if dividedCount > 0, !usesHeaders {
       let fix = "Correct the patients, or do not state them."
       warnings.append(

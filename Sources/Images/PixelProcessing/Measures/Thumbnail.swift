@@ -72,8 +72,14 @@ struct Thumbnail: Sendable {
       BilinearResize.resize(pixels, from: PixelSize(rows: side, columns: side), channels: 1, to: half), side: side / 2)
   }
 
-  /// Returns whether the pixels correlate as those of a small JPEG file do with its original.
-  func hasNearlyThePixels(of other: Thumbnail) -> Bool { pixels.correlation(with: other.pixels) >= 0.98 }
+  /// Returns whether the pixels correlate as those of a small JPEG file do with its original. Different
+  /// images of one plain shape do so too, but each has a noise of its own, which is stronger than that of compression.
+  func hasNearlyThePixels(of other: Thumbnail) -> Bool {
+    let correlation = pixels.correlation(with: other.pixels)
+    guard correlation >= 0.98 else { return false }
+    let differenceInLevels = max(2 - 2 * correlation, 0).squareRoot() * deviation
+    return differenceInLevels <= 2 || DetailMatch(pixels, other.pixels).map { $0.correlation >= 0.3 } != false
+  }
 
   /// Aligns two images, and compares their details; `nil` if they are too different, or have too few details.
   func details(alignedWith other: Thumbnail) -> DetailMatch? {

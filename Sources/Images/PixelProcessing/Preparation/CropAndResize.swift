@@ -200,7 +200,7 @@ package enum NearestResize {
 
 extension PixelRectangle {
   /// Creates the rectangle of a whole image.
-  init(_ size: PixelSize) {
+  package init(_ size: PixelSize) {
     self.init(rows: 0..<size.rows, columns: 0..<size.columns)
   }
 

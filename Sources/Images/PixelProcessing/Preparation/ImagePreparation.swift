@@ -50,7 +50,9 @@ package struct ImagePreparation {
     resampledSize = resampled
     masks = stack.masks.map { $0.map { NearestResize.resize($0, from: stack.size, to: resampled) } }
     let stated = Self.cropWindow(settings.crop, masks, isInside: isInside, in: resampled)
-    let scan = settings.rules?.centerBox == nil ? nil : stack.scan(settings)
+    let scan = settings.rules?.centerBox.map { _ in
+      settings.rules?.usualValues?.hasBars == true ? stack.scan(settings) : PixelRectangle(stack.size)
+    }
     hasBars = scan.map { $0 != PixelRectangle(stack.size) } ?? false
     let window = scan.map { stated.limited(to: $0.scaled(from: stack.size, to: resampled)) } ?? stated
     cropWindow = window

@@ -43,7 +43,7 @@ extension PixelStack {
 
   /// Returns the part of the slices that lies within their black bars. If the gray levels depend on the pixels, which
   /// are measured within that part, the bars have the value 0 or the lowest one.
-  func scan(_ settings: DatasetSettings) -> PixelRectangle {
+  package func scan(_ settings: DatasetSettings) -> PixelRectangle {
     let windows = fixedWindows(settings)
     let lowest = windows == nil ? intensityBounds.lowest : 0
     var isLit = [Bool](repeating: false, count: size.rows * size.columns)

@@ -44,7 +44,7 @@ struct ModelTable: Encodable {
     guard !members.isEmpty else { return nil }
     self.experiment = experiment.name
     arm = chosen.name
-    positiveClass = experiment.source.positiveClassName.inQuotes
+    positiveClass = experiment.source.lacksPositiveClass ? experiment.source.positiveClassName.inQuotes : "positive"
     trials = members.map(\.trial.id)
     let points = members.compactMap { $0.result?.operatingPoint }
     threshold =

@@ -43,15 +43,5 @@ package struct ValidationScore: Codable, Sendable, Equatable {
 
 extension TrialRecord {
   /// The `ValidationScore` in the tested epoch or, for a pruned trial, in the last one; `nil` if there is none.
-  ///
-  /// If a study has grown by its first list, the earlier models lack the swap test on validation images, which would
-  /// favor them. Their swap test on the test images takes its place.
-  package var selectionValue: Double? {
-    guard isValidated, let score = result?.selectedEpoch?.score else { return nil }
-    guard trial.experiment.evaluation.validatesSwaps == true, score.metric == .balancedAccuracy else {
-      return score.value
-    }
-    return SelectionMetric.termsOfScore(balancedAccuracy: score.value, worstCase: Metric.swapAccuracy.value(of: self))
-      .mean
-  }
+  package var selectionValue: Double? { isValidated ? result?.selectedEpoch?.score.value : nil }
 }

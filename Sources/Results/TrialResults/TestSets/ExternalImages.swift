@@ -122,8 +122,8 @@ package struct ExternalImages {
     exclude(
       known.indices(ofPatientsIn: images),
       because: """
-        training patients have the same names or DICOM IDs, and are taken for the same people; if they are not, state \
-        other names for this test set
+        training patients have the same names or DICOM IDs, and are taken for the same people; if they are not, give \
+        them others, or state the patients of this test set as `none`
         """)
   }
 

@@ -102,7 +102,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   /// Returns an error message about a setting or metric that needs the positive class, if that is unknown.
   func missingPositiveError(for name: String) -> String? {
-    lacksPositiveClass
+    lacksPositiveClass && customDataset?.settings.predatesVersion5 == false
       ? "`\(name)` needs the class to find; set `positive` in `data` to \(format.classes.map(quoted).list("or"))"
       : nil
   }

@@ -1,5 +1,5 @@
 extension Study {
-  /// Returns this study with `precision: auto` resolved, and searches scored, in the same way as when the study began.
+  /// Returns this study with `precision: auto` resolved, and validation scored, as when the study began.
   ///
   /// `auto` depends on the CPU. Resolving it differently on another machine would invalidate the results of the arms
   /// that use bfloat16. Before version 5, `auto` was also the default.
@@ -8,7 +8,7 @@ extension Study {
     func continued(_ experiment: Experiment) -> Experiment {
       guard let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
       var experiment = experiment
-      if stored.isSearch { experiment.evaluation.validatesSwaps = stored.evaluation.validatesSwaps }
+      experiment.evaluation.validatesSwaps = stored.evaluation.validatesSwaps
       if experiment.precision == nil, stored.precision == .auto { experiment.precision = .auto }
       guard experiment.precision == .auto,
         stored.arms.contains(where: stored.gainsFromBFloat16),

@@ -12,6 +12,7 @@ struct TrialFeed {
   private let hyperparametersByExperiment: [String: [SearchDimension]]
   private var recordsByNumber: [Int: TrialRecord]
   private var areLeaderboardsOutdated = true
+  private var storedByNumber: [Int: StoredTrial] = [:]
 
   init(directory: StudyDirectory) {
     self.directory = directory
@@ -23,16 +24,24 @@ struct TrialFeed {
 
   /// Returns the rows of the changed trials, and the leaderboards if one of them is finished or was before.
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
-    var rows: [DashboardTrial] = []
+    var changed: Set<Int> = []
     for stored in changes {
       guard let record = directory.record(of: stored) else { continue }
       let previous = recordsByNumber.updateValue(record, forKey: stored.number)
       if record.state != .pending || previous?.state != .pending { areLeaderboardsOutdated = true }
-      rows.append(row(of: record, stored))
+      storedByNumber[stored.number] = stored
+      changed.insert(stored.number)
+      // A failed check of the masks also withholds the robust accuracy of the other models.
+      if record.result?.robustness?.failedMaskCheck != nil { changed.formUnion(storedByNumber.keys) }
+    }
+    let numbers = areLeaderboardsOutdated ? recordsByNumber.keys.sorted() : changed.sorted()
+    let all = numbers.compactMap { recordsByNumber[$0] }.heedingMaskChecks()
+    let rows = zip(numbers, all).compactMap { number, record in
+      changed.contains(number) ? storedByNumber[number].map { row(of: record, $0) } : nil
     }
     guard areLeaderboardsOutdated else { return [.trials(rows)] }
     areLeaderboardsOutdated = false
-    let records = directory.study.withoutFormerWinners(recordsByNumber.values.sortedByNumber())
+    let records = directory.study.withoutFormerWinners(all.sortedByNumber())
     let leaderboards = directory.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
     return [.trials(rows), .leaderboards(leaderboards)]
   }

@@ -37,7 +37,9 @@ struct ONNXPreprocessing {
     var window = Self.window(of: settings.crop, masks: masks, in: sizes)
     let centerBox = settings.rules?.centerBox
     if centerBox != nil {
-      let scan = ONNXRange.scan(in: Self.isLit(values, levels: fixedLevels))
+      let scan =
+        settings.rules?.usualValues?.hasBars == true
+        ? ONNXRange.scan(in: Self.isLit(values, levels: fixedLevels)) : imageSizes.map(ONNXRange.init(count:))
       window = ONNXRange.limited(window, to: (0..<2).map { scan[$0].scaled(from: imageSizes[$0], to: sizes[$0]) })
     }
     let centers = settings.rules.map { rules in

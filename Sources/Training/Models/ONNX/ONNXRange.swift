@@ -46,15 +46,15 @@ extension ONNXRange {
   static func scan(in isLit: ONNXValue) -> [ONNXRange] {
     let ranges = [3, 2].map { otherAxis in
       let counts = isLit.reduced("Sum", [otherAxis])("Reshape", [-1])
-      let half = counts.reduced("Max", [0]) / 2
-      let isWide = counts("Greater", half).cast()
+      let quarter = counts.reduced("Max", [0]) / 4
+      let isWide = counts("Greater", quarter * 3).cast()
       let first = isWide("ArgMax")
       let last = isWide("ArgMax", with: ["select_last_index": .integer(1)])
       let rises = counts("Gather", first) - counts("Pad", [1, 0])("Gather", first)
       let falls = counts("Gather", last) - counts("Pad", [-1, 1])("Gather", last)
       return ONNXRange(
-        start: rises("Greater", half)("Where", first.cast(), 0)("Squeeze"),
-        end: falls("Greater", half)("Where", last.cast() + 1, counts.size(0))("Squeeze"))
+        start: rises("Greater", quarter)("Where", first.cast(), 0)("Squeeze"),
+        end: falls("Greater", quarter)("Where", last.cast() + 1, counts.size(0))("Squeeze"))
     }
     let sizes = [isLit.size(2), isLit.size(3)]
     let isSmall = (ranges[0].count * ranges[1].count)("Less", sizes[0] * sizes[1] * PixelRectangle.minScanArea)
