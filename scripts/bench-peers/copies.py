@@ -71,7 +71,7 @@ def found_pairs(program: str, folder: Path, side: int) -> list[tuple[str, str]]:
 
 
 def keypoints(gray: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Returns the positions and the SIFT descriptors (Lowe, 2004) of points within a disc that omits a retina's edge."""
+    """Returns the positions and the SIFT descriptors (Lowe, 2004) of points in a disc that omits a retina's edge."""
     pixels = cv2.createCLAHE(3, (6, 6)).apply(cv2.resize(gray, (384, 384), interpolation=cv2.INTER_AREA))
     disc = cv2.circle(np.zeros_like(pixels), (192, 192), 165, 255, -1)
     points, descriptors = cv2.SIFT_create(600).detectAndCompute(pixels, disc)

@@ -314,7 +314,7 @@ class PredictionTests(unittest.TestCase):
             (Image.open(write_volume("frames.tif")), {}, "found 2 frames; .*a row per slice"),
             (IMAGES[0] * 1000.0, {}, r"^images\[0\]: (?!.*npy).* anyway, add `allow_mismatch=True`$"),
             (IMAGES[:3], {}, "is ambiguous"),
-            (np.zeros((28, 32, 4)), {}, r"expected the shape .* found \(28, 32, 4\)"),
+            (np.zeros((28, 32, 4)), {}, "the fourth channel is no opaque alpha"),
             ([IMAGES[0], 7], {}, r"^images\[1\]: expected a path"),
             (["files/0.png", np.full((28, 32), np.nan)], {}, r"(?s)images, row 1: .*`skip_damaged=True`"),
             (IMAGES[0], {"class_": "1"}, r"^`method` and `class_` apply to heatmaps; add `heatmaps=True`$"),

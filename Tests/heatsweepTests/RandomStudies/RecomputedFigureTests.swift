@@ -31,7 +31,7 @@ private let python = Python.withModules("pandas", "sklearn")
         name = re.sub(r" per patient| of .*| \(95.*", "", title).lower().replace(" ", "_").replace("-", "_")
         classes = next(item["classes"] for item in summary["arms"] if item["experiment"] == experiment)
         if name == "recall":
-            name += "_" + title.removeprefix("Recall of ").removesuffix(" per patient")
+            name += "_" + title.removeprefix("recall of ").removesuffix(" per patient")
         if name in ("sensitivity", "specificity"):
             name = "recall_" + next(item for item in classes if (item == positive[1]) == (name == "sensitivity"))
         if name == "average_precision":
