@@ -141,4 +141,30 @@ import Testing
       #expect(try tested() == before.subtracting([example]))
     }
   }
+
+  @Test func `no other image is tested of a patient from whom pseudo-masks were learned`() throws {
+    let names = (0..<40).map { "\(label($0 / 2))/p\($0 / 2)_\($0 % 2).png" }
+    try ImageFolder.withNoise(names.map { "scans/\($0)" }) { folder in
+      for name in names {
+        try folder.write((0..<1024).map { $0 % 32 < 9 ? 255 : 0 }, to: "made/\(name)")
+      }
+      try folder.write(JSONEncoder().encode([names[0]]), to: "made/\(MaskExamples.fileName)")
+      let prepared = try folder.prepare("folder: scans\nmasks: made\npatients: '{patient}_*'\nsplit: {folds: 3}")
+      #expect((0..<3).flatMap { prepared.sets.fold($0, of: 3).test.names }.sorted() == names.dropFirst(2).sorted())
+    }
+  }
+
+  @Test(arguments: [[20], [20, 22]])
+  func `a copy takes its patient out of the test, unless more patients have it`(copies: [Int]) throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<32 {
+        let pixels = waves(seed: UInt64(copies.contains(number) ? 0 : number), count: 12, maxFrequency: 0.9, side: 32)
+        let path = "\(number < 20 ? "train" : "test")/\(label(number / 2))/p\(number / 2)_\(number).png"
+        try write(pixels.map { 128 + 12 * $0 }, side: 32, to: path, in: folder)
+      }
+      let names = try folder.prepare("folder: .\npatients: '{patient}_*'").test.names
+      #expect(names.count == 10)
+      #expect(names.contains { $0.hasSuffix("_21.png") } == (copies.count > 1))
+    }
+  }
 }

@@ -151,7 +151,7 @@ import Testing
       "id\($0 / 2)"
     } check: { folder in
       let prepared = try folder.prepareByConvention()
-      #expect(prepared.hasWarning("1 image has a patient in the DICOM headers who is also in another split"))
+      #expect(prepared.hasWarning("1 image has a patient who is also in another split"))
       #expect(
         prepared.test.count == 6 && prepared.omitted.names == ["test/" + Self.paths[17].replacing("png", with: "dcm")])
     }

@@ -99,7 +99,8 @@ extension EndToEndTests {
     @Test func `training images of a model are named among later test images`() throws {
       _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
-      let trainingCount = first.study.experiments[0].images.training
+      let counts = first.study.experiments[0].images
+      let trainingCount = counts.training + counts.validation
       let leak = "were trained on \(trainingCount) of the 20 test images."
       let files = ["first.heatsweep", "first.safetensors"]
       for file in files {

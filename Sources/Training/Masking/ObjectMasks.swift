@@ -75,8 +75,11 @@ package struct ObjectMasks: Sendable {
   private let maskedPositions: [Int]
   private var clickedPositions: [Int] = []
 
-  /// The positions of the images that all masks depend on, and on which no model may therefore be tested.
-  package var examplePositions: Set<Int> { Set(maskedPositions + clickedPositions) }
+  /// The positions of the images of the patients that all masks depend on, and on whom no model may be tested.
+  package var examplePositions: Set<Int> {
+    let examples = Set(maskedPositions + clickedPositions)
+    return Set(features.sets.all.imagesByPatient.filter { !examples.isDisjoint(with: $0) }.joined())
+  }
 
   /// Creates the masks without clicks.
   /// - Parameter marksObjects: if `false`, clicks mark something else, and nothing is marked without them.
@@ -156,13 +159,14 @@ package struct ObjectMasks: Sendable {
 
 extension ImageSets {
   /// The positions of the images whose masks a localizer may learn from. With a single split, these are no test images.
-  /// A cross-validation cannot test them, so they are at most a fifth of its images.
+  /// A cross-validation cannot test them, so they belong to at most a fifth of its patients.
   fileprivate var learnableMasks: [Int] {
     let hasMask = DatasetSplit.allCases.flatMap { self[$0].hasMask }
-    let masked = hasMask.indices.filter { hasMask[$0] }
-    guard !training.foldIndices.isEmpty else { return masked.filter { $0 < position(.test, 0) } }
+    guard !training.foldIndices.isEmpty else { return (0..<position(.test, 0)).filter { hasMask[$0] } }
     var random = RandomGenerator(seed: RandomGenerator.derive(0, "mask examples"))
-    return random.permutation(of: masked.count).prefix(max(imageCount / 5, 1)).map { masked[$0] }.sorted()
+    let patients = all.imagesByPatient
+    let examples = patients.map { $0.filter { hasMask[$0] } }.filter { !$0.isEmpty }
+    return random.permutation(of: examples.count).prefix(max(patients.count / 5, 1)).flatMap { examples[$0] }.sorted()
   }
 }
 

@@ -1,5 +1,6 @@
 import Files
 import Foundation
+import Images
 import Kernels
 import Models
 import Networks
@@ -128,9 +129,9 @@ package struct TrialTrainer {
     return result
   }
 
-  /// The images that the model learns from. Validation images only calibrate it, unless its head is refitted.
+  /// The images that the model learns from, and those that select and calibrate it.
   private var trainingImages: ImageHashes {
-    let own = [images.training, images.counterexamples?.training, trial.arm.refit ? images.validation : nil]
+    let own: [ImageDataset?] = [images.training, images.counterexamples?.training, images.validation]
     return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [pretrainingImages])
   }
 

@@ -325,6 +325,7 @@ final class RandomStudyRun {
     let learned = try trial.model(contentsOf: weights).trainingImages
     let sets = try ImageSets(ImageSets.Source(of: trial), from: .init())
     try require(learned.indices(in: sets.training).count == sets.training.count, "training images lack hashes")
+    try require(learned.indices(in: sets.validation).count == sets.validation.count, "validation images lack hashes")
     try require(learned.indices(in: sets.test).isEmpty, "\(trial.id) has learned from its test images")
     let patients = DatasetSplit.allCases.flatMap { split in
       Set(sets[split].names.compactMap { $0.firstMatch(of: /patient\d+/)?.0 })

@@ -15,9 +15,11 @@ extension DatasetManifest {
       [String].self, at: url.appending(path: MaskExamples.fileName), fix: "run `heatsweep masks` again")
     let paths = Set((listed ?? []).map { url.appending(path: $0).standardizedFileURL.path })
     guard !paths.isEmpty else { return }
-    let names = entries.filter { $0.mask?.urls.contains { paths.contains($0.standardizedFileURL.path) } == true }
-      .map(\.name)
+    let examples = entries.filter { $0.mask?.urls.contains { paths.contains($0.standardizedFileURL.path) } == true }
+    // The patients may have been stated after the masks were made.
+    let patients = Set(examples.map(\.patient).filter(\.isNamed))
+    let names = (examples + entries.filter { patients.contains($0.patient) }).map(\.name).uniqued()
     maskExamples = Set(names)
-    notes.add(.unused, "Not used for tests, since the masks were learned from them", files: names)
+    notes.add(.unused, "Not used for tests, since the masks were learned from their patients", files: names)
   }
 }

@@ -4,7 +4,7 @@ import Images
 import PixelProcessing
 
 /// The images that are not new to the models that would be validated or tested on them, since the dataset's own splits
-/// separate them from a copy, or from other images of a patient in the DICOM headers.
+/// separate them from a copy, or from other images of their patient.
 ///
 /// Of related images, only those in the first split or fold stay, so that test images give way to training images.
 struct Leaks {
@@ -38,11 +38,20 @@ struct Leaks {
 
     self.areKept = areKept
     keptIndices = Array(samples.indices)
-    let ofPatients = leaks(in: related.headerGroups, among: keptIndices)
+    var ofPatients = leaks(in: related.headerGroups, among: keptIndices)
     let isRelated = Set(related.copyGroups.enumerated().filter { $0 != $1 }.flatMap { [$0, $1] })
     let shown = keptIndices.filter { !isRelated.contains($0) || !isBlank(samples[$0]) }
     let copies = leaks(in: related.copyGroups, among: shown)
     self.copies = copies.valuesInKeyOrder
+    // Two patients with one image are one person. An image that more of them have, such as a title slide, is no one's.
+    let owners = Dictionary(grouping: shown) { related.copyGroups[$0] }.mapValues {
+      Set($0.map { samples[$0].patient })
+    }
+    let twins = copies.filter { owners[related.copyGroups[$0.key]]?.count == 2 }.valuesInKeyOrder
+    let originals = Dictionary(twins.map { ($0.leaked.patient, $0.original) }) { first, _ in first }
+    for (index, sample) in samples.enumerated() where sample.patient.isNamed {
+      if let original = originals[sample.patient] { ofPatients[index] = (sample, original) }
+    }
     self.ofPatients = ofPatients.filter { copies[$0.key] == nil }.valuesInKeyOrder
     guard !areKept else { return }
     let isNew = { copies[$0] == nil && ofPatients[$0] == nil }
@@ -64,7 +73,7 @@ struct Leaks {
   var leftOut: [Sample] { areKept ? [] : (copies + ofPatients).map(\.leaked) }
 
   var warnings: [DatasetWarning] {
-    [(copies, "a duplicate"), (ofPatients, "a patient in the DICOM headers who is also")].compactMap { pairs, what in
+    [(copies, "a duplicate"), (ofPatients, "a patient who is also")].compactMap { pairs, what in
       guard let first = pairs.first else { return nil }
       // In a cross-validation, the split of an image depends on the model.
       let examples = [first.leaked, first.original].map { sample in

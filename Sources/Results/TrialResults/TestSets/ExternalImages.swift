@@ -37,7 +37,7 @@ package struct ExternalImages {
     guard let own = experiment.source.customDataset else { return }
     guard let prepared = try? own.load(from: datasets) else {
       omissions.append(
-        DatasetWarning("The study’s own images are not available, so that copies of them cannot be recognized."))
+        DatasetWarning("The study’s own images are not available, so that only exact copies are recognized."))
       return
     }
     excludeImages(of: prepared)

@@ -31,8 +31,8 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package var metric = SelectionMetric.score
 
-  /// `true` if the swap test also runs on the validation images, since they select among the values of a list or a
-  /// search. Otherwise `nil`.
+  /// `true` if the swap test also runs on the validation images, which select among the values of a list or a
+  /// search, even of one that is added later. Otherwise `nil`.
   package var validatesSwaps: Bool?
 
   /// The target sensitivity (recall) of the decision threshold; `nil` to choose the threshold by balanced accuracy.

@@ -117,7 +117,7 @@ extension Experiment {
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
     usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision?.usesBFloat16 == true
-    if isSearch, runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
+    if runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
     roundTrialsUpToFolds()
   }
 
