@@ -86,6 +86,15 @@ import Testing
     }
   }
 
+  @Test(arguments: [([2, 6], false), ([6, 6, 2, 2, 6, 6, 2, 2, 0, 0], true), ([6, 6, 0, 0, 0, 0], false)])
+  func `bars are cut off if most files have them, unless they reveal the class`(widths: [Int], areCut: Bool) throws {
+    let files = widths.map { width in Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in row < width ? 0 : nil } }
+    try withModel(trainedOn: files, "npy", count: 30) { model in
+      let centers = try Set(files.map { try center(of: model.read($0, "npy")) })
+      #expect((centers.count > 1) == areCut)
+    }
+  }
+
   @Test func `brighter file of a dim dataset keeps its units`() throws {
     let dim = Self.scan(rows: 64, columns: 64, scale: 1)
     let bright = Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in (30..<34).contains(row) ? 356 : nil }

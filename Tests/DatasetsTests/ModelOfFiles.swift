@@ -29,12 +29,13 @@ struct ModelOfFiles {
 /// Runs `body` with a model of six files, `0.EXTENSION` and so on, which have these contents in turn.
 /// - Parameter yaml: further fields of `data`.
 func withModel(
-  trainedOn files: [Data], _ fileExtension: String, _ yaml: String = "", _ body: (ModelOfFiles) throws -> Void
+  trainedOn files: [Data], _ fileExtension: String, _ yaml: String = "", count: Int = 6,
+  _ body: (ModelOfFiles) throws -> Void
 ) throws {
   try inTemporaryDirectory { url in
     let folder = try ImageFolder(url, [])
     var table = "image,label\n"
-    for number in 0..<6 {
+    for number in 0..<count {
       try folder.write(files[number % files.count], to: "\(number).\(fileExtension)")
       table += "\(number).\(fileExtension),\(number % 2 == 0 ? "a" : "b")\n"
     }

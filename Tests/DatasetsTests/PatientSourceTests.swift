@@ -145,6 +145,16 @@ import Testing
     }
   }
 
+  @Test func `copy takes its patient of the DICOM headers out of the test`() throws {
+    try withHeaders(in: { $0 < 16 ? "train/" : "test/" }) {
+      "id\($0 / 2)"
+    } check: { folder in
+      let names = Self.paths[20...21].map { "test/" + $0.replacing("png", with: "dcm") }
+      try folder.write(noisyDICOM(seed: 0, patient: "id10"), to: names[0])
+      #expect(try folder.prepareByConvention().omitted.names.sorted() == names)
+    }
+  }
+
   @Test func `patient of the DICOM headers in two given splits is left out of the test`() throws {
     let parent = { (number: Int) in number < 17 ? "train/" : "test/" }
     try withHeaders(in: parent) {

@@ -101,7 +101,7 @@ extension EndToEndTests {
       let first = try StudyDirectory(sandbox.root.appending(path: "first"))
       let counts = first.study.experiments[0].images
       let trainingCount = counts.training + counts.validation
-      let leak = "were trained on \(trainingCount) of the 20 test images."
+      let leak = "have learned from \(trainingCount) of the 20 test images."
       let files = ["first.heatsweep", "first.safetensors"]
       for file in files {
         try sandbox.succeed("export", "first", "--output", file, "--with-image-hashes")
@@ -123,7 +123,7 @@ extension EndToEndTests {
       #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
 
       let second = try text(of: "run", "second", start: "model: first.heatsweep", data: "folder: new, patients: none")
-      #expect(!second.contains("were trained on"), "\(second)")
+      #expect(!second.contains("have learned from"), "\(second)")
       let external = try sandbox.succeed("test", "second", "renamed")
       #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
 

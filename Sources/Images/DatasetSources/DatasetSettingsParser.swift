@@ -160,8 +160,8 @@ extension DatasetSettingsParser {
       "positive",
       """
       The one of two classes that sensitivity refers to, such as the disease. It is known if the other class is \
-      `no`, `false`, `negative`, `absent`, `none`, `normal`, `healthy` or its negation, as in `no_tumor`, and for `0` \
-      and `1` or `benign` and `malignant`. Otherwise, reports name the recall of each class.
+      `no`, `false`, `negative`, `absent`, `none`, `normal`, `healthy` or as in `no_tumor` and `tumor_free`, and for \
+      `0` and `1` or `benign` and `malignant`. Otherwise, reports name the recall of each class.
       """),
     FieldDefinition(
       "region",

@@ -61,7 +61,7 @@ package struct UsualValues: Codable, Sendable, Equatable {
   /// The range by which all measurements are scaled; `nil` to scale each file by its percentiles.
   package let commonScaling: IntensityScaling?
 
-  /// Whether nearly all files have black bars, which are then cut off. Bars in fewer files may be a shortcut, which
+  /// Whether most files have black bars, whatever their class. These are cut off. Other bars may be a shortcut, which
   /// cutting would carry into the center.
   package let hasBars: Bool
 

@@ -61,7 +61,7 @@ package struct TrialTrainer {
         validator.swapTest = try swapTest(on: validation, donors: donors.training, trainers[0].preparation)
       }
       for index in trainers.indices {
-        // Without a pruner, the kept epoch must not depend on whether the experiment has a list.
+        // The test takes too long to follow every epoch, unless a pruner compares the epochs of several trials.
         if trial.arm.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
         try timer.measure(.training) { try trainers[index].train() }
       }

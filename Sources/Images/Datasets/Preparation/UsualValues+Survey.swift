@@ -6,13 +6,17 @@ import Parallelism
 import PixelProcessing
 import Processes
 import Randomness
+import Statistics
 
 extension UsualValues {
   /// What the survey keeps of a file.
   private struct File {
     let scale: Scale
     let bitDepth: BitDepth
-    let hasBars: Bool
+    let label: String
+
+    /// The fractions of the rows and of the columns that lie within black bars.
+    let scan: [Double]
 
     /// The usual percentiles of the center, and whether it holds the 256 levels up to 255, and up to 1.
     var center = (low: 0.0, high: 0.0)
@@ -22,9 +26,13 @@ extension UsualValues {
     /// The distance from the lowest values of the center to its upper quartile, which no small mark changes.
     var contrast = 0.0
 
-    init(_ stack: PixelStack, _ settings: DatasetSettings) {
+    init(_ stack: PixelStack, label: String, _ settings: DatasetSettings) {
+      self.label = label
       bitDepth = stack.storedDepth
-      hasBars = settings.rules?.centerBox != nil && stack.scan(settings) != PixelRectangle(stack.size)
+      let part = settings.rules?.centerBox == nil ? PixelRectangle(stack.size) : stack.scan(settings)
+      scan = [
+        Double(part.rows.count) / Double(stack.size.rows), Double(part.columns.count) / Double(stack.size.columns),
+      ]
       let hasWindow = settings.intensities == nil && stack.displayWindows(settings) != nil
       scale = hasWindow ? (stack.isCT ? .ctWindows : .windows) : bitDepth == .uint8 ? .bytes : .measurements
       guard scale == .measurements, settings.intensities == nil else { return }
@@ -56,7 +64,7 @@ extension UsualValues {
       }
       guard let first = stacks.first else { return nil }
       let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
-      return File(volume ?? first, settings)
+      return File(volume ?? first, label: candidates[sample[index][0]].label, settings)
     }.compactMap(\.self)
     guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
     let usual = files.filter { $0.scale == scale }
@@ -67,7 +75,18 @@ extension UsualValues {
     self.init(
       scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,
       commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil,
-      hasBars: 10 * files.count(where: \.hasBars) >= 9 * files.count)
+      hasBars: 2 * files.count { $0.scan != [1, 1] } > files.count && !Self.barsRevealClass(of: files))
+  }
+
+  private static func barsRevealClass(of files: [File]) -> Bool {
+    let labels = Set(files.map(\.label))
+    return labels.contains { label in
+      [0, 1].contains { axis in
+        let fractions = [true, false].map { isOwn in files.filter { ($0.label == label) == isOwn }.map(\.scan[axis]) }
+        let p = (try? mannWhitney(fractions[0], fractions[1]).p) ?? 1
+        return p * Double(labels.count) < significanceLevel
+      }
+    }
   }
 
   private static func mostFrequent<Value: CaseIterable & Equatable>(_ values: [Value]) -> Value? {

@@ -44,13 +44,13 @@ struct Leaks {
     let copies = leaks(in: related.copyGroups, among: shown)
     self.copies = copies.valuesInKeyOrder
     // Two patients with one image are one person. An image that more of them have, such as a title slide, is no one's.
-    let owners = Dictionary(grouping: shown) { related.copyGroups[$0] }.mapValues {
-      Set($0.map { samples[$0].patient })
-    }
-    let twins = copies.filter { owners[related.copyGroups[$0.key]]?.count == 2 }.valuesInKeyOrder
-    let originals = Dictionary(twins.map { ($0.leaked.patient, $0.original) }) { first, _ in first }
-    for (index, sample) in samples.enumerated() where sample.patient.isNamed {
-      if let original = originals[sample.patient] { ofPatients[index] = (sample, original) }
+    let patients = related.usesHeaders ? related.headerGroups : samples.map(\.patient).firstIndices
+    let owners = Dictionary(grouping: shown) { related.copyGroups[$0] }.mapValues { Set($0.map { patients[$0] }) }
+    let twins = copies.filter { owners[related.copyGroups[$0.key]]?.count == 2 }.sorted { $0.key < $1.key }
+    let originals = Dictionary(twins.map { (patients[$0], $1.original) }) { first, _ in first }
+    for (index, sample) in samples.enumerated() {
+      guard let original = originals[patients[index]], !original.sharesSplits(with: sample) else { continue }
+      ofPatients[index] = (sample, original)
     }
     self.ofPatients = ofPatients.filter { copies[$0.key] == nil }.valuesInKeyOrder
     guard !areKept else { return }

@@ -35,8 +35,8 @@ extension PixelStack {
       return
     }
     guard bitDepth != .uint8, settings.intensities != nil || displayWindows(settings) == nil else { return }
-    // Dim files of a wider type pass for 8-bit ones. A brighter file of that type is still in their units.
-    let isOfDimFiles = usual.scale == .bytes && usual.bitDepth == storedDepth && centerBounds().high < 4 * 255
+    // Dim files of a wider type pass for 8-bit ones. A brighter file is still in their units.
+    let isOfDimFiles = usual.scale == .bytes && usual.bitDepth != .uint8 && centerBounds().high < 4 * 255
     guard let white = isOfDimFiles && centerBounds().high > 255 ? 255 : white(among: usual.scale) else {
       if settings.intensities == nil { bitDepth = .unknown }
       return

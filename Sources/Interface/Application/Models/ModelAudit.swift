@@ -49,7 +49,7 @@ package struct ModelAudit {
     let counts = external.omissions.map { "\(dataset.path): \($0.withoutNames.text)" }
     warnings = ofModel + counts
     guard !external.includedImages.isEmpty else {
-      throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
+      throw HeatsweepError("\(dataset.path): \(path) has learned from all of these images; test it on new ones")
     }
     choices = external.choices
     images = external.images.subset(external.includedImages)

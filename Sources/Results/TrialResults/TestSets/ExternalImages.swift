@@ -113,7 +113,7 @@ package struct ExternalImages {
     let known = Set(trainingImages.indices(in: images))
     exclude(
       Array(images.imagesByPatient.filter { !known.isDisjoint(with: $0) }.joined()),
-      because: "they or other images of their patients were training images of the model or its initial weights")
+      because: "the model or its initial weights have learned from them, or from other images of their patients")
     excludePatients(in: trainingImages)
   }
 

@@ -25,7 +25,7 @@ extension Experiment {
       let remedy = "on images that the weights have never seen, or start from other weights."
       if let images = overlap(with: test, noun: "test image") {
         return DatasetWarning(
-          "The results may be far too good: \(weights) were trained on \(images).",
+          "The results may be far too good: \(weights) have learned from \(images).",
           details: "Models may have memorized these images. Test \(remedy)", canOverturnConclusion: true, topic: .leak)
       }
       guard let images = overlap(with: validation, noun: "validation image") else {
@@ -35,7 +35,7 @@ extension Experiment {
           details: "To have that checked, export them with --with-image-hashes.", canOverturnConclusion: true)
       }
       return DatasetWarning(
-        "Probabilities may be too confident: \(weights) were trained on \(images).",
+        "Probabilities may be too confident: \(weights) have learned from \(images).",
         details: "These images are also used to choose thresholds, epochs and settings. Validate \(remedy)",
         canOverturnConclusion: true, topic: .leak)
     }
