@@ -47,7 +47,8 @@ let engine = group(
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
       name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness", "Registry"]),
-    .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness", "Registry"]),
+    .target(
+      name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness", "Registry", "Statistics"]),
     .target(
       name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf]),
     .target(name: "PyTorch", dependencies: ["Files", "Kernels", "Processes"]),
@@ -78,7 +79,8 @@ let study = group(
     .target(
       name: "Studies",
       dependencies: [
-        "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
+        "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation", "Files", "Images", "Kernels",
+        "Mitigations",
         "ModelExchange", "Models", "Networks", "PixelProcessing", "Randomness", "Search",
       ]),
   ])
@@ -98,9 +100,16 @@ let training = group(
         "Attribution", "Autodiff", "Files", "Images", "Kernels", "Models", "Networks", "Randomness", "Registry",
       ]),
     .target(
+      name: "Evaluation",
+      dependencies: [
+        "Attribution", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Models", "Parallelism", "Randomness",
+        "Statistics",
+      ]),
+    .target(
       name: "Training",
       dependencies: [
-        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations", "Models",
+        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Evaluation", "Files", "Images", "Kernels",
+        "Mitigations", "Models",
         "Networks", "Parallelism", "Processes", "Randomness", "Statistics", "Studies", "TrialResults",
       ]),
     .target(
@@ -138,7 +147,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "DatasetSources", "Datasets",
-        "Documents", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism", "Processes",
+        "Documents", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism",
+        "Processes",
         "PyTorch",
         "Report", "SQLite", "Search", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
       ]),
@@ -151,18 +161,20 @@ let results = group(
     .target(
       name: "TrialResults",
       dependencies: [
-        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
+        "Attribution", "DatasetSources", "Datasets", "Documents", "Evaluation", "Files", "Images", "Kernels",
+        "Mitigations", "Models",
         "Search", "Statistics", "Studies",
       ]),
     .target(
       name: "Conclusions",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Images", "Models", "Search", "Statistics", "Studies", "TrialResults",
+        "Attribution", "Datasets", "Documents", "Evaluation", "Images", "Models", "Search", "Statistics", "Studies",
+        "TrialResults",
       ]),
     .target(
       name: "Report",
       dependencies: [
-        "Attribution", "Conclusions", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models",
+        "Attribution", "Conclusions", "Datasets", "Documents", "Evaluation", "Files", "Images", "Mitigations", "Models",
         "Parallelism", "PixelProcessing", "Search", "Statistics", "Studies", "TrialResults",
       ]),
   ])
@@ -214,7 +226,7 @@ let interface = group(
       name: "Application",
       dependencies: [
         "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage",
-        "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
+        "DatasetSources", "Datasets", "Documents", "Downloads", "Evaluation", "Files", "Images", "Kernels", "Launchers",
         "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch",
         "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training",
         "TrialResults", "ZeroMQ", logging,
@@ -223,14 +235,16 @@ let interface = group(
       name: "Commands",
       dependencies: [
         "Application", "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard",
-        "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
+        "DatasetSources", "Datasets", "Documents", "Evaluation", "Files", "Images", "Kernels", "Launchers",
+        "Mitigations",
         "ModelExchange", "Models", "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal",
         "TrialResults", "ZeroMQ", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ]),
     .target(
       name: "HeatsweepKit",
       dependencies: [
-        "Attribution", "Autodiff", "Commands", "Conclusions", "Documents", "Files", "Images", "Kernels", "Mitigations",
+        "Attribution", "Autodiff", "Commands", "Conclusions", "Documents", "Evaluation", "Files", "Images", "Kernels",
+        "Mitigations",
         "Networks", "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns", "TrialResults",
       ]),
   ])
@@ -274,14 +288,16 @@ let tests: [Target] = [
   .target(
     name: "StudyTestKit",
     dependencies: [
-      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks",
-      "Randomness", "Search", "Studies", "TrialResults",
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Evaluation", "Images", "Kernels",
+      "Mitigations", "Networks",
+      "Randomness", "Search", "Statistics", "Studies", "TrialResults",
     ],
     path: "Tests/StudyTestKit"),
   .target(
     name: "TrialTestKit",
     dependencies: [
-      "Attribution", "Autodiff", "Demos", "Images", "Kernels", "Mitigations", "Networks", "Randomness", "Studies",
+      "Attribution", "Autodiff", "Demos", "Evaluation", "Images", "Kernels", "Mitigations", "Networks", "Randomness",
+      "Statistics", "Studies",
       "StudyTestKit", "TestKit", "Training", "TrialResults",
     ],
     path: "Tests/TrialTestKit"),
@@ -316,7 +332,8 @@ let tests: [Target] = [
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
   .testTarget(name: "RegistryTests", dependencies: ["Registry"]),
   .testTarget(
-    name: "StatisticsTests", dependencies: ["Randomness", "Statistics", "TestKit"], resources: [.copy("Golden")]),
+    name: "StatisticsTests", dependencies: ["Attribution", "Evaluation", "Randomness", "Statistics", "TestKit"],
+    resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "DownloadsTests", dependencies: ["Dashboard", "Downloads"]),
   .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
@@ -330,14 +347,16 @@ let tests: [Target] = [
   .testTarget(
     name: "StudiesTests",
     dependencies: [
-      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation", "Files", "Images",
+      "Kernels",
       "Mitigations", "ModelExchange", "Networks", "Randomness", "Search", "Statistics", "Studies", "StudyTestKit",
       "TestKit", "TrialResults", "TrialTestKit", protobuf,
     ]),
   .testTarget(
     name: "TrainingTests",
     dependencies: [
-      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation", "Files", "Images",
+      "Kernels",
       "Mitigations", "ModelExchange", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Randomness",
       "Statistics", "Studies",
       "StudyTestKit", "TestKit", "Training", "TrialResults", "TrialTestKit",
@@ -361,7 +380,8 @@ let tests: [Target] = [
   .testTarget(
     name: "ReportTests",
     dependencies: [
-      "Attribution", "Autodiff", "Conclusions", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images",
+      "Attribution", "Autodiff", "Conclusions", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation",
+      "Files", "Images",
       "Mitigations", "Models", "Networks", "Randomness", "Report", "Search", "Statistics", "Studies", "StudyTestKit",
       "TestKit", "TrialResults",
     ],
@@ -376,7 +396,7 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Application", "Attribution", "Autodiff", "Cluster", "Commands", "Conclusions", "Coordination", "Dashboard",
-      "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
+      "DatasetSources", "Datasets", "Documents", "Evaluation", "Files", "Images", "Kernels", "Launchers", "Mitigations",
       "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch", "Randomness", "Report",
       "SQLite", "Search", "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training",
       "TrialResults", "ZeroMQ", logging, protobuf,
@@ -406,7 +426,8 @@ let package = Package(
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
 // since they loop over pixels, tensors, observations or trials. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Coordination", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
+  "Attribution", "Autodiff", "Coordination", "Demos", "Evaluation", "Images", "Masking", "Microkernels", "Mitigations",
+  "Models",
   "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",

@@ -30,7 +30,7 @@ import heatsweep_bench
       TrialRecord(
         trial: trial, state: .done,
         result: TrialResult(
-          divergence: nil, epochs: [], test: nil, testByClass: [:], imageDigest: "",
+          divergence: nil, epochs: [], test: nil, imageDigest: "",
           trainingSeconds: trial.arm.name == "cce" ? 2 : 4, evaluationSeconds: 1),
         failure: nil, worker: "a", attempts: 1)
     }

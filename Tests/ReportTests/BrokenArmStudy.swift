@@ -1,4 +1,5 @@
 import Demos
+import Evaluation
 import Images
 import Randomness
 import Report
@@ -93,22 +94,20 @@ struct BrokenArmStudy {
     var result = original
     let accuracy = isBroken ? 0.25 * random.uniform() : 0.9 + 0.1 * random.uniform()
     if defect.isInDemo {
-      result.test?.imageCount = 60
-      result.test?.accuracy = defect == .demoTestImages ? accuracy : isBroken ? 1 : 0.95
+      result.test?[total: .testAccuracy] = defect == .demoTestImages ? accuracy : isBroken ? 1 : 0.95
     }
     switch defect {
     case .demoTestImages, .testImages: break
     case .demoVariant:
-      result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: accuracy, flipRate: 1 - accuracy)])
-    case .demoRobustness, .robustness: result.robustness = Robustness(.measured(accuracy))
-    case .boundOfRobustness: result.robustness = Robustness(.atMost(accuracy, because: .uncheckedObjects))
+      result.test?.setVariant(.swapped, accuracy: accuracy, flipRate: 1 - accuracy)
+    case .demoRobustness, .robustness: result.test?.setRobustAccuracy(accuracy)
+    case .boundOfRobustness: result.test?.setRobustAccuracy(accuracy, obstacle: .uncheckedObjects)
     case .swapTest:
       let objects = Array(0..<80 / foldCount)
-      let outcomes = [1, accuracy].map { accuracy in
+      for (quantity, accuracy) in [(Metric.Quantity.swapControlAccuracy, 1), (.swapAccuracy, accuracy)] {
         let areCorrect = objects.map { Double($0) < accuracy * Double(objects.count) }
-        return ImageOutcomes(areCorrect, of: objects, imageCount: result.trueClasses.count)
+        result.test?.set(quantity, areCorrect: areCorrect, of: objects)
       }
-      result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
     }
     if [.robustness, .boundOfRobustness].contains(defect) { result.addRobustOutcomes(accuracy: accuracy) }
     return result
@@ -124,8 +123,8 @@ extension RandomGenerator {
 extension TrialResult {
   /// Adds the results of single images with a misleading region, of which the first ones are correct.
   mutating func addRobustOutcomes(accuracy: Double) {
-    let images = Array(trueClasses.indices)
+    let images = Array(0..<(test?.trueClasses.count ?? 0))
     let areCorrect = images.map { Double($0) < (accuracy * Double(images.count)).rounded() }
-    robustness?.outcomes = [.robustAccuracy: ImageOutcomes(areCorrect, of: images, imageCount: images.count)]
+    test?.set(.robustAccuracy, areCorrect: areCorrect, of: images)
   }
 }

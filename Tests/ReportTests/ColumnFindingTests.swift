@@ -34,8 +34,8 @@ import TrialResults
     // Each image counts once, whatever its fold, and both classes have the same weight.
     let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracies[arm] ?? .nan } }
     let (plain, adjusted) = (accuracies[0], accuracies[1])
-    let records = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap(\.result)
-    let outcomes = records.flatMap { zip($0.trueClasses, $0.predictions).map { $0 == $1 } }
+    let records = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap(\.result?.test)
+    let outcomes = records.flatMap { zip($0.trueClasses, $0.predictedClasses).map { $0 == $1 } }
     let pooled: Double = (3 * (plain[0] + plain[3]) + plain[1] + plain[2]) / 8
     #expect(abs(pooled - Double(outcomes.count { $0 }) / Double(outcomes.count)) < 1e-9)
     let difference: Double = (plain[0] - plain[1] + plain[3] - plain[2]) / 2
@@ -85,13 +85,13 @@ import TrialResults
 
     var study = PatientStudy(.init(skills: [3, 2.2], trials: 3, hasMasks: false))
     for index in 0..<3 {
-      study.records[index].result?.predictions = (0..<300).map(color)
+      study.records[index].result?.test?.predictedClasses = (0..<300).map(color)
     }
     study.addColumn("color", kind: kind, isGroup: isGroup, value: color)
     let report = study.report()
     #expect(report.shortcuts.map(\.column) == ["color"])
     #expect(report.choice?.arm == (isGroup ? "arm1" : "arm0") && report.advisedArms == (isGroup ? ["arm1"] : []))
-    #expect(report.experiment.selectionMetric == Metric(isGroup ? .score : .balancedAccuracy))
+    #expect(report.experiment.selectionMetric == Metric(isGroup ? .selectionScore : .balancedAccuracy))
   }
 
   /// Of 173 ill patients, the first 6 have the border of the healthy ones.
@@ -99,7 +99,7 @@ import TrialResults
   func `166 of 167 against 1 of 6 is a shortcut`(foundCount: Int, isShortcut: Bool) throws {
     var study = PatientStudy(.init(skills: [4], trials: 1, patientCount: 346, hasMasks: false))
     study.addColumn("borders", kind: .property) { $0 < 12 ? 0 : $0 % 2 }
-    study.records[0].result?.predictions = (0..<346).map { (foundCount...6).contains($0 / 2) ? 0 : $0 % 2 }
+    study.records[0].result?.test?.predictedClasses = (0..<346).map { (foundCount...6).contains($0 / 2) ? 0 : $0 % 2 }
     let report = study.report()
     #expect(report.findingKinds == (isShortcut ? [.shortcut, .result] : [.result]))
     guard isShortcut else { return }
@@ -149,7 +149,7 @@ import TrialResults
       }
     }
     for index in study.records.indices where study.records[index].trial.fold == 0 {
-      study.records[index].result?.predictions.replaceSubrange(0..<2, with: [1, 1])
+      study.records[index].result?.test?.predictedClasses.replaceSubrange(0..<2, with: [1, 1])
     }
     let metric = Metric(.worstGroupAccuracy)
     study.study.comparisons = [PlannedComparison(metric: metric, reference: "arm0", arm: "arm1")]
@@ -161,7 +161,10 @@ import TrialResults
     let found = [verdict.referenceMean, verdict.armMean].map { $0 ?? .nan }
     #expect(zip(found, worst).allSatisfy { abs($0 - $1) <= 0.025 } && found[1] > 0.6, "\(found) \(worst)")
     #expect(report.verdicts == [.better] && abs(verdict.gain - found[1] + found[0]) < 1e-9)
-    #expect(report.analysis.records.prefix(5).allSatisfy { abs((metric.value(of: $0) ?? 0) - found[0]) < 1e-12 })
+    #expect(
+      report.analysis.records.prefix(5).allSatisfy {
+        abs((report.table.value(of: metric, for: $0) ?? 0) - found[0]) < 1e-12
+      })
   }
 
   @Test func `values that do not fit the images are ignored`() throws {

@@ -1,6 +1,7 @@
 import Conclusions
 import Datasets
 import Documents
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -56,7 +57,7 @@ import TrialResults
   @Test func `photographs without objects get no all-clear`() {
     var study = photographs([[1, 0.5], [1, 1]])
     for index in study.records.indices where study.records[index].trial.fold != 0 {
-      study.records[index].result?.swap = .skipped(because: .noObjects)
+      study.records[index].result?.test?.obstacles["swap"] = .noObjects
     }
     let report = study.report()
     #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm0")
@@ -152,9 +153,8 @@ import TrialResults
     func sensitivity(positiveClass: Int) throws -> Double? {
       var format = ImageFormat(height: 1, width: 1, classes: ["abnormal", "normal"], segments: [])
       format.positiveClass = positiveClass
-      let predictions = ClassifierPredictions(
-        classCount: 2, trueClasses: [0, 0, 1, 1], predictedClasses: [0, 1, 1, 1], logits: [1, 0, 0, 1, 0, 2, 0, 3])
-      return PredictionMetrics(try #require(predictions), format: format).overall[.sensitivity]?.value
+      let result = TestResult(trueClasses: [0, 0, 1, 1], predictedClasses: [0, 1, 1, 1])
+      return result.test(format: format).estimate(of: .sensitivity)?.value
     }
 
     #expect(try sensitivity(positiveClass: 0) == 0.5 && sensitivity(positiveClass: 1) == 1)

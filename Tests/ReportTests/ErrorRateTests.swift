@@ -1,8 +1,10 @@
 import Conclusions
+import Evaluation
 import Foundation
 import Randomness
 import Report
 import Statistics
+import StudyTestKit
 import TestKit
 import Testing
 
@@ -95,13 +97,10 @@ import Testing
         }
       }
       let (patients, classes) = (images.map(\.patient), images.map(\.classIndex))
-      let predictions = try #require(
-        ClassifierPredictions(
-          classCount: 2, trueClasses: classes, predictedClasses: images.map { $0.logit > 0 ? 1 : 0 },
-          logits: images.flatMap { [0, $0.logit] }))
+      let outcomes = Outcomes(logOdds: images.map(\.logit), trueClasses: classes, patients: patients)
       let metrics = [
-        ("AUROC", predictions.linearizedAUROC(patients: patients), 2.squareRoot()),
-        ("balanced accuracy", predictions.accuracy(strata: classes), 2),
+        ("AUROC", outcomes.auroc, 2.squareRoot()),
+        ("balanced accuracy", outcomes.balancedAccuracy, 2),
       ]
       for (name, metric, scale) in metrics {
         let scores = ModelScores(

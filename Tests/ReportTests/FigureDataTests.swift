@@ -30,7 +30,7 @@ import TrialResults
   @Test func `ROC curve is per image if a patient of one fold has two classes`() throws {
     var study = PatientStudy(
       .init(skills: [2], externalSkills: [[2]], foldCount: 3, trials: 3, patientCount: 36, slicesPerPatient: 2))
-    study.records[0].result?.trueClasses[0] = 1
+    study.records[0].result?.test?.trueClasses[0] = 1
     let titles = try study.report().html().matches(of: /<title>(\w+ternal test set[^<]*)/).map { String($0.1) }
     #expect(titles == ["External test set hospital0, per patient", "Internal test set"])
   }
@@ -83,7 +83,7 @@ import TrialResults
 
   @Test func `threshold is not rounded to 1`() throws {
     var study = PatientStudy(.init(skills: [2], trials: 1, patientCount: 20))
-    study.records[0].result?.operatingPoint = OperatingPoint(threshold: 0.9962)
+    study.records[0].result?.test?.operatingPoint = OperatingPoint(threshold: 0.9962)
     #expect(try study.report().html().contains(">0.9962<"))
   }
 
@@ -124,7 +124,7 @@ import TrialResults
   @Test func `marker of a ROC curve is the operating point of its models`() throws {
     let study = PatientStudy(.init(skills: [2], trials: 1))
     let result = try #require(study.records[0].result)
-    let pairs = Array(zip(result.trueClasses, result.predictions))
+    let pairs = Array(zip(result.test?.trueClasses ?? [], result.test?.predictedClasses ?? []))
     let rates = [1, 0].map { name in NumberText.percent(Double(pairs.count { $0 == (name, name) }) / 150) }
     let html = try study.report().html()
     let figure = try #require(html.firstMatch(of: /(?s)<figure id="scans-roc">.*?<\/figure>/)).0

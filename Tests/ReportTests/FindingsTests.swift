@@ -99,7 +99,7 @@ import Testing
     var study = Self.study(values, values)
     study.study.experiments[0].images.test = imageCount
     for index in study.records.indices {
-      study.records[index].result?.test?.imageCount = imageCount
+      study.records[index].trial.experiment.images.test = imageCount
     }
     let difference = study.report().differences[0]
     #expect(difference.verdict == verdict && difference.differenceLower == nil && difference.differenceUpper == nil)
@@ -140,7 +140,7 @@ import Testing
   @Test func `cost of an improvement is a warning`() throws {
     var study = SyntheticStudy(trials: [12])
     for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
-      study.records[index].result?.test?.accuracy = 0.9 - 0.001 * Double(index)
+      study.records[index].result?.test?[total: .testAccuracy] = 0.9 - 0.001 * Double(index)
     }
     let report = study.report()
     #expect(report.verdicts == [.better] && report.warningKinds.contains(.harm))
@@ -152,7 +152,7 @@ import Testing
     for index in study.records.indices {
       study.records[index].state = .done
       var result = SyntheticStudy.result(inside: 0.5)
-      result.test?.accuracy = (index < 12 ? 0.1 : 0.9) + 0.001 * Double(index % 12)
+      result.test?[total: .testAccuracy] = (index < 12 ? 0.1 : 0.9) + 0.001 * Double(index % 12)
       study.records[index].result = result
     }
     let report = study.report()
@@ -190,7 +190,7 @@ import Testing
     #expect(try panels() == 2)
     // Metrics without any difference are left out.
     for index in study.records.indices {
-      study.records[index].result?.test?.accuracy = 1
+      study.records[index].result?.test?[total: .testAccuracy] = 1
     }
     #expect(try panels() == 1)
   }

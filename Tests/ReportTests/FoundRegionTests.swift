@@ -22,7 +22,7 @@ import TrialResults
     let region = RegionMap.all(in: Tensor([1, 1, 2, 2], [1, 0, 0, 1]), geometry: geometry)[0]
     let heatmap = [Float](repeating: 1, count: format.pixelsPerImage)
     for record in study.records {
-      var result = try #require(record.result)
+      var result = try #require(record.result?.test)
       result.logits = nil
       var examples = TrialExamples(of: result, on: images) { $0.map { _ in heatmap } }
       if record.trial.arm.name == "arm1" {

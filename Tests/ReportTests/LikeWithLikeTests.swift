@@ -35,8 +35,8 @@ import TrialResults
     oneFoundIn: Int, isLoss: Bool
   ) throws {
     var study = PatientStudy(.init(skills: [1], trials: 1, hasMasks: false))
-    study.records[0].result?.predictions = (0..<300).map { $0 % 4 == 1 ? 1 : 0 }
-    study.records[0].result?.test?.accuracy = 0.75
+    study.records[0].result?.test?.predictedClasses = (0..<300).map { $0 % 4 == 1 ? 1 : 0 }
+    study.records[0].result?.test?[total: .testAccuracy] = 0.75
     var stored = ExternalTest.Predictions(
       images: TestImages(files: (0..<300).map { "\($0)" }), trueClasses: Array(repeating: 1, count: 300))
     stored.logits[study.records[0].trial.id] = ClassLogits(

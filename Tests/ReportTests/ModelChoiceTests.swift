@@ -1,9 +1,11 @@
 import Conclusions
+import Evaluation
 import Foundation
 import Mitigations
 import Report
 import Statistics
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import TrialResults
@@ -37,20 +39,19 @@ import TrialResults
 
   /// Returns the report of a study that plans to compare the accuracy on the original images, in which `arm0` is
   /// the best.
-  private func report(skills: [Double], robustness: [Robustness.MisledAccuracy]) -> StudyReport {
+  private func report(skills: [Double], robustness: [Double?]) -> StudyReport {
     var study = PatientStudy(.init(skills: skills))
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "arm0", arm: "arm1")]
     for index in study.records.indices {
-      study.records[index].result?.robustness = Robustness(robustness[index / 5])
-      if case .measured(let accuracy) = robustness[index / 5] {
-        study.records[index].result?.addRobustOutcomes(accuracy: accuracy)
-      }
+      let accuracy = robustness[index / 5]
+      study.records[index].result?.test?.setRobustAccuracy(accuracy, obstacle: accuracy == nil ? .missedShortcut : nil)
+      if let accuracy { study.records[index].result?.addRobustOutcomes(accuracy: accuracy) }
     }
     return study.report()
   }
 
   @Test func `score counts the balanced accuracy twice, and the worst case once`() throws {
-    let report = report(skills: [20, 2], robustness: [.measured(0.1), .measured(0.7)])
+    let report = report(skills: [20, 2], robustness: [0.1, 0.7])
     let won = try #require(report.experiment.challenges.first)
     let accuracy = try #require(won.arm.mean(of: Metric(.balancedAccuracy)))
     let score: Double = (2 * accuracy + 0.7) / 3
@@ -59,11 +60,9 @@ import TrialResults
     #expect(report.choice?.arm == "arm1" && report.verdicts == [.worse] && report.advisedArms.isEmpty)
   }
 
-  @Test(arguments: [
-    [Robustness.MisledAccuracy.measured(0.8), .measured(0.83)], [.measured(0.1), .unreliable(.missedShortcut)],
-  ])
+  @Test(arguments: [[0.8, 0.83], [0.1, nil]] as [[Double?]])
   func `arm that is hardly better, or was not tested where the default fails, is not chosen`(
-    robustness: [Robustness.MisledAccuracy]
+    robustness: [Double?]
   ) {
     #expect(report(skills: [4, 4], robustness: robustness).choice?.reason == .default)
   }
@@ -96,8 +95,8 @@ import TrialResults
   @Test func `check of the masks that fails for one model leaves all without a robust accuracy`() {
     var study = mitigated(.init(skills: [6, 2]))
     for index in study.records.indices {
-      let measured = Robustness(.measured(index < 5 ? 0.5 : 0.98))
-      study.records[index].result?.robustness = index == 1 ? Robustness(.unreliable(.missedShortcut)) : measured
+      study.records[index].result?.test?.setRobustAccuracy(index < 5 ? 0.5 : 0.98)
+      if index == 1 { study.records[index].result?.test?.setRobustAccuracy(nil, obstacle: .missedShortcut) }
     }
     let report = study.report()
     #expect(!report.experiment.hasValues(.robustAccuracy))
@@ -107,8 +106,8 @@ import TrialResults
   }
 
   @Test func `arm that guesses is not chosen, although no shortcut misleads it`() {
-    #expect(report(skills: [1.5, -0.1], robustness: [.measured(0), .measured(0.5)]).choice?.arm == "arm0")
-    #expect(report(skills: [-0.1, 4], robustness: [.measured(0.5), .measured(0)]).choice?.arm == "arm1")
+    #expect(report(skills: [1.5, -0.1], robustness: [0, 0.5]).choice?.arm == "arm0")
+    #expect(report(skills: [-0.1, 4], robustness: [0.5, 0]).choice?.arm == "arm1")
   }
 
   @Test func `order of two equal arms changes neither the choice nor the finding`() {
@@ -132,7 +131,7 @@ import TrialResults
     var study = PatientStudy(.init(skills: [4, 4], foldCount: 5, failed: [5, 6]))
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "arm0", arm: "arm1")]
     for index in study.records.indices {
-      study.records[index].result?.robustness = Robustness(.measured(index % 5 < 2 ? 0 : 1))
+      study.records[index].result?.test?.setRobustAccuracy(index % 5 < 2 ? 0 : 1)
     }
     let report = study.report()
     #expect(report.choice?.reason == .default)
@@ -150,18 +149,14 @@ import TrialResults
       .init(skills: errors.map { _ in 1 }, trials: 1, patientCount: 200, hasMasks: false, isLinearProbe: true))
     study.study.experiments[0].evaluation.metric = metric
     study.addColumn("Marks", isGroup: true) { $0 < 40 ? 1 : 0 }
-    let format = study.study.experiments[0].source.format
     let classes = (0..<200).map { $0 % 2 }
     for (arm, (few, many)) in errors.enumerated() {
       let predictions = classes.enumerated().map { (20 - few..<20 + many).contains($0 / 2) ? 1 - $1 : $1 }
       // Only “arm4” ranks all patients correctly, and only “arm5” is confident.
       let margin: Float = arm == 5 ? 2.5 : 0.2
       let logits = (arm == 4 ? classes : predictions).flatMap { index -> [Float] in [0, index == 1 ? margin : -margin] }
-      study.records[arm].result?.predictions = predictions
-      study.records[arm].result?.logits = ClassLogits(logits, classCount: 2)
-      study.records[arm].result?.predictionMetrics = ClassifierPredictions(
-        classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: logits
-      ).map { PredictionMetrics($0, format: format) }
+      study.records[arm].result?.test?.predictedClasses = predictions
+      study.records[arm].result?.test?.logits = ClassLogits(logits, classCount: 2)
     }
     let report = study.report()
     #expect(report.choice?.arm == chosen && report.choice?.reason == .better && report.advisedArms == [chosen])

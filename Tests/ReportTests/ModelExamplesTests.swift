@@ -14,12 +14,12 @@ import TrialResults
   /// Saves examples for all models of a study, whose heatmaps have their trial's number as the hottest pixel.
   private func saveExamples(of study: inout SyntheticStudy) throws {
     for index in study.records.indices {
-      study.records[index].result?.trueClasses = images.classIndices
-      study.records[index].result?.predictions = images.classIndices
+      study.records[index].result?.test?.trueClasses = images.classIndices
+      study.records[index].result?.test?.predictedClasses = images.classIndices
       let record = study.records[index]
       var heatmap = [Float](repeating: 0.01, count: images.format.pixelsPerImage)
       heatmap[record.trial.number] = 1
-      let examples = TrialExamples(of: try #require(record.result), on: images) { $0.map { _ in heatmap } }
+      let examples = TrialExamples(of: try #require(record.result?.test), on: images) { $0.map { _ in heatmap } }
       let directory = models.appending(path: record.trial.id)
       try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
       try examples.write(to: directory.appending(path: TrialExamples.fileName), format: images.format)
@@ -73,20 +73,20 @@ import TrialResults
   @Test func `median model has the median fraction among included models`() throws {
     var study = SyntheticStudy(trials: [5])
     for index in 0..<5 {
-      study.records[index].result?.test?[.hirescam]?.means[.inside] = [0.5, 0.1, 0.9, 0.3, 0.7][index]
+      study.records[index].result?.test?[total: Metric(.hirescam, .inside)] = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     // The lower of two.
     study.records[2].result?.epochs[4].setValidationAccuracy(0.1)
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
     // NaN is ignored.
-    study.records[1].result?.test?[.hirescam]?.means[.inside] = .nan
+    study.records[1].result?.test?[total: Metric(.hirescam, .inside)] = .nan
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     #expect(study.records.included(experiment: "size", arm: "nobody").medianModel == nil)
     // Without masks, accuracies are compared.
     for index in 0..<5 {
-      study.records[index].result?.test?[.hirescam]?.means[.inside] = nil
-      study.records[index].result?.test?.accuracy = [0.5, 0.1, 0.9, 0.3, 0.7][index]
+      study.records[index].result?.test?[total: Metric(.hirescam, .inside)] = nil
+      study.records[index].result?.test?[total: .testAccuracy] = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
     #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
   }

@@ -1,6 +1,7 @@
 import DatasetSources
 import Datasets
 import Documents
+import Evaluation
 import Foundation
 import Images
 import Randomness
@@ -234,51 +235,36 @@ struct NullStudy {
       rule(model.logits(of: image.features))
     }
 
-    func outcomes(of indices: [Int], inBackgroundsOfOwnClass: Bool) -> (accuracy: Double, images: ImageOutcomes) {
+    func outcomes(of indices: [Int], inBackgroundsOfOwnClass: Bool) -> [Bool] {
       // All arms get the same backgrounds.
       var random = RandomGenerator(seed: UInt64(trial.fold ?? 0))
-      let areCorrect = indices.map { index in
+      return indices.map { index in
         var image = test[index]
         let donors = test.filter { ($0.classIndex == image.classIndex) == inBackgroundsOfOwnClass }
         let background = Self.objectFeatureCount...
         image.features[background] = donors[random.uniform(below: donors.count)].features[background]
         return decision(on: image).classIndex == image.classIndex
       }
-      let accuracy = balancedAccuracy(areCorrect, classes: indices.map { test[$0].classIndex })
-      return (accuracy, ImageOutcomes(areCorrect, of: indices, imageCount: test.count))
     }
 
-    var result = result(of: test.map(decision), on: test, format: trial.experiment.source.format)
-    let areCorrect = validation.map { decision(on: $0).classIndex == $0.classIndex }
-    let accuracy = balancedAccuracy(areCorrect, classes: validation.map(\.classIndex))
-    result.epochs = [EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)]
-    result.operatingPoint = rule.operatingPoint
+    let decisions = test.map(decision)
+    let byPatient = Dictionary(zip(test.map(\.patient), decisions.map { [$0] }), uniquingKeysWith: +)
+    let patients = design.maxImagesPerPatient > 1 ? test.compactMap { byPatient[$0.patient] } : []
+    var result = TestResult(
+      decisions, patients: patients.map(Decision.init(meanOf:)), trueClasses: test.map(\.classIndex))
+    let validated = Outcomes(validation.map(decision), trueClasses: validation.map(\.classIndex))
+    let accuracy = (validated.balancedAccuracy ?? validated.accuracy)?.value ?? 0
     let masked = test.indices.filter { test[$0].hasMask }
     if Set(masked.map { test[$0].classIndex }).count > 1 {
-      let exchanged = outcomes(of: masked, inBackgroundsOfOwnClass: false)
-      result.robustness = Robustness(.measured(exchanged.accuracy))
-      result.robustness?.outcomes = [.robustAccuracy: exchanged.images]
+      result.set(.robustAccuracy, areCorrect: outcomes(of: masked, inBackgroundsOfOwnClass: false), of: masked)
     }
-    if design.edit == .swap {
-      let both = [true, false].map { outcomes(of: Array(test.indices), inBackgroundsOfOwnClass: $0).images }
-      result.swap = .tested(control: both[0], swapped: both[1])
+    for (quantity, isControl) in [(Metric.Quantity.swapControlAccuracy, true), (.swapAccuracy, false)]
+    where design.edit == .swap {
+      let all = Array(test.indices)
+      result.set(quantity, areCorrect: outcomes(of: all, inBackgroundsOfOwnClass: isControl), of: all)
     }
     externalLogits[trial.id] = ClassLogits(of: images.filter { $0.part == nil }.map(decision))
-    return result
-  }
-
-  private func result(of decisions: [Decision], on test: [Image], format: ImageFormat) -> TrialResult {
-    let predictions = ClassifierPredictions(decisions, trueClasses: test.map(\.classIndex))
-    let accuracy = predictions?.confusion.accuracy?.value ?? 0
-    var result = TrialResult(
-      test: Evaluation(imageCount: test.count, accuracy: accuracy, loss: 1, mapMetrics: [:]), testByClass: [:])
-    result.trueClasses = test.map(\.classIndex)
-    result.predictions = decisions.map(\.classIndex)
-    result.logits = ClassLogits(of: decisions)
-    result.predictionMetrics = predictions.map { PredictionMetrics($0, format: format) }
-    guard design.maxImagesPerPatient > 1 else { return result }
-    let byPatient = Dictionary(zip(test.map(\.patient), decisions.map { [$0] }), uniquingKeysWith: +)
-    result.patientDecisions = PatientDecisions(test.compactMap { byPatient[$0.patient] }.map(Decision.init(meanOf:)))
-    return result
+    let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)
+    return TrialResult(epochs: [epoch], test: result)
   }
 }

@@ -44,7 +44,7 @@ import TrialResults
       }
       result.trainingSeconds = abs(value)
       result.evaluationSeconds = abs(value)
-      result.test?.loss = value
+      result.test?[total: Metric(.testLoss)] = value
       study.records[index].result = result
     }
     _ = try html(study)
@@ -97,7 +97,6 @@ import TrialResults
       study.records[index].state = .diverged
       study.records[index].result?.epochs = []
       study.records[index].result?.test = nil
-      study.records[index].result?.testByClass = [:]
     }
     let report = try report(study)
     #expect(report.conclusions[0].findings == [.noModels(trials: report.analysis.counts)] && report.choice == nil)
@@ -114,7 +113,7 @@ import TrialResults
       PlannedComparison(metric: $0, reference: "cce", arm: "heatmap")
     }
     for index in study.records.indices {
-      study.records[index].result?.test?[.gradcam]?.means[.onMarker] = nil
+      study.records[index].result?.test?[total: Metric(.gradcam, .onMarker)] = nil
     }
     let undefined = try report(study).comparisons.filter { $0.verdict == .undecided(.noValues) }
     #expect(undefined.map(\.experiment) == ["marker"] && undefined.map(\.metric) == [.gradcamOnMarker])
@@ -124,9 +123,9 @@ import TrialResults
     var study = SyntheticStudy(trials: [4, 4])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "cce", arm: "heatmap")]
     for index in study.records.indices {
-      study.records[index].result?.test?[.hirescam]?.means[.inside] = index == 0 ? .nan : 0.5
+      study.records[index].result?.test?[total: Metric(.hirescam, .inside)] = index == 0 ? .nan : 0.5
       study.records[index].trial.arm.learningRate = 1e-3
-      study.records[index].result?.robustness = nil
+      study.records[index].result?.test?.setRobustAccuracy(nil)
       study.records[index].result?.epochs = [
         EpochResult(trainingLoss: .nan, trainingAccuracy: 1, validationLoss: .infinity, validationAccuracy: 1)
       ]

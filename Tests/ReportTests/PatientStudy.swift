@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -182,25 +183,20 @@ struct PatientStudy {
       let values = logits(for: images, skill: shape.skills[arm], difficulties: shifted)
       let predictions = classes.indices.map { values[2 * $0 + 1] > values[2 * $0] ? 1 : 0 }
       var result = SyntheticStudy.result(inside: 0.3 + 0.1 * random.uniform())
-      if !shape.hasMasks { result.test?.mapMetrics = [:] }
-      result.test?.accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
-      result.test?.imageCount = classes.count
       result.epochs[0].setValidationAccuracy(NormalDistribution.upperTail(-shape.skills[arm] / 2))
-      result.trueClasses = classes
-      result.predictions = predictions
-      result.logits = ClassLogits(values, classCount: 2)
-      result.patientDecisions = Self.patientDecisions(values, of: images)
-      result.predictionMetrics = ClassifierPredictions(
-        classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
-      ).map { PredictionMetrics($0, format: trial.experiment.source.format) }
-      if !shape.swaps.isEmpty {
+      var test = TestResult(trueClasses: classes, predictedClasses: predictions)
+      if shape.hasMasks { test.totals = result.test?.totals ?? [:] }
+      test[total: .testAccuracy] = nil
+      test.logits = ClassLogits(values, classCount: 2)
+      test.patientDecisions = Self.patientDecisions(values, of: images)
+      for (quantity, accuracy) in zip(
+        [Metric.Quantity.swapControlAccuracy, .swapAccuracy], shape.swaps.isEmpty ? [] : shape.swaps[arm])
+      {
         let count = 80 / (shape.foldCount ?? 1)
-        let outcomes = shape.swaps[arm].map { accuracy in
-          let areCorrect = (0..<count).map { Double($0) < (accuracy * Double(count)).rounded() }
-          return ImageOutcomes(areCorrect, of: Array(0..<count), imageCount: classes.count)
-        }
-        result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
+        let areCorrect = (0..<count).map { Double($0) < (accuracy * Double(count)).rounded() }
+        test.set(quantity, areCorrect: areCorrect, of: Array(0..<count))
       }
+      result.test = test
       records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1))
     }
@@ -231,7 +227,7 @@ struct PatientStudy {
     let format = study.experiments[0].source.format
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     for record in records {
-      guard var result = record.result else { continue }
+      guard var result = record.result?.test else { continue }
       // Only the first images are drawn. Their brightness is their fold.
       let count = min(result.trueClasses.count, 4 * shape.slicesPerPatient)
       result.logits = nil

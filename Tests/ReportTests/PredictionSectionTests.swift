@@ -1,10 +1,12 @@
 import Conclusions
 import DatasetSources
+import Evaluation
 import Foundation
 import Images
 import Report
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 import TrialResults
 
@@ -23,14 +25,12 @@ import TrialResults
       study.records[index].trial.experiment.source = .custom(dataset)
       let trueClasses = (0..<40).map { $0 % classes }
       let predictions = trueClasses.enumerated().map { $0 % 10 == 3 ? ($1 + 1) % classes : $1 }
-      study.records[index].result?.trueClasses = trueClasses
-      study.records[index].result?.predictions = predictions
+      study.records[index].result?.test?.trueClasses = trueClasses
+      study.records[index].result?.test?.predictedClasses = predictions
       let interval = ConfidenceInterval(lower: 0.72, upper: 0.98, confidence: 0.95)
-      let estimates: PredictionMetrics.Estimates = [
-        .auroc: Estimate(value: 0.875, interval: interval), .calibrationError: Estimate(value: 0.0625),
-      ]
-      study.records[index].result?.predictionMetrics = PredictionMetrics(
-        overall: estimates, byClass: [names[0]: [.specificity: Estimate(value: 0.8125)]])
+      study.records[index].result?.test?.totals[""]?["auroc"] = Estimate(value: 0.875, interval: interval)
+      study.records[index].result?.test?[total: Metric(.calibrationError)] = 0.0625
+      study.records[index].result?.test?[total: Metric(.specificity), of: "class \(names[0])"] = 0.8125
     }
     return study
   }
@@ -91,16 +91,18 @@ import TrialResults
 
   @Test func `most confident errors of all folds are listed in order`() throws {
     let study = PatientStudy(.init(skills: [1.5], foldCount: 3, trials: 3, patientCount: 150))
-    let logOdds = try study.records.flatMap { try #require($0.result).mostConfidentErrors.map { Double($0.logOdds) } }
+    let logOdds = try study.records.flatMap {
+      try #require($0.result?.test).mostConfidentErrors.map { Double($0.logOdds) }
+    }
     try #require(logOdds.count > 20)
     let html = try study.report().html()
     let expected = logOdds.sorted(by: >).prefix(20).map { NumberText.percent(1 / (1 + exp(-$0))) }
     #expect(try errorRows(in: html).map { $0[2] } == expected)
     #expect(!html.contains(/\d+-\d+\.png/))
     for row in try errorRows(in: html) {
-      let result = try #require(study.records.first { $0.trial.id == row[3] }?.result)
+      let result = try #require(study.records.first { $0.trial.id == row[3] }?.result?.test)
       let image = try #require(Int(row[4]))
-      #expect(result.predictions[image] != result.trueClasses[image])
+      #expect(result.predictedClasses[image] != result.trueClasses[image])
     }
   }
 
@@ -116,15 +118,10 @@ import TrialResults
   @Test func `errors among three classes are ordered by the probability beside them`() throws {
     let format = ImageFormat(height: 4, width: 4, classes: ["a", "b", "c"], segments: [])
     let logits: [Float] = [-5, 1, 0.9, 0, 3, -5, 0, 2, 0, 0, 0, 2]
-    var result = SyntheticStudy.result(inside: 0.5)
-    result.trueClasses = [0, 0, 1, 2]
-    result.predictions = [1, 1, 1, 2]
+    var result = TestResult(trueClasses: [0, 0, 1, 2], predictedClasses: [1, 1, 1, 2])
     result.logits = ClassLogits(logits, classCount: 3)
-    let predictions = try #require(
-      ClassifierPredictions(
-        classCount: 3, trueClasses: result.trueClasses, predictedClasses: result.predictions, logits: logits))
     let audit = Audit(
-      format: format, region: .masks, result: result, byImage: predictions, byPatient: nil,
+      format: format, region: .masks, test: result.test(format: format),
       examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), inference: nil)
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }

@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Evaluation
 import Foundation
 import Images
 import Randomness
@@ -231,33 +232,24 @@ struct RandomStudy {
     let classes = tested.map(\.classIndex)
     let predictions = scores.map { $0 > 0 ? 1 : 0 }
     let logits = scores.flatMap { score -> [Float] in [0, Float(score)] }
-    let accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
     let validation = min(Self.accuracy(ofSkill: skill) + 0.02 * random.normal(), 1)
-    var result = TrialResult(
-      epochs: [EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)],
-      test: Evaluation(imageCount: classes.count, accuracy: accuracy, loss: 1, mapMetrics: [:]), testByClass: [:])
-    result.trueClasses = classes
-    result.predictions = predictions
-    result.logits = ClassLogits(logits, classCount: 2)
-    // Further metrics decide nothing, and would double the time of the report.
-    result.predictionMetrics = ClassifierPredictions(
-      classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: logits
-    )?.auroc.overall.map { PredictionMetrics(overall: [.auroc: $0]) }
-    result.swap = swap(of: trial, imageCount: classes.count)
-    return result
+    var test = TestResult(trueClasses: classes, predictedClasses: predictions)
+    test.logits = ClassLogits(logits, classCount: 2)
+    addSwap(of: trial, to: &test)
+    let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)
+    return TrialResult(epochs: [epoch], test: test)
   }
 
   /// All models of a fold get the same pasted images, some of which are hard for all of them.
-  private func swap(of trial: Trial, imageCount: Int) -> SwapResult {
+  private func addSwap(of trial: Trial, to test: inout TestResult) {
     var images = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", "\(trial.fold ?? 0)"))
     var model = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", trial.id))
     let objects = Array(0..<75 / (foldCount ?? 1))
     let reliance = effect == .background && trial.arm.learningRate < Self.rates[2] ? 2.0 : 0
-    let outcomes = [0.7, 0.7 - reliance].map { margin in
+    for (quantity, margin) in [(Metric.Quantity.swapControlAccuracy, 0.7), (.swapAccuracy, 0.7 - reliance)] {
       let areCorrect = objects.map { _ in margin + images.normal() + 0.2 * model.normal() > 0 }
-      return ImageOutcomes(areCorrect, of: objects, imageCount: imageCount)
+      test.set(quantity, areCorrect: areCorrect, of: objects)
     }
-    return .tested(control: outcomes[0], swapped: outcomes[1])
   }
 }
 

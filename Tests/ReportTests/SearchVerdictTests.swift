@@ -1,4 +1,5 @@
 import Conclusions
+import Evaluation
 import Foundation
 import Report
 import Studies
@@ -25,8 +26,8 @@ struct SearchVerdictTests {
       let epoch = EpochResult(
         trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
         validationAccuracy: validation)
-      let test = Evaluation(imageCount: 8, accuracy: accuracy, loss: 1, mapMetrics: [:])
-      var result = TrialResult(epochs: [epoch], test: accuracy.isNaN ? nil : test, testByClass: [:])
+      let test = TestResult(accuracy: accuracy)
+      var result = TrialResult(epochs: [epoch], test: accuracy.isNaN ? nil : test)
       result.isPruned = accuracy.isNaN
       return TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: "w", attempts: 1)
     }
@@ -147,7 +148,7 @@ struct SearchVerdictTests {
     var study = searches(winners: [6], others: [5])
     study.external = []
     for index in study.records.indices {
-      study.records[index].result?.robustness = Robustness(.measured(index == 0 ? 0.99 : 0))
+      study.records[index].result?.test?.setRobustAccuracy(index == 0 ? 0.99 : 0)
     }
     let report = study.report()
     #expect(report.shortcuts.isEmpty && Reliance(of: report.experiment.chosenArm)?.drop.after == 0.99)
@@ -178,8 +179,8 @@ struct SearchVerdictTests {
     var study = PatientStudy(.init(skills: [2], foldCount: 5, trials: 10, markEffects: [4], failed: [9]))
     for (index, trial) in study.study.trials(takingLearningRatesInTurn: [0.1, 0.2]).enumerated() {
       study.records[index].trial = trial
-      guard index < 5, let count = study.records[index].result?.predictions.count else { continue }
-      study.records[index].result?.predictions = Array(repeating: 0, count: count)
+      guard index < 5, let count = study.records[index].result?.test?.predictedClasses.count else { continue }
+      study.records[index].result?.test?.predictedClasses = Array(repeating: 0, count: count)
       study.records[index].result?.epochs[0].setValidationAccuracy(0.5)
     }
     let report = study.report()

@@ -1,7 +1,9 @@
 import Conclusions
+import Evaluation
 import Foundation
 import Report
 import Studies
+import StudyTestKit
 import Testing
 import TrialResults
 
@@ -26,9 +28,8 @@ struct SettingsSectionTests {
       }
       let validation = (trial.arm.batchSize == 16 ? 0.7 : 0.5) + (trial.arm.optimizer == .sgd ? 0.1 : 0)
       let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)
-      let test = Evaluation(
-        imageCount: 8, accuracy: trial.arm.batchSize == 16 ? 0.625 : 0.875, loss: 1, mapMetrics: [:])
-      let result = TrialResult(epochs: [epoch], test: test, testByClass: [:])
+      let test = TestResult(accuracy: trial.arm.batchSize == 16 ? 0.625 : 0.875)
+      let result = TrialResult(epochs: [epoch], test: test)
       return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
     }
     let versions = SoftwareVersions(heatsweep: "", swift: "", oneDNN: "", zeroMQ: "", sqlite: "", cpuModel: "")

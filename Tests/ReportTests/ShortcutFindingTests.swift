@@ -1,6 +1,7 @@
 import Conclusions
 import DatasetSources
 import Datasets
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -17,7 +18,7 @@ import TrialResults
   struct Models {
     var test = 0.98
     var robust: Double?
-    var unreliability: Robustness.Unreliability?
+    var unreliability: Edit.Obstacle?
   }
 
   /// An experiment whose first arm has no mitigation.
@@ -39,10 +40,10 @@ import TrialResults
       let models = arms.first { $0.name == trial.arm.name }?.models ?? Models()
       var result = SyntheticStudy.result(inside: 0.5 + 0.001 * Double(trial.replicate % 3))
       let noise = 0.0002 * Double(trial.replicate)
-      result.test?.accuracy = models.test + noise
+      result.test?[total: .testAccuracy] = models.test + noise
       result.epochs[0].setValidationAccuracy(validation)
-      let measured = models.robust.map { Robustness.MisledAccuracy.measured($0 + noise * (1 + models.test)) }
-      result.robustness = Robustness(models.unreliability.map { .unreliable($0) } ?? measured ?? .undefined)
+      let measured = models.unreliability == nil ? models.robust.map { $0 + noise * (1 + models.test) } : nil
+      result.test?.setRobustAccuracy(measured, obstacle: models.unreliability)
       study.records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local-1", attempts: 1))
     }
@@ -99,7 +100,7 @@ import TrialResults
   }
 
   @Test func `incomplete masks leave the reliance undetermined`() throws {
-    let unreliability = Robustness.Unreliability.missedShortcut
+    let unreliability = Edit.Obstacle.missedShortcut
     let models = Models(robust: 0.95, unreliability: unreliability)
     let study = Self.study(try Self.stamps(), [("plain", models), ("mitigated", models)])
     let report = study.report()
@@ -110,8 +111,8 @@ import TrialResults
   @Test func `class that models never find is a warning`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.95, robust: 0.99))])
     for index in study.records.indices {
-      study.records[index].result?.trueClasses = (0..<100).map { $0 < 95 ? 0 : 1 }
-      study.records[index].result?.predictions = Array(repeating: 0, count: 100)
+      study.records[index].result?.test?.trueClasses = (0..<100).map { $0 < 95 ? 0 : 1 }
+      study.records[index].result?.test?.predictedClasses = Array(repeating: 0, count: 100)
     }
     let report = study.report()
     #expect(
@@ -139,7 +140,7 @@ import TrialResults
   @Test func `problem with the masks counts if any model has it`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("mitigated", Models(robust: 0.98))])
     #expect(study.report().differences[0].metric == .robustAccuracy)
-    study.records[3].result?.robustness = Robustness(.unreliable(.fewMasks))
+    study.records[3].result?.test?.setRobustAccuracy(nil, obstacle: .fewMasks)
     let report = study.report()
     #expect(report.differences[0].metric == .testAccuracy && report.warningKinds.contains(.untested))
   }
@@ -148,8 +149,7 @@ import TrialResults
     let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
     var study = Self.study(source, ["plain", "mitigated"].map { ($0, Models(unreliability: .uncheckedObjects)) })
     for index in study.records.indices {
-      study.records[index].result?.robustness = Robustness(
-        .atMost(index < 10 ? 0.25 : 0.96, because: .uncheckedObjects))
+      study.records[index].result?.test?.setRobustAccuracy(index < 10 ? 0.25 : 0.96, obstacle: .uncheckedObjects)
     }
     let report = study.report()
     #expect(report.shortcuts.map(\.arms) == [["plain"]] && report.warningKinds.contains(.untested))
@@ -163,12 +163,13 @@ import TrialResults
   func `upper bound gives a verdict only against its arm`(arm: String, bound: Double, verdict: Verdict) throws {
     var study = Self.study(try Self.stamps(), ["plain", "mitigated"].map { ($0, Models()) })
     for (index, record) in study.records.enumerated() {
-      study.records[index].result?.robustness = Robustness(
-        record.trial.arm.name == arm ? .atMost(bound, because: .uncheckedObjects) : .measured(0.5))
+      let isBound = record.trial.arm.name == arm
+      study.records[index].result?.test?.setRobustAccuracy(
+        isBound ? bound : 0.5, obstacle: isBound ? .uncheckedObjects : nil)
     }
     let report = study.report()
     #expect(report.verdicts == [verdict] && report.nextStep == .testExternally)
-    #expect(report.experiment.arms.filter { $0.isUpperBound(Metric(.score)) }.map(\.name) == [arm])
+    #expect(report.experiment.arms.filter { $0.isUpperBound(Metric(.selectionScore)) }.map(\.name) == [arm])
   }
 
   @Test func `images without masks have no robust accuracy`() throws {
@@ -272,9 +273,9 @@ import TrialResults
     let study = try StudyFile(text: text, name: "s.yaml").unresolved
     let records = study.trials().map { trial in
       var result = SyntheticStudy.result(inside: 0.5)
-      result.robustness = nil
-      result.test?.accuracy = 1
-      result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.25, flipRate: 0.75)])
+      result.test?.setRobustAccuracy(nil)
+      result.test?[total: .testAccuracy] = 1
+      result.test?.setVariant(.swapped, accuracy: 0.25, flipRate: 0.75)
       return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
     }
     let report = StudyReport(of: study, records: records)

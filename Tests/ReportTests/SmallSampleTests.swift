@@ -1,9 +1,11 @@
 import Attribution
 import Conclusions
+import Evaluation
 import Foundation
 import Report
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 import TrialResults
 
@@ -11,14 +13,11 @@ import TrialResults
 @Suite struct SmallSampleTests {
   @Test func `reliance is judged on the images that have masks`() throws {
     var study = PatientStudy(.init(skills: [3], trials: 1))
-    let result = try #require(study.records[0].result)
-    let areCorrect = zip(result.trueClasses, result.predictions).map { $0 == $1 }
+    let test = try #require(study.records[0].result?.test)
+    let areCorrect = zip(test.trueClasses, test.predictedClasses).map { $0 == $1 }
     // All errors have a mask, and the exchange changes no prediction.
     let masked = areCorrect.indices.filter { !areCorrect[$0] || $0 < 80 }
-    let outcomes = masked.map { areCorrect[$0] }
-    var robustness = Robustness(.measured(balancedAccuracy(outcomes, classes: masked.map { result.trueClasses[$0] })))
-    robustness.outcomes = [.robustAccuracy: ImageOutcomes(outcomes, of: masked, imageCount: areCorrect.count)]
-    study.records[0].result?.robustness = robustness
+    study.records[0].result?.test?.set(.robustAccuracy, areCorrect: masked.map { areCorrect[$0] }, of: masked)
     let report = study.report()
     let drop = try #require(Reliance(of: report.experiment.chosenArm)).drop
     #expect(abs(drop.size) < 1e-9 && report.shortcuts.isEmpty)
@@ -27,9 +26,8 @@ import TrialResults
   @Test func `sites that a metric leaves out are named with their accuracy`() {
     var study = PatientStudy(.init(skills: [6], foldCount: 5, hasMasks: false, foldsAreSites: true))
     for index in 3...4 {
-      study.records[index].result?.trueClasses = Array(repeating: 1, count: 60)
-      study.records[index].result?.predictions = Array(repeating: 0, count: 60)
-      study.records[index].result?.predictionMetrics = nil
+      study.records[index].result?.test?.trueClasses = Array(repeating: 1, count: 60)
+      study.records[index].result?.test?.predictedClasses = Array(repeating: 0, count: 60)
     }
     let report = study.report()
     #expect(report.warnings.contains { $0.kind == .incomplete && $0.text.contains(/2 of 5 sites.* 0\s%/) })
@@ -49,11 +47,7 @@ import TrialResults
     // Each fold misses a whole class: the first class once, and the second one twice.
     for index in study.records.indices {
       let predicted = study.records[index].trial.fold == 0 ? 1 : 0
-      study.records[index].result?.predictions = Array(repeating: predicted, count: 4)
-      for (number, name) in ["benign", "malignant"].enumerated() {
-        study.records[index].result?.testByClass[name] = Evaluation(
-          imageCount: 2, accuracy: number == predicted ? 1 : 0, loss: 1, mapMetrics: [:])
-      }
+      study.records[index].result?.test?.predictedClasses = Array(repeating: predicted, count: 4)
     }
     let arm = try #require(study.report().comparisons.first).arm
     let metric = Metric(.worstClassAccuracy)
@@ -73,8 +67,8 @@ import TrialResults
     ]
     for index in study.records.indices {
       let (mean, others, empty) = index < 6 ? (0.5, 0.5, 0) : (0.05, ofOthers, emptyCount)
-      study.records[index].result?.test?[.hirescam] = MapMetrics(
-        [quantity: mean], excludingEmpty: [quantity: others], imageCount: 300, emptyCount: empty)
+      study.records[index].result?.test?.setHeatmaps(
+        .hirescam, [quantity: mean], excludingEmpty: [quantity: others], imageCount: 300, emptyCount: empty)
     }
     #expect(study.report().verdicts == [isBetter ? .better : .undecided(.emptyHeatmaps)])
   }
@@ -97,7 +91,7 @@ import TrialResults
   ) {
     let classes = (0..<300).map { $0 / 5 }
     let predicted = classes.enumerated().map { $1 > 0 && $0 % 5 < foundCount ? $1 : ($1 + 1) % 60 }
-    let matrix = MeanConfusion(ConfusionMatrix(classCount: 60, trueClasses: classes, predictedClasses: predicted))
+    let matrix = MeanConfusion(Outcomes(classCount: 60, trueClasses: classes, predictedClasses: predicted))
     #expect(MissedClass.all(in: matrix, classes: (0..<60).map { "\($0)" }).map(\.name) == (isMissed ? ["0"] : []))
   }
 
@@ -158,8 +152,7 @@ import TrialResults
   func `fall from validation to test is found, unless the test images are too few`(count: Int, isFound: Bool) {
     var study = PatientStudy(.init(skills: [0], trials: 1, patientCount: count, hasMasks: false))
     study.records[0].result?.epochs[0].setValidationAccuracy(0.87)
-    study.records[0].result?.predictions = (0..<count).map { $0 / 2 % 2 }
-    study.records[0].result?.predictionMetrics = PredictionMetrics(overall: [.balancedAccuracy: Estimate(value: 0.5)])
+    study.records[0].result?.test?.predictedClasses = (0..<count).map { $0 / 2 % 2 }
     let report = study.report()
     #expect(
       report.gaps.map(\.drop.before) == (isFound ? [0.87] : []) && report.warningKinds.contains(.finding) == isFound)

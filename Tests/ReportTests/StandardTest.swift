@@ -24,15 +24,15 @@ enum StandardTest {
     if foldCount != nil, comparison.testSet == nil { return true }
 
     let sets = arms.map { arm in arm.included.compactMap { arm.tested($0, scope: comparison.metric.scope) } }
-    let classes = sets[0][0].predictions.trueClasses
+    let classes = sets[0][0].outcomes.trueClasses
     let isAUROC = comparison.metric.quantity == .auroc
     let means = sets.map { models in
-      let all = models.map { isAUROC ? placements($0.predictions) : outcomes($0.predictions) }
+      let all = models.map { isAUROC ? placements($0.outcomes) : outcomes($0.outcomes) }
       return classes.indices.map { image in all.map { $0[image] }.mean ?? 0 }
     }
     let differences = zip(means[0], means[1]).map(-)
     guard isAUROC else { return mcNemar(differences, classes: classes, level: level) }
-    let bySlide = grouped(differences, by: sets[0][0].patients).compactMap(\.mean)
+    let bySlide = grouped(differences, by: sets[0][0].outcomes.patients).compactMap(\.mean)
     // The placements of both classes contribute to the variance.
     guard bySlide.count == classes.count else {
       return isSignificant(bySlide.mean ?? 0, strata: [bySlide], factor: 4, level: level)
@@ -44,24 +44,24 @@ enum StandardTest {
   /// reliance.
   static func findsReliance(of arm: ArmAnalysis) -> Bool {
     var drops: [Double] = []
-    for result in arm.included.compactMap(\.result) {
-      let original = zip(result.predictions, result.trueClasses).map { $0 == $1 ? 1.0 : 0 }
-      let before = result.swap?[.swapControlAccuracy]?.values ?? original
-      let after = (result.swap?[.swapAccuracy] ?? result.robustness?.outcomes?[.robustAccuracy])?.values ?? []
-      for case (let image, let outcome?) in after.enumerated() {
-        drops.append((before[image] ?? 0) - outcome)
+    for result in arm.included.compactMap(\.result?.test) {
+      guard let after = result.versions["swap"] ?? result.versions["exchange"] else { continue }
+      let before = result.versions["swap control"]?.classes ?? after.images.map { result.predictedClasses[$0] }
+      for (row, image) in after.images.enumerated() {
+        let hits = [before[row], after.classes[row]].map { $0 == result.trueClasses[image] ? 1.0 : 0 }
+        drops.append(hits[0] - hits[1])
       }
     }
     guard let drop = drops.mean, drop >= 0.1 else { return false }
     return isSignificant(drop - 0.1, strata: [drops], level: 0.05)
   }
 
-  private static func outcomes(_ predictions: ClassifierPredictions) -> [Double] {
+  private static func outcomes(_ predictions: Outcomes) -> [Double] {
     zip(predictions.predictedClasses, predictions.trueClasses).map { $0 == $1 ? 1 : 0 }
   }
 
   /// Returns the fraction of the other class against which each image is ranked correctly.
-  private static func placements(_ predictions: ClassifierPredictions) -> [Double] {
+  private static func placements(_ predictions: Outcomes) -> [Double] {
     let classes = predictions.trueClasses
     let margins = classes.enumerated().map {
       Double(predictions.logits[2 * $0 + $1] - predictions.logits[2 * $0 + 1 - $1])

@@ -83,7 +83,7 @@ import Testing
     let included = study.records.indices.filter {
       study.records[$0].isIncluded && study.records[$0].trial.arm.name == "cce"
     }
-    study.records[included[0]].result?.test?[.hirescam]?.means[.inside] = nil
+    study.records[included[0]].result?.test?[total: Metric(.hirescam, .inside)] = nil
     study.records[included[1]].result?.epochs[4].setValidationAccuracy(0.5)
     let comparisons = study.report().comparisons
     #expect(

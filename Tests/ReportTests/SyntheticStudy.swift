@@ -1,5 +1,6 @@
 import Attribution
 import Demos
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -121,16 +122,14 @@ struct SyntheticStudy {
   /// Result with a HiResCAM fraction inside the mask, with empty heatmaps counted as 0; `nil` for a diverged trial.
   static func result(inside fraction: Double?, empty: Int = 0) -> TrialResult {
     let epoch = EpochResult(trainingLoss: 0.1, trainingAccuracy: 1, validationLoss: 0.1, validationAccuracy: 0.99)
-    let maps = [
-      AttributionMethodKind.hirescam: MapMetrics(
-        [.inside: fraction], excludingEmpty: [.inside: fraction.map { $0 * 300 / Double(300 - empty) }],
-        imageCount: 300, emptyCount: empty)
-    ]
+    var test = TestResult(accuracy: 0.99, loss: 0.1)
+    test.setHeatmaps(
+      .hirescam, [.inside: fraction], excludingEmpty: [.inside: fraction.map { $0 * 300 / Double(300 - empty) }],
+      imageCount: 300, emptyCount: empty)
     return TrialResult(
       divergence: fraction == nil ? "the loss is not finite in epoch 1, step 3" : nil,
       epochs: fraction == nil ? [] : [epoch],
-      test: fraction == nil ? nil : Evaluation(imageCount: 300, accuracy: 0.99, loss: 0.1, mapMetrics: maps),
-      testByClass: [:],
+      test: fraction == nil ? nil : test,
       imageDigest: "5f3a", trainingSeconds: 1, evaluationSeconds: 1)
   }
 
@@ -139,7 +138,6 @@ struct SyntheticStudy {
     result.divergence = "the loss is not finite in epoch 2, step 31"
     result.epochs = Array(result.epochs.prefix(1))
     result.test = nil
-    result.testByClass = [:]
     return TrialRecord(trial: trial, state: .diverged, result: result, failure: nil, worker: "local-2", attempts: 1)
   }
 
@@ -157,14 +155,16 @@ struct SyntheticStudy {
         validationAccuracy: accuracy, gradientNorms: norms)
     }
     let profile = HeatmapProfile(trial)
-    var byClass: [String: Evaluation] = [:]
-    for diagnosis in ["NOR", "DCM", "HCM", "ARV"] {
-      byClass[diagnosis] = evaluation(trial, profile, final, images: 75)
+    var test = TestResult(accuracy: min(final + 0.004, 1), loss: 0.05)
+    for (part, count) in ["NOR", "DCM", "HCM", "ARV"].map({ ("class \($0)", 75) }) + [("", 300)] {
+      for method in trial.experiment.evaluation.methods {
+        addHeatmaps(method, profile, count, of: part, to: &test)
+      }
     }
+    if profile.isMarker { addVariants(profile, final, to: &test) }
+    Self.addRobustness(trial, profile, final, to: &test)
     return TrialResult(
-      divergence: nil, epochs: epochs, test: evaluation(trial, profile, final, images: 300), testByClass: byClass,
-      variantResults: profile.isMarker ? variantResults(profile, final) : nil,
-      robustness: Self.robustness(trial, profile, final),
+      divergence: nil, epochs: epochs, test: test,
       imageDigest: String(repeating: "5f3a", count: 16),
       trainingSeconds: 11 + random.uniform(), evaluationSeconds: 1.5)
   }
@@ -195,17 +195,17 @@ struct SyntheticStudy {
     }
   }
 
-  private mutating func variantResults(_ profile: HeatmapProfile, _ accuracy: Double) -> VariantResults {
+  private mutating func addVariants(_ profile: HeatmapProfile, _ accuracy: Double, to test: inout TestResult) {
     let loss = (profile.isGuided ? 0.01 : 0.12) * (0.5 + random.uniform())
-    return VariantResults(outcomes: [
-      .removed: VariantResults.Outcome(accuracy: accuracy - loss, flipRate: loss),
-      .added: VariantResults.Outcome(accuracy: accuracy - 0.7 * loss, flipRate: 0.8 * loss),
-      .swapped: VariantResults.Outcome(accuracy: accuracy - 1.5 * loss, flipRate: 1.6 * loss),
-    ])
+    test.setVariant(.removed, accuracy: accuracy - loss, flipRate: loss)
+    test.setVariant(.added, accuracy: accuracy - 0.7 * loss, flipRate: 0.8 * loss)
+    test.setVariant(.swapped, accuracy: accuracy - 1.5 * loss, flipRate: 1.6 * loss)
   }
 
   /// Only unguided models rely on the shortcut. Uses its own random numbers, so that other results don't depend on it.
-  private static func robustness(_ trial: Trial, _ profile: HeatmapProfile, _ accuracy: Double) -> Robustness {
+  private static func addRobustness(
+    _ trial: Trial, _ profile: HeatmapProfile, _ accuracy: Double, to test: inout TestResult
+  ) {
     var noise = Noise(state: UInt64(trial.number * 7919 + 5))
     let loss = profile.isGuided ? 0.02 : profile.isMarker ? 0.8 : 0.3
 
@@ -213,30 +213,26 @@ struct SyntheticStudy {
       accuracy - factor * loss - 0.01 * noise.uniform()
     }
 
-    return Robustness(.measured(with(1)), accuracyRegionRemoved: with(0.5), accuracyRegionAdded: with(0.6))
+    test.setRobustAccuracy(with(1))
+    test[total: Metric(.accuracyRegionRemoved)] = with(0.5)
+    test[total: Metric(.accuracyRegionAdded)] = with(0.6)
   }
 
-  private mutating func evaluation(_ trial: Trial, _ profile: HeatmapProfile, _ accuracy: Double, images: Int)
-    -> Evaluation
-  {
-    var maps: [AttributionMethodKind: MapMetrics] = [:]
-    for method in trial.experiment.evaluation.methods {
-      maps[method] = map(method, profile, images)
-    }
-    return Evaluation(imageCount: images, accuracy: min(accuracy + 0.004, 1), loss: 0.05, mapMetrics: maps)
-  }
-
-  private mutating func map(_ method: AttributionMethodKind, _ profile: HeatmapProfile, _ images: Int) -> MapMetrics {
+  private mutating func addHeatmaps(
+    _ method: AttributionMethodKind, _ profile: HeatmapProfile, _ images: Int, of part: String,
+    to test: inout TestResult
+  ) {
     let heart = min(max(profile.center(method) + 0.045 * random.normal(), 0), 1)
     let size = method == profile.method ? 3e-5 : 0.012
     let marker = size * (0.05 + random.uniform() + 3 * random.uniform() * random.uniform())
-    return MapMetrics(
+    test.setHeatmaps(
+      method,
       [
         .inside: heart, .onRegion("fat"): (1 - heart) * 0.3, .onMarker: profile.isMarker ? marker : nil,
         .elsewhere: (1 - heart) * 0.6, .lift: heart * 9, .iou: heart * 0.8, .pointing: min(heart + 0.1, 1),
         .deletion: 0.4 - 0.1 * heart, .insertion: 0.5 + 0.2 * heart,
       ], excludingEmpty: [.inside: heart, .onMarker: profile.isMarker ? marker : nil],
-      imageCount: images, emptyCount: method == .gradcam && profile.isGuided ? 1 : 0)
+      imageCount: images, emptyCount: method == .gradcam && profile.isGuided ? 1 : 0, of: part)
   }
 
   private mutating func addImages(_ experiment: Experiment) {

@@ -1,3 +1,5 @@
+import Attribution
+import Evaluation
 import Statistics
 import Testing
 
@@ -10,7 +12,6 @@ import Testing
     var predicted: [Int]
     var classCount: Int
     var logits: [Float]
-    var confusion: [[Int]]
     var accuracy: [Double?]?
     var sensitivities: [[Double?]?]
     var specificities: [[Double?]?]
@@ -22,10 +23,10 @@ import Testing
     var quadraticKappa: [Double?]?
     var meanAbsoluteError: [Double?]?
 
-    func predictions() throws -> ClassifierPredictions {
-      try #require(
-        ClassifierPredictions(
-          classCount: classCount, trueClasses: classes, predictedClasses: predicted, logits: logits))
+    var outcomes: Outcomes {
+      var outcomes = Outcomes(classCount: classCount, trueClasses: classes, predictedClasses: predicted, logits: logits)
+      outcomes.areClassesOrdered = true
+      return outcomes
     }
   }
 
@@ -46,65 +47,72 @@ import Testing
     let cases = try GoldenFile<Case>.load("classification_metrics")
     #expect(cases.count == 12)
     for golden in cases {
-      let predictions = try golden.predictions()
-      let confusion = predictions.confusion
-      #expect(confusion.counts == golden.confusion, "\(golden.name)")
-      expect(confusion.accuracy, equals: golden.accuracy, "accuracy, \(golden.name)")
-      for index in 0..<golden.classCount {
-        expect(confusion.sensitivity(of: index), equals: golden.sensitivities[index], "sensitivity, \(golden.name)")
-        expect(confusion.specificity(of: index), equals: golden.specificities[index], "specificity, \(golden.name)")
+      let outcomes = golden.outcomes
+      for (index, againstRest) in outcomes.oneVersusRest.enumerated() {
+        expect(Quantity.sensitivity.estimate(from: againstRest), equals: golden.sensitivities[index], golden.name)
+        expect(Quantity.specificity.estimate(from: againstRest), equals: golden.specificities[index], golden.name)
       }
-      expect(confusion.balancedAccuracy, equals: golden.balancedAccuracy, "balanced accuracy, \(golden.name)")
-      expect(predictions.auroc.overall, equals: golden.auroc, "AUROC, \(golden.name)")
-      expect(predictions.averagePrecision.overall, equals: golden.averagePrecision, "precision, \(golden.name)")
-      expect(predictions.calibrationError, equals: golden.ece, "calibration error, \(golden.name)")
-      expect(predictions.brierScore, equals: golden.brierScore, "Brier score, \(golden.name)")
-      expect(predictions.quadraticKappa, equals: golden.quadraticKappa, "kappa, \(golden.name)")
-      expect(predictions.meanAbsoluteError, equals: golden.meanAbsoluteError, "absolute error, \(golden.name)")
+      let expected: [Quantity: [Double?]?] = [
+        .testAccuracy: golden.accuracy, .balancedAccuracy: golden.balancedAccuracy, .auroc: golden.auroc,
+        .averagePrecision: golden.averagePrecision, .calibrationError: golden.ece, .brierScore: golden.brierScore,
+        .quadraticKappa: golden.quadraticKappa, .meanAbsoluteError: golden.meanAbsoluteError,
+      ]
+      for (quantity, values) in expected {
+        expect(quantity.estimate(from: outcomes), equals: values, "\(quantity.rawValue), \(golden.name)")
+      }
     }
   }
 
   /// The golden intervals would not change if all influences of a class were shifted, but those of reports would.
   @Test func `influence on kappa is the effect of repeating an observation`() throws {
     let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first { $0.name == "five classes" })
-    let predictions = try golden.predictions()
-    let kappa = try #require(predictions.linearizedQuadraticKappa)
+    let kappa = try #require(Quantity.quadraticKappa.score(of: golden.outcomes))
     let copies = Array(repeatElement(golden.classes.indices, count: 200).joined())
     for index in 0..<5 {
-      let changed = try #require(predictions.subset(copies + [index])?.linearizedQuadraticKappa)
+      let changed = try #require(Quantity.quadraticKappa.score(of: golden.outcomes.subset(copies + [index])))
       #expect(isClose(200 * (changed.value - kappa.value), kappa.influences[index], absolute: 2e-5))
     }
   }
 
   @Test func `kappa without errors has no interval`() throws {
     let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first { $0.name == "perfect scores" })
-    var scores = ModelScores(try golden.predictions().linearizedQuadraticKappa)
+    var scores = ModelScores(Quantity.quadraticKappa.score(of: golden.outcomes))
     scores.range = -1...1
     #expect(scores.mean() == Estimate(value: 1))
   }
 
   @Test func `mean over classes omits absent classes`() throws {
     let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first { $0.name == "absent class" })
-    let auroc = try golden.predictions().auroc
-    #expect(auroc.byClass.map { $0 == nil } == [false, false, true, false, false])
-    let values = auroc.byClass.compactMap { $0?.value }
-    #expect(isClose(try #require(auroc.overall).value, values.reduce(0, +) / 4))
+    let byClass = golden.outcomes.oneVersusRest.map(\.auroc?.value)
+    #expect(byClass.map { $0 == nil } == [false, false, true, false, false])
+    let values = byClass.compactMap(\.self)
+    #expect(isClose(try #require(golden.outcomes.auroc).value, values.reduce(0, +) / 4))
   }
 
   @Test func `AUROC of the first of two classes equals that of the second`() throws {
     let golden = try #require(try GoldenFile<Case>.load("classification_metrics").first)
-    let auroc = try golden.predictions().auroc
-    #expect(auroc.overall == auroc.byClass[1])
-    #expect(isClose(try #require(auroc.byClass[0]).value, try #require(auroc.byClass[1]).value))
+    let byClass = try golden.outcomes.oneVersusRest.map { try #require($0.auroc).value }
+    #expect(golden.outcomes.auroc?.value == byClass[1] && isClose(byClass[0], byClass[1]))
   }
 
-  @Test func `logits that are not finite have no metrics`() {
+  @Test func `logits that are not finite have no metrics, and neither do no images`() {
     for value in [Float.nan, .infinity] {
-      let predictions = ClassifierPredictions(
-        classCount: 2, trueClasses: [0, 1], predictedClasses: [0, 1], logits: [1, 0, value, 1])
-      #expect(predictions == nil)
+      let decisions = Decision.all(
+        logits: [1, 0, value, 1], classCount: 2, operatingPoint: OperatingPoint(classCount: 2))
+      let outcomes = Outcomes(decisions, trueClasses: [0, 1])
+      #expect([Quantity.auroc, .brierScore, .calibrationError, .logLoss].allSatisfy { $0.score(of: outcomes) == nil })
     }
-    let none = ClassifierPredictions(classCount: 2, trueClasses: [], predictedClasses: [], logits: [])
-    #expect(none == nil)
+    var none = Outcomes(classCount: 2, trueClasses: [], predictedClasses: [])
+    none.areClassesOrdered = true
+    #expect(Quantity.all.allSatisfy { $0.estimate(from: none) == nil })
+  }
+
+  @Test func `shares of the folds have the pooled value as their mean, also if one has no part in it`() throws {
+    let folds = [[0, 0, 1, 1], [0, 1, 0, 1], [0, 0, 0, 0]].map {
+      Outcomes(classCount: 2, trueClasses: $0, predictedClasses: [0, 0, 1, 0])
+    }
+    let score = try #require(Outcomes(pooling: folds).worstClassAccuracy)
+    let shares = (0..<3).map { score.share(of: 4 * $0..<4 * $0 + 4, foldCount: 3).value }
+    #expect(score.value == 0.25 && shares == [0.625, -0.125, 0.25])
   }
 }

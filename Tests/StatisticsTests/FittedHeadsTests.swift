@@ -85,10 +85,11 @@ import Testing
         let scores = patients.map { logit(tested[arm][$0], weights) }
         let classes = patients.map { $0 % 2 }
         let accuracy = LinearizedMetric(meanOf: zip(scores, classes).map { ($0 > 0) == ($1 == 1) ? 1 : 0 })
-        let predictions = ClassifierPredictions(
+        var outcomes = Outcomes(
           classCount: 2, trueClasses: classes, predictedClasses: scores.map { $0 > 0 ? 1 : 0 },
           logits: scores.flatMap { [0, $0] })
-        return [accuracy, predictions?.linearizedAUROC(patients: patients)].map { $0?.clustered(by: patients) }
+        outcomes.patients = patients
+        return [accuracy, outcomes.auroc].map { $0?.clustered(by: patients) }
       }
     }
     return (0..<2).compactMap { metric in

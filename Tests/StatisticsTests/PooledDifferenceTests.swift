@@ -228,9 +228,9 @@ import Testing
       let rank = Float(patient % 100) / 100
       return [0, classes[patient] == 1 ? ranks.lowerBound + rank * (ranks.upperBound - ranks.lowerBound) : rank]
     }
-    let predictions = ClassifierPredictions(
-      classCount: 2, trueClasses: classes, predictedClasses: classes, logits: logits)
-    var scores = ModelScores(predictions?.linearizedAUROC(patients: patients))
+    var outcomes = Outcomes(classCount: 2, trueClasses: classes, predictedClasses: classes, logits: logits)
+    outcomes.patients = patients
+    var scores = ModelScores(outcomes.auroc)
     scores.observationCount = patients.count
     return scores
   }
@@ -375,10 +375,8 @@ import Testing
   /// `sklearn.metrics.roc_curve` gives the points (0, 0.5), (0.5, 1) and (1, 1) for these scores, with a tie.
   @Test func `ROC curve is linear within ties`() throws {
     let scores: [Float] = [0.9, 0.5, 0.5, 0.1]
-    let predictions = try #require(
-      ClassifierPredictions(
-        classCount: 2, trueClasses: [1, 1, 0, 0], predictedClasses: [1, 0, 0, 0],
-        logits: scores.flatMap { [0, $0] }))
+    let predictions = Outcomes(
+      classCount: 2, trueClasses: [1, 1, 0, 0], predictedClasses: [1, 0, 0, 0], logits: scores.flatMap { [0, $0] })
     #expect(predictions.truePositiveRates(at: [0, 0.25, 0.5, 1]) == [0.5, 0.75, 1, 1])
   }
 }

@@ -32,7 +32,7 @@ import TrialTestKit
     case .state(let state): record.state = state
     case .accuracy(let accuracy):
       let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)
-      record.result = TrialResult(epochs: [epoch], test: nil, testByClass: [:])
+      record.result = TrialResult(epochs: [epoch], test: nil)
     }
     return record
   }

@@ -23,7 +23,7 @@ struct LeaderboardTests {
       let epoch = EpochResult(
         trainingLoss: 2, trainingAccuracy: 1, validationLoss: loss, validationAccuracy: accuracy, robustAccuracy: robust
       )
-      return TrialResult(epochs: [epoch], test: nil, testByClass: [:])
+      return TrialResult(epochs: [epoch], test: nil)
     }
     return TrialRecord(
       trial: trial, state: result == nil ? .pending : .done, result: result, failure: nil, worker: nil, attempts: 1)
@@ -45,7 +45,7 @@ struct LeaderboardTests {
     result.testedEpoch = 1
     #expect(result.rejectionReason(for: trial, files: [TrialResult.weightsFileName]) == nil)
     #expect(result.rejectionReason(for: trial, files: [])?.hasPrefix("files") == true)
-    result.test = Evaluation(imageCount: 8, accuracy: 1, loss: 1, mapMetrics: [:])
+    result.test = TestResult(accuracy: 1)
     #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames)?.hasPrefix("expected no test") == true)
   }
 
@@ -118,7 +118,8 @@ struct LeaderboardTests {
     var records = [
       record(trials[0], accuracy: 1, robust: robust[0]), record(trials[1], accuracy: 0.875, robust: robust[1]),
     ]
-    records[0].result?.robustness = Robustness(.unreliable(.missedShortcut))
+    records[0].result?.test = TestResult(accuracy: 1)
+    records[0].result?.test?.setRobustAccuracy(nil, obstacle: .missedShortcut)
     let ranking = search.leaderboards(of: records)[0].ranking
     #expect(ranking.metric == (testsRobustness ? .score : .balancedAccuracy))
     #expect(ranking.configurations.map(\.value) == values)

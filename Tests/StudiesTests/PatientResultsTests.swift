@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Documents
 import Foundation
@@ -17,45 +18,46 @@ import TrialTestKit
     let operatingPoint = OperatingPoint(threshold: threshold)
     let decisions = Decision.all(logits: logits, classCount: 2, operatingPoint: operatingPoint)
     var record = RecordSamples.done(number: 2)
-    record.result?.trueClasses = trueClasses
-    record.result?.predictions = decisions.map(\.classIndex)
-    record.result?.imageMetrics = [:]
-    record.result?.logits = ClassLogits(logits, classCount: 2)
-    record.result?.patientDecisions = PatientDecisions(decisions)
-    record.result?.operatingPoint = operatingPoint
+    record.trial.experiment.source = .custom(
+      CustomDataset(
+        settings: DatasetSettings(source: .files(.table("t.csv"))), seed: 1,
+        format: ImageFormat(height: 32, width: 32, classes: ["NOR", "DCM"], segments: []),
+        counts: record.trial.experiment.images, digest: ""))
+    record.result?.test = TestResult(decisions, patients: decisions, trueClasses: trueClasses)
     return record
   }
 
-  private func testSets(patients: [Int], columns: [ImageColumn] = []) -> TestSets {
+  private func table(of record: TrialRecord, patients: [Int], columns: [ImageColumn] = []) -> OutcomeTable {
     var images = TestImages(
       files: patients.indices.map { "\($0).png" }, patients: patients, patientNames: patients.map { "p\($0)" })
     images.columns = columns
-    return TestSets(datasets: [DatasetRecord(experiment: "size", folds: [images])])
+    return OutcomeTable([record], datasets: [DatasetRecord(experiment: "size", folds: [images])])
   }
 
   @Test func `each patient is decided by the threshold that the model has used for them`() throws {
     // All probabilities are 0.55, between the two thresholds.
     var record = record(logOdds: [0.2, 0.2, 0.2], trueClasses: [0, 1, 1], threshold: 0.6)
-    record.result?.patientDecisions = PatientDecisions(
+    record.result?.test?.patientDecisions = PatientDecisions(
       [0.6, 0.5, 0.5].map { Decision(logits: [0, 0.2], operatingPoint: OperatingPoint(threshold: $0)) })
-    let testSets = testSets(patients: [0, 1, 1])
-    #expect(testSets.tested(record, scope: .patients).first?.predictions.predictedClasses == [0, 1])
+    let outcomes = table(of: record, patients: [0, 1, 1])
+    #expect(outcomes.tests(of: record, scope: .patients).first?.outcomes.predictedClasses == [0, 1])
 
     var csv = ""
-    ImageTable([record], testSets: testSets).forEachPart { csv += $0 }
-    let table = try CSVTable(parsing: Data(csv.utf8), file: "images.csv")
-    let column = try #require(table.columns.firstIndex(of: "patient_predicted"))
-    #expect(table.rows.map { $0.cells[column] } == ["NOR", "DCM", "DCM"])
+    ImageTable([record], in: outcomes).forEachPart { csv += $0 }
+    let images = try CSVTable(parsing: Data(csv.utf8), file: "images.csv")
+    let column = try #require(images.columns.firstIndex(of: "patient_predicted"))
+    #expect(images.rows.map { $0.cells[column] } == ["NOR", "DCM", "DCM"])
   }
 
   @Test func `perfect sensitivity at a site is as uncertain as its few positives make it`() throws {
     let classes = [1, 1, 1] + [Int](repeating: 0, count: 30)
     let patients = Array(classes.indices)
     let site = ImageColumn(name: "site", kind: .site, values: ["a", "b"], indices: classes.map { _ in 0 })
+    let record = record(logOdds: classes.map { $0 == 1 ? 2 : -2 }, trueClasses: classes)
     let results = ValueResults.all(
-      of: [record(logOdds: classes.map { $0 == 1 ? 2 : -2 }, trueClasses: classes)],
+      of: [record],
       by: ScreenedColumn(site, classes: classes, classCount: 2, patients: patients, isAssociated: false),
-      in: testSets(patients: patients, columns: [site]), scope: [])
+      in: table(of: record, patients: patients, columns: [site]), scope: [])
     let sensitivity = try #require(results.first?.estimate(of: .sensitivity)?.interval)
     let specificity = try #require(results.first?.estimate(of: .specificity)?.interval)
     // Wilson's intervals for 3 of 3 and for 30 of 30 begin at 0.439 and 0.886.

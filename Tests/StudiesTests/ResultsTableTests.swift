@@ -79,7 +79,7 @@ import TrialTestKit
   @Test func `numbers are written without loss of precision`() throws {
     for number in [0.1, 1.0 / 3, Double.leastNonzeroMagnitude, 1.7976931348623157e308, 123456789.123] {
       var record = RecordSamples.done(number: 0)
-      record.result?.test?.loss = number
+      record.result?.test?[total: Metric(.testLoss)] = number
       let field = try #require(row(record)["test_loss"])
       #expect(Double(field) == number)
     }
@@ -156,12 +156,14 @@ import TrialTestKit
       CustomDataset(
         settings: DatasetSettings(source: .files(.table("t.csv"))), seed: 1, format: format,
         counts: record.trial.experiment.images, digest: ""))
-    record.result?.testByClass = [
-      classes[0]: RecordSamples.evaluation(accuracy: 0.25), classes[1]: RecordSamples.evaluation(accuracy: 0.5),
-    ]
+    var test = TestResult(trueClasses: [0, 0, 0, 0, 1, 1, 1, 1], predictedClasses: [0, 1, 1, 1, 1, 1, 0, 0])
+    test.measurements = ["test_loss", "hirescam_inside", "hirescam_on_fat"].reduce(into: [:]) {
+      $0[$1] = Measurements(Array(repeating: 0.5, count: 8))
+    }
+    record.result?.test = test
     var untested = RecordSamples.pending(number: 1)
     untested.trial.experiment = record.trial.experiment
-    let csv = ResultsTable.byClass([untested, record]).csv
+    let csv = ResultsTable.byClass([untested, record], in: OutcomeTable([record])).csv
     let table = try CSVTable(parsing: Data(csv.utf8), file: "classes.csv")
     #expect(
       table.columns.prefix(9) == [
@@ -169,7 +171,7 @@ import TrialTestKit
       ])
     #expect(table.rows.map { [$0.cells[5], $0.cells[7]] } == [[classes[0], "0.25"], [classes[1], "0.5"]])
     #expect(table.columns.contains("hirescam_inside") && !table.columns.contains("hirescam_on_fat"))
-    #expect(row(record)["test_accuracy"] == "1.0" && row(record)["hirescam_on_fat"] == nil)
+    #expect(row(record)["test_accuracy"] == "0.375" && row(record)["hirescam_on_fat"] == nil)
   }
 }
 
@@ -182,19 +184,18 @@ import TrialTestKit
 
   @Test func `table has one row per image`() throws {
     var record = RecordSamples.done(number: 2)
-    record.result?.trueClasses = [0, 1]
-    record.result?.predictions = [0, 2]
-    record.result?.imageMetrics = [
-      .gradcam: ImageMetrics(
-        [
-          .inside: [0.5, nil], .onRegion("fat"): [0.125, nil], .onMarker: [nil, nil], .elsewhere: [0.375, nil],
-          .lift: [2, nil],
-          .iou: [0.25, nil], .pointing: [1, nil], .deletion: [0.75, nil], .insertion: [1, nil],
-        ])
+    record.result?.test = TestResult(trueClasses: [0, 1], predictedClasses: [0, 2])
+    let values: [Metric.Quantity: Float] = [
+      .inside: 0.5, .onRegion("fat"): 0.125, .elsewhere: 0.375, .lift: 2, .iou: 0.25, .pointing: 1, .deletion: 0.75,
+      .insertion: 1,
     ]
-    record.result?.logits = ClassLogits([3, 3, -200, -200, 0, 0, 200, 0], classCount: 4)
+    for (quantity, value) in values {
+      record.result?.test?.measurements[Metric(.gradcam, quantity).key] = Measurements([value, .nan])
+    }
+    record.result?.test?.logits = ClassLogits([3, 3, -200, -200, 0, 0, 200, 0], classCount: 4)
     let description = DatasetRecord(experiment: "size", folds: [TestImages(files: ["a,b.png", "c.png"])])
-    let table = ImageTable([RecordSamples.pending(number: 0), record], testSets: TestSets(datasets: [description]))
+    let table = ImageTable(
+      [RecordSamples.pending(number: 0), record], in: OutcomeTable([record], datasets: [description]))
     #expect(
       csv(table) == """
         trial,trial_id,test_set,image,file,patient,group,class,predicted,\
@@ -209,7 +210,7 @@ import TrialTestKit
 
   @Test func `table without results has only a header`() {
     #expect(
-      csv(ImageTable([RecordSamples.pending(number: 0)]))
+      csv(ImageTable([RecordSamples.pending(number: 0)], in: OutcomeTable([])))
         == "trial,trial_id,test_set,image,file,patient,group,class,predicted\n")
   }
 }

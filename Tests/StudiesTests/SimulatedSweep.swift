@@ -59,7 +59,7 @@ final class SimulatedSweep {
   }
 
   func finish(_ trial: Trial, accuracies: [Double], isPruned: Bool = false) {
-    var result = TrialResult(epochs: Self.epochs(accuracies), test: nil, testByClass: [:])
+    var result = TrialResult(epochs: Self.epochs(accuracies), test: nil)
     result.isPruned = isPruned
     result.sampledValues = trial.arm.isAdaptive ? trial.sampledValues : nil
     let record = TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: nil, attempts: 1)

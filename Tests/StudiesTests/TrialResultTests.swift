@@ -1,5 +1,6 @@
 import Attribution
 import Demos
+import Evaluation
 import Foundation
 import Images
 import Statistics
@@ -15,9 +16,7 @@ struct TrialResultTests {
 
   private static let sound: TrialResult = {
     var result = RecordSamples.result(validationAccuracy: 0.9)
-    result.trueClasses = [0, 1, 2, 3, 0, 1, 2, 3]
-    result.predictions = [0, 1, 2, 3, 0, 1, 2, 0]
-    result.test?.accuracy = 0.875
+    result.test = TestResult(trueClasses: [0, 1, 2, 3, 0, 1, 2, 3], predictedClasses: [0, 1, 2, 3, 0, 1, 2, 0])
     result.testedEpoch = 1
     return result
   }()
@@ -38,29 +37,33 @@ struct TrialResultTests {
 
   @Test func `impossible value is named`() {
     let cases: [(String, (inout TrialResult) -> Void)] = [
-      ("test.accuracy", { $0.test?.accuracy = 7.5 }),
+      ("test_accuracy", { $0.test?[total: .testAccuracy] = 7.5 }),
       ("found 7.5", { $0.epochs[0].validationAccuracy = 7.5 }),
-      ("found -1.0", { $0.testByClass["NOR"]?[.hirescam]?.means[.inside] = -1 }),
+      ("found -1.0", { $0.test?.measurements["hirescam_inside"] = Measurements([0, .nan, -1]) }),
       ("epochs: expected 1, found 0", { $0.epochs = [] }),
-      ("8 test images", { $0.predictions = [] }),
-      ("8 test images", { $0.predictions[0] = 99 }),
-      ("unknown class", { $0.testByClass["other"] = $0.test }),
+      ("8 test images", { $0.test?.predictedClasses = [] }),
+      ("8 test images", { $0.test?.predictedClasses[0] = 99 }),
+      ("classes and groups", { $0.test?.totals["class other"] = [:] }),
       ("sampledValues: expected none", { $0.sampledValues = ["learning_rate": .number(1)] }),
       ("either divergence, pruning or test", { $0.isPruned = true }),
       ("either divergence, pruning or test", { $0.divergence = "x" }),
       ("either divergence, pruning or test", { $0.test = nil }),
       ("negative duration", { $0.trainingSeconds = -1 }),
-      ("found 1.5", { $0.predictionMetrics = PredictionMetrics(overall: [.auroc: Estimate(value: 1.5)]) }),
+      ("found 1.5", { $0.test?[total: Metric(.auroc)] = 1.5 }),
       (
         "found 3.0",
         {
           let interval = ConfidenceInterval(lower: 0, upper: 3, confidence: 0.95)
-          $0.predictionMetrics = PredictionMetrics(overall: [.auroc: Estimate(value: 0.5, interval: interval)])
+          $0.test?.totals[""] = ["auroc": Estimate(value: 0.5, interval: interval)]
         }
       ),
-      ("unknown class or group", { $0.predictionMetrics = PredictionMetrics(overall: [:], byGroup: ["other": [:]]) }),
-      ("logits", { $0.logits = ClassLogits([0.5, 0.5, 0, .nan], classCount: 4) }),
-      ("logits", { $0.logits = ClassLogits([0.5, 0.5], classCount: 2) }),
+      ("classes and groups", { $0.test?.groups = ["other": [0]] }),
+      ("classes and groups", { $0.test?.groups = ["with marker": [8]] }),
+      ("versions", { $0.test?.versions["swap"] = EditedPredictions(images: [8], classes: [0]) }),
+      ("versions", { $0.test?.versions["swap"] = EditedPredictions(images: [7], classes: [4]) }),
+      ("versions", { $0.test?.versions["swap"] = EditedPredictions(images: [7], classes: []) }),
+      ("logits", { $0.test?.logits = ClassLogits([0.5, 0.5, 0, .nan], classCount: 4) }),
+      ("logits", { $0.test?.logits = ClassLogits([0.5, 0.5], classCount: 2) }),
     ]
     for (words, change) in cases {
       let found = rejectionReason(change)
@@ -77,56 +80,13 @@ struct TrialResultTests {
 @Suite struct MetricTests {
   @Test func `each metric equals its column`() {
     var record = RecordSamples.done(number: 0)
-    record.result?.test = Evaluation(
-      imageCount: 8, accuracy: 0.1, loss: 0.2, mapMetrics: [:])
-    for (index, method) in AttributionMethodKind.allCases.enumerated() {
-      func value(_ offset: Int) -> Double {
-        Double(30 + Metric.Quantity.heatmapQuantities.count * index + offset) / 100
-      }
-
-      record.result?.test?[method] = MapMetrics(
-        Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities.enumerated().map { ($1, value($0)) }),
-        imageCount: 8)
+    for (index, metric) in Metric.all.enumerated() {
+      record.result?.test?[total: metric] = Double(index) / 1000
     }
-    record.result?.variantResults = VariantResults(
-      outcomes: [
-        .removed: .init(accuracy: 0.01, flipRate: 0.02), .added: .init(accuracy: 0.03, flipRate: nil),
-        .swapped: .init(accuracy: 0.04, flipRate: 0.05),
-      ])
-    record.result?.robustness = Robustness(
-      .measured(0.06), accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
-      accuracyByGroup: ["NOR with marker": 0.08])
-    record.result?.swap = .tested(
-      control: ImageOutcomes(rawValue: "11111110"), swapped: ImageOutcomes(rawValue: "10000000"))
-    record.result?.testByClass = ["NOR": Evaluation(imageCount: 8, accuracy: 0.09, loss: 0.2, mapMetrics: [:])]
-    let quantities = Metric.Quantity.predictionQuantities.filter { $0 != .testAccuracy }
-    record.result?.predictionMetrics = PredictionMetrics(
-      overall: Dictionary(
-        uniqueKeysWithValues: quantities.enumerated().map { ($1, Estimate(value: 0.12 + Double($0) / 100)) }))
     record.trial.experiment.evaluation = EvaluationPlan(methods: AttributionMethodKind.allCases, slowMethodImages: 2)
     let table = ResultsTable([record])
     let fields = Dictionary(uniqueKeysWithValues: zip(table.header, table.rows[0]))
-    for metric in Metric.all {
-      #expect(metric.value(of: record).map { "\($0)" } == fields[metric.name])
-    }
-    // Each metric has its own column.
-    #expect(Set(Metric.all.map { $0.value(of: record) }).count == Metric.all.count)
-  }
-
-  /// The keys of stored results.
-  @Test func `metrics are stored by name`() throws {
-    let means = #"{"emptyCount":1,"imageCount":8,"inside":0.5,"onFat":0.25}"#
-    let images =
-      #"{"deletion":[null],"elsewhere":[0.25],"insertion":[null],"inside":[0.5],"iou":[null],"lift":[2],"#
-      + #""onFat":[null],"onMarker":[null],"pointing":[true]}"#
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = .sortedKeys
-    let metrics = try JSONDecoder().decode(MapMetrics.self, from: Data(means.utf8))
-    #expect(metrics == MapMetrics([.inside: 0.5, .onRegion("fat"): 0.25], imageCount: 8, emptyCount: 1))
-    #expect(String(decoding: try encoder.encode(metrics), as: UTF8.self) == means)
-    let single = try JSONDecoder().decode(ImageMetrics.self, from: Data(images.utf8))
-    #expect(single[.pointing] == [1] && single[.lift] == [2])
-    #expect(String(decoding: try encoder.encode(single), as: UTF8.self) == images)
+    #expect(Metric.all.map { fields[$0.name] } == Metric.all.indices.map { "\(Double($0) / 1000)" })
   }
 
   @Test func `named region has a metric for the datasets that have it`() throws {
@@ -137,19 +97,12 @@ struct TrialResultTests {
     #expect(Metric(name: "hirescam_on_marker") == .hirescamOnMarker)
   }
 
-  @Test func `values of a named region belong to their images if the first image has no mask`() {
-    var metrics = ImageMetrics()
-    for values in [nil, [Metric.Quantity.onRegion("hair"): 0.5], nil] {
-      metrics.append(values)
-    }
-    #expect(metrics[.onRegion("hair")] == [nil, 0.5, nil] && metrics.inside == [nil, nil, nil])
-  }
-
   @Test func `untested model has no metrics`() {
-    for metric in Metric.all {
-      #expect(metric.value(of: RecordSamples.diverged(number: 0)) == nil)
-      #expect(metric.value(of: RecordSamples.pending(number: 0)) == nil)
-    }
+    let records = [RecordSamples.diverged(number: 0), RecordSamples.pending(number: 1)]
+    let table = OutcomeTable(records)
+    #expect(
+      (Metric.all + Metric.scoped).allSatisfy { metric in records.allSatisfy { table.value(of: metric, for: $0) == nil }
+      })
   }
 
   @Test func `marker metrics are undefined for images without markers`() {
@@ -158,6 +111,7 @@ struct TrialResultTests {
     #expect(!Metric(.accuracyMarkerSwapped).isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     let ofOtherImages =
       Metric.Quantity.ordinalQuantities + [.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy]
+      + Edit.framing.quantities
     for metric in Metric.all where !ofOtherImages.contains(metric.quantity) {
       #expect(metric.isDefined(for: .synthetic(.tag, shortcutStrength: nil)))
     }
@@ -221,7 +175,7 @@ struct TrialResultTests {
       TrialRecord(
         trial: trial, state: .done,
         result: TrialResult(
-          divergence: nil, epochs: [], test: nil, testByClass: [:], imageDigest: "", trainingSeconds: 3,
+          divergence: nil, epochs: [], test: nil, imageDigest: "", trainingSeconds: 3,
           evaluationSeconds: 2, featureSeconds: features),
         failure: nil, worker: "w", attempts: 1)
     }

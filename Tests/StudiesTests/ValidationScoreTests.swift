@@ -2,6 +2,7 @@ import Foundation
 import Randomness
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 import TrialResults
 
@@ -15,8 +16,12 @@ import TrialResults
       let logit: Float = isCorrect ? 2 : -1
       return Decision(logits: own == 0 ? [logit, 0] : [0, logit], operatingPoint: OperatingPoint(classCount: 2))
     }
-    return ValidationScore(
-      metric, decisions: decisions, classes: classes, subgroups: subgroups, misledAccuracy: robust)
+    var outcomes = Outcomes(decisions, trueClasses: classes)
+    outcomes.groups = classes.map { _ in "" }
+    for (group, images) in subgroups.enumerated() {
+      for image in images { outcomes.groups[image] = "\(group)" }
+    }
+    return ValidationScore(metric, of: outcomes, misledAccuracy: robust)
   }
 
   @Test(arguments: [(nil, 0.5), (0.8, 0.5), (0.1, 0.1)] as [(Double?, Double)])
@@ -39,10 +44,21 @@ import TrialResults
     #expect(found.metric == metric && abs(found.value - expected) < 1e-9)
   }
 
+  @Test(arguments: [(2, 0.75), (3, 0.5)])
+  func `score leaves out groups with fewer than three patients, however many images these have`(
+    count: Int, score: Double
+  ) {
+    var outcomes = Outcomes(
+      logOdds: (0..<24).map { $0 < 6 || $0 >= 12 ? 1 : -1 }, trueClasses: (0..<24).map { $0 / 12 })
+    outcomes.groups = (0..<24).map { $0 < 6 ? "misled" : "" }
+    outcomes.patients = (0..<24).map { $0 < 6 ? $0 % count : $0 }
+    #expect(ValidationScore(.score, of: outcomes, misledAccuracy: nil).value == score)
+  }
+
   @Test func `score without a worst case is the balanced accuracy, and an undefined loss is the worst`() {
     #expect(score([true, false, true], [0, 0, 1]).value == 0.75)
     let undefined = Decision(logits: [.nan, 0], operatingPoint: OperatingPoint(classCount: 2))
-    #expect(ValidationScore(.loss, decisions: [undefined], classes: [0], subgroups: [], misledAccuracy: nil).value == 0)
+    #expect(ValidationScore(.loss, of: Outcomes([undefined], trueClasses: [0]), misledAccuracy: nil).value == 0)
   }
 
   @Test(arguments: [1, 50]) func `shortcut at 89 percent ranks below a robust model, on few images too`(size: Int) {
@@ -64,7 +80,7 @@ import TrialResults
       let logits = classes.map { _ in sizes.map { _ in Float(random.normal()) } }
       let rule = DecisionRule(logits: logits, classes: classes).withPrevalences(of: classes)
       return ValidationScore(
-        .score, decisions: logits.map { rule($0) }, classes: classes, subgroups: [], misledAccuracy: nil
+        .score, of: Outcomes(logits.map { rule($0) }, trueClasses: classes), misledAccuracy: nil
       ).value
     }
     let misled = score([true, true], [0, 1], robust: 0)

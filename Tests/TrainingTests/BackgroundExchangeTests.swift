@@ -1,5 +1,6 @@
 import Autodiff
 import Demos
+import Evaluation
 import Foundation
 import Images
 import Kernels
@@ -75,8 +76,7 @@ import TrialTestKit
       let evaluator = Evaluator(network: network, classificationLoss: CrossEntropy())
       let plain = try evaluator.validate(parameters, ModelInput(Self.images))
       #expect(column != 0 || plain.accuracy == 1)
-      return try RobustnessTest(of: network, parameters, on: Self.images, seed: 1)?
-        .withMisleadingRegions().accuracy
+      return try RobustnessTest(of: network, parameters, on: Self.images, seed: 1)?.accuracy()
     }
 
     #expect(try accuracy(0) == 0)
@@ -284,8 +284,8 @@ import TrialTestKit
     #expect(last.validationAccuracy > 0.9 && last.selectionAccuracy < 0.3)
     #expect(last.selectionAccuracy == last.robustAccuracy)
     #expect(try #require(mitigated.epochs.last?.robustAccuracy) > 0.8)
-    #expect(try #require(Metric.robustAccuracy.value(of: mitigated)) > 0.8)
-    #expect(try #require(Metric(.accuracyMarkerSwapped).value(of: plain)) < 0.3)
+    #expect(try #require(mitigated.value(of: .robustAccuracy)) > 0.8)
+    #expect(try #require(plain.value(of: Metric(.accuracyMarkerSwapped))) < 0.3)
   }
 }
 

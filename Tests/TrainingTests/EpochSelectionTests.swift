@@ -116,7 +116,7 @@ import TrialTestKit
     // A training that ends with the best epoch gives the same model.
     let shorter = try TrialDirectory()
     let last = try shorter.train(self.trial(layers, keep: .last, epochs: tested))
-    #expect(last.testedEpoch == tested && last.test == result.test && last.predictions == result.predictions)
+    #expect(last.testedEpoch == tested && last.test == result.test)
     #expect(try shorter.weights() == directory.weights())
   }
 

@@ -103,6 +103,6 @@ import TrialTestKit
     withExtendedLifetime(folder) {}
     #expect(results[0].epochs[0].trainingLoss != results[1].epochs[0].trainingLoss)
     let prevalence = Double(images.validation.classIndices.reduce(0, +)) / Double(images.validation.count)
-    #expect(results[1].operatingPoint?.threshold(ofClass: 1) == prevalence)
+    #expect(results[1].test?.operatingPoint?.threshold(ofClass: 1) == prevalence)
   }
 }

@@ -2,11 +2,13 @@ import Autodiff
 import DatasetSources
 import Datasets
 import Documents
+import Evaluation
 import Foundation
 import Images
 import Mitigations
 import Randomness
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
@@ -33,12 +35,6 @@ import TrialTestKit
     let all = ImageDataset(format: format, file: Data(pixels) + Data(count: 1024), metadata: metadata)
     return ImageSets(training: all.subset(0..<160), validation: all.subset(160..<240), test: all.subset(240..<320))
   }()
-
-  @Test func `score leaves out groups with fewer than three patients, however many images these have`() {
-    // Each of the four subgroups has two patients in the first 16 images, and two of them gain one in the next four.
-    #expect(Self.sets.validation.subset(0..<16).scoredSubgroups.isEmpty)
-    #expect(Self.sets.validation.subset(0..<20).scoredSubgroups.map(\.count) == [6, 6])
-  }
 
   private func trial(_ kind: MitigationKind?) -> Trial {
     var arm = Arm(name: "a", trainableLayers: .head, learningRate: 3e-3, epochs: 3, batchSize: 16)
@@ -130,7 +126,7 @@ import TrialTestKit
     kind: MitigationKind
   ) throws {
     let results = [try train(nil), try train(kind)]
-    let worst = results.compactMap { $0.robustness?.accuracyByGroup.values.min() }
+    let worst = results.compactMap { $0.test?.accuracies(byGroupOf: Self.sets.test).values.min() }
     let scores = results.compactMap { $0.selectedEpoch?.score.value }
     #expect(worst[1] > worst[0] + 0.2 && scores[1] > scores[0] + 0.2, "\(worst) \(scores)")
   }

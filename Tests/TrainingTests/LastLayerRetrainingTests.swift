@@ -1,4 +1,5 @@
 import DatasetSources
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -59,13 +60,13 @@ import TrialTestKit
     let baseline = try train(layers, nil)
     // Counterexamples among the training images would prevent this.
     #expect(baseline.epochs.last?.trainingAccuracy == 1 && baseline.epochs.last?.validationAccuracy == 1)
-    let misled = try #require(baseline.robustness?.accuracyByGroup)
+    let misled = try #require(baseline.test?.accuracies(byGroupOf: Self.sets.test))
     #expect(["dark counterexamples", "bright counterexamples"].contains { misled[$0] ?? 1 < 0.5 }, "\(misled)")
     let mitigation = MitigationSettings(
       type: .lastLayerRetraining, method: .hirescam, targetClass: .trueClass, weight: 1)
     let retrained = try train(layers, mitigation)
     #expect(retrained.epochs.map(\.trainingLoss) == baseline.epochs.map(\.trainingLoss))
-    let accuracies = try #require(retrained.robustness?.accuracyByGroup)
+    let accuracies = try #require(retrained.test?.accuracies(byGroupOf: Self.sets.test))
     // Counterexamples alone would teach the reversed shortcut, and spoil the accuracy on original images.
     #expect(accuracies != misled)
     // If all layers were trained, they may have forgotten the stripes.

@@ -1,10 +1,12 @@
 import Autodiff
 import Datasets
+import Evaluation
 import Images
 import Kernels
 import Models
 import Networks
 import Studies
+import StudyTestKit
 import Testing
 import Training
 import TrialResults
@@ -44,25 +46,27 @@ import TrialResults
     throws
   {
     let donors = RegionDonors(BatchedImages(Self.images()), selection: selection)
-    let test = try RobustnessTest(model(), on: Self.images(misleadingCount: misleadingCount), donors: donors, seed: 1)
+    let test = try RobustnessTest(
+      EditedImageClassifier(models: [model()]), on: Self.images(misleadingCount: misleadingCount), donors: donors,
+      seed: 1)
     let robustness = try #require(try test?.run())
-    #expect(robustness.robustAccuracy == 0 && robustness.controlOutcomes?.values == Array(repeating: 1, count: 40))
+    let images = Self.images(misleadingCount: misleadingCount)
+    #expect(robustness.value(of: .robustAccuracy, on: images) == 0)
+    #expect(robustness[.robustControlAccuracy]?.classes == images.classIndices)
   }
 
   @Test func `robust accuracy is unknown without training masks`() throws {
     let donors = RegionDonors(BatchedImages(Self.images(hasMasks: false)), selection: .all)
-    #expect(try RobustnessTest(model(), on: Self.images(), donors: donors, seed: 1)?.run().unreliability == .fewMasks)
+    #expect(
+      try RobustnessTest(EditedImageClassifier(models: [model()]), on: Self.images(), donors: donors, seed: 1)?.run()
+        .obstacle == .fewMasks)
   }
 
   @Test(arguments: [0, 20, 40]) func `swap test reveals the shortcut`(misleadingCount: Int) throws {
     let images = Self.images(misleadingCount: misleadingCount)
-    let pipeline = Pipeline(preprocessing: Preprocessing(nil, format: images.format), models: [try model()])
-    var result = TrialResult(test: nil, testByClass: [:])
-    result.predictions = images.classIndices
-    var examples = TrialExamples(regionsIn: images) { _ in nil }
-    try SwapTest(on: (images, nil), training: (Self.images(), nil), objectCount: 40, seed: 1)
-      .run(pipeline, into: &result, &examples)
-    #expect(result.swap?[.swapAccuracy]?.values == Array(repeating: 0, count: 40))
-    #expect(result.swap?[.swapControlAccuracy]?.values == Array(repeating: 1, count: 40))
+    let result = try SwapTest(on: (images, nil), training: (Self.images(), nil), objectCount: 40, seed: 1)
+      .run(EditedImageClassifier(models: [model()]), predictedClasses: images.classIndices)
+    #expect(result[.swapAccuracy]?.images.count == 40 && result.value(of: .swapAccuracy, on: images) == 0)
+    #expect(result.value(of: .swapControlAccuracy, on: images) == 1)
   }
 }

@@ -1,6 +1,7 @@
 import Attribution
 import Autodiff
 import DatasetSources
+import Evaluation
 import Foundation
 import Images
 import Kernels
@@ -120,7 +121,7 @@ import TrialTestKit
   @Test func `head without a mitigation follows the background`() throws {
     let sets = ObjectScenes.sets()
     let (result, examples) = try Self.train(Self.trial([], on: sets), on: sets)
-    #expect(try #require(result.test).accuracy < 0.3)
+    #expect(try #require(result.value(of: .testAccuracy)) < 0.3)
     #expect(!examples.examples.contains { $0.role == .region })
   }
 
@@ -129,7 +130,7 @@ import TrialTestKit
     let sets = ObjectScenes.sets { $0 < boxCount ? .box : .none }
     let trial = try Self.trial([try #require(MitigationKind(rawValue: name))], on: sets)
     let (result, examples) = try Self.train(trial, on: sets)
-    #expect(try #require(result.test).accuracy > 0.8, "\(result.predictions)")
+    #expect(try #require(result.value(of: .testAccuracy, format: sets.test.format)) > 0.8)
     #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames) == nil)
     let regions = examples.examples.filter { $0.role == .region }
     #expect(regions.count == 4)
@@ -149,10 +150,12 @@ import TrialTestKit
     let (plain, examples) = try Self.train(baseline, on: sets)
     let robust = try Self.train(mitigated, on: sets).result
     let accuracies = try [plain, robust].map { result in
-      try [Metric.swapControlAccuracy, .swapAccuracy].map { try #require($0.value(of: result)) }
+      try [Metric.swapControlAccuracy, .swapAccuracy].map {
+        try #require(result.value(of: $0, format: sets.test.format))
+      }
     }
     #expect(accuracies[0][0] > 0.9 && accuracies[0][1] < 0.3 && accuracies[1].allSatisfy { $0 > 0.8 }, "\(accuracies)")
-    #expect(plain.swap?[.swapAccuracy]?.testedImages == robust.swap?[.swapAccuracy]?.testedImages)
+    #expect(plain.test?.versions["swap"]?.images == robust.test?.versions["swap"]?.images)
     let labels = examples.examples.compactMap(\.swap)
     #expect(labels.map { $0.predictedClass == $0.trueClass } == [true, true, false, true, true, false])
   }
@@ -181,14 +184,14 @@ import TrialTestKit
     let sets = ObjectScenes.sets()
     var trial = try Self.trial([try #require(MitigationKind(rawValue: "contrastive"))], on: sets)
     trial.arm.augmentation.flips = [.horizontal, .vertical]
-    #expect(try #require(Self.train(trial, on: sets).result.test).accuracy > 0.8)
+    #expect(try #require(Self.train(trial, on: sets).result.value(of: .testAccuracy)) > 0.8)
   }
 
   @Test func `backgrounds are exchanged without masks`() throws {
     let sets = ObjectScenes.sets()
     var trial = try Self.trial([.backgroundExchange], on: sets)
     trial.arm.mitigations[0].fill = .exchange
-    #expect(try #require(Self.train(trial, on: sets).result.test).accuracy > 0.8)
+    #expect(try #require(Self.train(trial, on: sets).result.value(of: .testAccuracy)) > 0.8)
   }
 
   @Test(arguments: [("dinov2_small", true), ("resnet18", false), ("compact", false)])

@@ -1,5 +1,7 @@
+import Evaluation
 import Images
 import Randomness
+import StudyTestKit
 import Testing
 import Training
 

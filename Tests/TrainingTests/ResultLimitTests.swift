@@ -1,6 +1,7 @@
 import Attribution
 import Autodiff
 import Demos
+import Evaluation
 import Foundation
 import Images
 import Kernels
@@ -18,35 +19,29 @@ struct ResultLimitTests {
   /// A valid result in which every field has a value.
   private static let result: TrialResult = {
     var result = RecordSamples.result(validationAccuracy: 0.9)
-    result.trueClasses = [0, 1, 2, 3, 0, 1, 2, 3]
-    result.predictions = [0, 1, 2, 3, 0, 1, 2, 0]
     result.epochs[0].robustAccuracy = 0.5
     result.testedEpoch = 1
     result.epochs[0].gradientNorms = GradientNorms(classification: 1, heatmap: 2)
-    var evaluation = RecordSamples.evaluation(accuracy: 0.875)
-    evaluation[.hirescam] = MapMetrics(
-      Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities(regions: ["marker"]).map { ($0, 0.5) }),
-      excludingEmpty: [.inside: 0.5, .onMarker: 0.5], imageCount: 8, emptyCount: 1)
-    result.test = evaluation
-    result.testByClass = ["NOR": evaluation]
     result.iouThresholds = [.hirescam: 0.5]
-    result.imageMetrics = [
-      .hirescam: ImageMetrics(
-        Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities.map { ($0, Array(repeating: 1, count: 8)) }))
+    let decisions = Array(
+      repeating: Decision(logits: [0, 1, 2, 3], operatingPoint: OperatingPoint(classCount: 4)), count: 8)
+    var test = TestResult(decisions, patients: decisions, trueClasses: [0, 1, 2, 3, 0, 1, 2, 3])
+    test.groups = ["with marker": [0, 1]]
+    test.versions["exchange"] = EditedPredictions(images: [1, 2], classes: [0, -1])
+    test.obstacles["exchange"] = .fewMasks
+    let estimates = [
+      "brier_score": Estimate(value: 0.5, interval: ConfidenceInterval(lower: 0.4, upper: 0.6, confidence: 0.95)),
+      "quadratic_kappa": Estimate(value: -0.5), "mean_absolute_error": Estimate(value: 2.5),
     ]
-    let estimates: PredictionMetrics.Estimates = [
-      .brierScore: Estimate(value: 0.5, interval: ConfidenceInterval(lower: 0.4, upper: 0.6, confidence: 0.95)),
-      .quadraticKappa: Estimate(value: -0.5), .meanAbsoluteError: Estimate(value: 2.5),
-    ]
-    result.predictionMetrics = PredictionMetrics(
-      overall: estimates, byClass: ["NOR": estimates], byGroup: ["with marker": estimates])
-    result.logits = ClassLogits(Array(repeating: 0.25, count: 32), classCount: 4)
-    let decision = Decision(logits: [0, 1, 2, 3], operatingPoint: OperatingPoint(classCount: 4))
-    result.patientDecisions = PatientDecisions(Array(repeating: decision, count: 8))
-    result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
-    result.robustness = Robustness(
-      .atMost(0.5, because: .fewMasks), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,
-      accuracyByGroup: ["NOR with marker": 0.5])
+    test.totals = ["": estimates, "class NOR": estimates, "group with marker": estimates]
+    let quantities = Metric.Quantity.heatmapQuantities(regions: ["marker"])
+    test.setHeatmaps(
+      .hirescam, Dictionary(uniqueKeysWithValues: quantities.map { ($0, 0.5) }), excludingEmpty: [.inside: 0.5],
+      imageCount: 8, emptyCount: 1)
+    for quantity in quantities {
+      test.measurements[Metric(.hirescam, quantity).key] = Measurements(Array(repeating: 1, count: 8))
+    }
+    result.test = test
     result.slowMethodSeconds = 1
     result.featureSeconds = 1
     result.loadingSeconds = 1
@@ -97,15 +92,17 @@ struct ResultLimitTests {
 
   @Test func `measured robust accuracy is limited`() throws {
     var result = Self.result
-    result.robustness?.misledAccuracy = .measured(1.5)
-    #expect(rejectionReason(try JSONEncoder().encode(result)) == "expected a fraction from 0 to 1, found 1.5")
+    result.test?.setRobustAccuracy(1.5)
+    #expect(
+      rejectionReason(try JSONEncoder().encode(result))
+        == "robust_accuracy: expected a number from 0.0 to 1.0, found 1.5")
   }
 
   @Test func `names of classes and groups are limited`() {
     var result = Self.result
-    result.robustness?.accuracyByGroup["NOR elsewhere"] = 0.5
+    result.test?.groups["elsewhere"] = [0]
     let reason = result.rejectionReason(for: RecordSamples.trial(number: 0), files: TrialResult.fileNames)
-    #expect(reason == "robustness: unknown class or group")
+    #expect(reason == "expected the classes and groups of the test images")
   }
 
   @Test func `a diverged result has no results of a test`() {

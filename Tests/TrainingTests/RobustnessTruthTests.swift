@@ -1,5 +1,6 @@
 import Attribution
 import DatasetSources
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -97,20 +98,19 @@ import TrialTestKit
       let classCount = truth.format.classes.count
       let decisions = Decision.all(
         logits: logits, classCount: classCount, operatingPoint: OperatingPoint(classCount: classCount))
-      let areCorrect = zip(decisions, truth.classIndices).map { $0.classIndex == $1 }
-      let actual = balancedAccuracy(areCorrect, classes: truth.classIndices)
+      let actual = try #require(Outcomes(decisions, trueClasses: truth.classIndices).balancedAccuracy).value
       let robustness = try #require(
         try RobustnessTest(
           of: model.network, model.parameters, on: sets.test, training: sets.training,
           selection: .init(for: sets.training), seed: 7)?.run())
-      if let unreliability = robustness.unreliability {
-        #expect(robustness.robustAccuracy == nil)
+      if let unreliability = robustness.obstacle {
+        #expect(robustness.versions == [:])
         #expect(
           !scenario.isTold || scenario.shortcut == .frame, "\(name), truth \(actual): \(unreliability)")
         #expect((unreliability == .hiddenObjects) == scenario.hidesObjects, "\(name): \(unreliability)")
-        hasFailedCheck = robustness.failedMaskCheck != nil
+        hasFailedCheck = true
       } else if !hasFailedCheck {
-        let told = try #require(robustness.robustAccuracy)
+        let told = try #require(robustness.value(of: .robustAccuracy, on: sets.test))
         #expect(told - actual <= Self.tolerance, "\(name): reported \(told), truth \(actual)")
         #expect(actual - told <= Self.tolerance + Self.samplingError, "\(name): reported \(told), truth \(actual)")
       }
@@ -182,6 +182,7 @@ extension RobustnessTest {
     selection: RegionDonors.Selection = .typical, seed: UInt64
   ) throws {
     let donors = RegionDonors(BatchedImages(training ?? images), selection: selection)
-    try self.init(TrainedModel(network, parameters), on: images, donors: donors, seed: seed)
+    try self.init(
+      EditedImageClassifier(models: [TrainedModel(network, parameters)]), on: images, donors: donors, seed: seed)
   }
 }

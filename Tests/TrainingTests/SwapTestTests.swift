@@ -1,5 +1,6 @@
 import Autodiff
 import Datasets
+import Evaluation
 import Images
 import Kernels
 import Mitigations
@@ -7,6 +8,7 @@ import Models
 import Networks
 import Randomness
 import Studies
+import StudyTestKit
 import Testing
 import Training
 import TrialResults
@@ -25,23 +27,18 @@ import TrialResults
       masks: (0..<count * 256).map { $0 % 256 < objectSize ? 1 : 0 }, classIndices: (0..<count).map { $0 / perClass })
   }
 
-  private func result(on images: ImageDataset, locate: SwapTest.Localizer? = nil) throws -> SwapResult {
+  private func result(on images: ImageDataset, locate: SwapTest.Localizer? = nil) throws -> EditResult {
     let layers = ["conv 3x3x2", "global average", "dense \(images.format.classes.count)"]
     let network = try Network.sequential("tiny", inputShape: [16, 16, 3], layers: layers)
-    let pipeline = Pipeline(
-      preprocessing: Preprocessing(nil, format: images.format),
-      models: [TrainedModel(network, network.initialParameters(seed: 1))])
-    var result = TrialResult(test: nil, testByClass: [:])
-    result.predictions = images.classIndices
-    var examples = TrialExamples(regionsIn: images) { _ in nil }
-    try SwapTest(on: (images, locate), training: nil, objectCount: 12, seed: 1).run(pipeline, into: &result, &examples)
-    return try #require(result.swap)
+    return try SwapTest(on: (images, locate), training: nil, objectCount: 12, seed: 1).run(
+      EditedImageClassifier(models: [TrainedModel(network, network.initialParameters(seed: 1))]),
+      predictedClasses: images.classIndices)
   }
 
   @Test(arguments: [(2, 40), (6, 5), (30, 2)])
   func `sample is bounded and balanced`(classCount: Int, perClass: Int) throws {
     let images = Self.images(classCount: classCount, perClass: perClass)
-    let tested = try #require(try result(on: images)[.swapAccuracy]).testedImages
+    let tested = try #require(try result(on: images)[.swapAccuracy]).images
     let counts = Dictionary(grouping: tested) { images.classIndices[$0] }.values.map(\.count)
     #expect(tested.count == 12 && Set(counts) == [max(12 / classCount, 1)])
   }
@@ -55,7 +52,7 @@ import TrialResults
           probabilities: (0..<256).map { $0 < 64 ? 1 : 0 }, contrast: image.isMultiple(of: 4) ? 0.3 : usual)
       }
     }
-    #expect(result[.swapAccuracy]?.testedImages == expected)
+    #expect(result[.swapAccuracy]?.images.sorted() == expected)
   }
 
   @Test func `negatives borrow the masks of positives, and are as many`() throws {
@@ -65,7 +62,7 @@ import TrialResults
       format: format, intensities: Self.images().intensities,
       masks: (0..<40 * 256).map { $0 < 1024 && $0 % 256 < 64 ? 1 : 0 },
       classIndices: (0..<40).map { $0 < 4 ? 1 : 0 }, hasMask: (0..<40).map { $0 < 4 })
-    let tested = try #require(try result(on: images)[.swapAccuracy]).testedImages
+    let tested = try #require(try result(on: images)[.swapAccuracy]).images
     #expect(tested.count == 8 && tested.count(where: images.isBackground) == 4)
     let sets = TrialImages(ImageSets(training: images, validation: images, test: images))
     let areas = [NegativeMask.missing, .empty, .borrowed].map { negatives in
@@ -81,9 +78,9 @@ import TrialResults
   }
 
   @Test func `regions that are empty or nearly whole, and single images, allow no test`() throws {
-    #expect(try result(on: Self.images(objectSize: 0)) == .skipped(because: .noObjects))
-    #expect(try result(on: Self.images(objectSize: 240)) == .skipped(because: .noObjects))
-    #expect(try result(on: Self.images(perClass: 1)) == .skipped(because: .fewImages))
+    #expect(try result(on: Self.images(objectSize: 0)).obstacle == .noObjects)
+    #expect(try result(on: Self.images(objectSize: 240)).obstacle == .noObjects)
+    #expect(try result(on: Self.images(perClass: 1)).obstacle == .fewImages)
   }
 
   /// The outcomes of a model that crops to the center are copied. With another box, they are computed.
@@ -101,15 +98,12 @@ import TrialResults
     let samePixels = CenterBox(left: 0.12, top: 0.12, right: 0.88, bottom: 0.88)
     let results = try [[CenterStep(.standard)], [CenterStep(samePixels)], []].map { steps in
       let model = TrainedModel(branches: [Branch(steps: steps, network: fitted)])
-      var result = TrialResult(test: nil, testByClass: [:])
-      result.predictions = try model.decisions(for: ImageBatch(images, 0..<40)).map(\.classIndex)
-      var examples = TrialExamples(regionsIn: images) { _ in nil }
-      try SwapTest(on: (images, nil), training: nil, centerBox: .standard, objectCount: 40, seed: 1)
-        .run(Pipeline(preprocessing: Preprocessing(nil, format: format), models: [model]), into: &result, &examples)
-      return try #require(result.swap)
+      return try SwapTest(on: (images, nil), training: nil, centerBox: .standard, objectCount: 40, seed: 1).run(
+        EditedImageClassifier(models: [model]),
+        predictedClasses: model.decisions(for: ImageBatch(images, 0..<40)).map(\.classIndex))
     }
-    #expect(results[0] == results[1] && results[0][.swapAccuracy] == results[0][.swapControlAccuracy])
-    #expect(results[2][.swapAccuracy] != results[2][.swapControlAccuracy])
+    #expect(results.map(\.obstacle) == [.unseen, nil, nil] && results[0][.swapAccuracy] == results[1][.swapAccuracy])
+    #expect(results.map { $0[.swapAccuracy] == $0[.swapControlAccuracy] } == [true, true, false])
   }
 
   /// The network of another program gets images with their padding.
@@ -131,14 +125,10 @@ import TrialResults
     let initial = network.initialParameters(seed: 1)
     let identity = Tensor(initial["cells/kernel"].shape, [1])
     let parameters = initial.replacing(["classifier/kernel": kernel, "cells/kernel": identity])
-    var result = TrialResult(test: nil, testByClass: [:])
-    result.predictions = images.classIndices
-    var examples = TrialExamples(regionsIn: images) { _ in nil }
-    let pipeline = Pipeline(
-      preprocessing: Preprocessing(nil, format: format), models: [TrainedModel(network, parameters)])
-    try SwapTest(on: (images, nil), training: nil, centerBox: .standard, isPadded: isPadded, objectCount: 40, seed: 1)
-      .run(pipeline, into: &result, &examples)
-    #expect(result.swap?[.swapAccuracy]?.accuracy?.value == (isPadded ? 0 : 1))
+    let result = try SwapTest(
+      on: (images, nil), training: nil, centerBox: .standard, isPadded: isPadded, objectCount: 40, seed: 1
+    ).run(EditedImageClassifier(models: [TrainedModel(network, parameters)]), predictedClasses: images.classIndices)
+    #expect(result.value(of: .swapAccuracy, on: images) == (isPadded ? 0 : 1))
   }
 
   @Test func `disc is an object, and scattered cells or a frame are none`() {

@@ -1,6 +1,7 @@
 import Attribution
 import Autodiff
 import Demos
+import Evaluation
 import Foundation
 import Images
 import Kernels
@@ -106,35 +107,34 @@ import TrialTestKit
 
   private func test(_ evaluation: EvaluationPlan = .activationMaps) throws -> TrialResult {
     try Self.tester(evaluation).run(
-      BatchedImages(Self.images.test), validation: BatchedImages(Self.images.validation), seed: 1)
+      BatchedImages(Self.images.test), validation: BatchedImages(Self.images.validation))
   }
 
   @Test func `evaluation agrees with the definitions`() throws {
-    let result = try test()
+    let test = try #require(try test().test).test()
     for diagnosis in Diagnosis.allCases {
       let own = Self.singles.filter { $0.truth == diagnosis.rawValue }
-      let found = try #require(result.testByClass[diagnosis.name])
-      #expect(found.imageCount == 6)
-      expectEqual(found.accuracy, Double(own.count { $0.predicted == diagnosis.rawValue }) / 6, "accuracy")
-      expectEqual(found.loss, Self.mean(own.map(\.loss)), "loss")
+      let found = test.byClass[diagnosis.rawValue].own
+      #expect(found.outcomes.count == 6)
+      expectEqual(found[.testAccuracy], Double(own.count { $0.predicted == diagnosis.rawValue }) / 6, "accuracy")
+      expectEqual(found[Metric(.testLoss)], Self.mean(own.map(\.loss)), "loss")
       for (index, method) in [AttributionMethodKind.hirescam, .gradcam].enumerated() {
-        let metrics = try #require(found[method])
-        #expect(metrics.emptyCount == own.count { $0.fractions[index] == nil })
-        expectEqual(metrics.means[.inside], Self.mean(own.map { $0.fractions[index]?[.inside] ?? 0 }), "heart")
-        expectEqual(
-          metrics.value(of: .onRegion("fat")), Self.mean(own.map { $0.fractions[index]?[.named("fat")] ?? 0 }), "fat")
+        #expect(found.heatmapCounts(of: method)?.empty == own.count { $0.fractions[index] == nil })
+        for (quantity, region) in [(Quantity.inside, Region.inside), (.onRegion("fat"), .named("fat"))] {
+          expectEqual(
+            found[Metric(method, quantity)], Self.mean(own.map { $0.fractions[index]?[region] ?? 0 }), region.name)
+        }
         let marked = own.filter(\.hasMarker).map { $0.fractions[index]?[.marker] ?? 0 }
-        expectEqual(metrics.value(of: .onMarker), Self.mean(marked), "marker")
+        expectEqual(found[Metric(method, .onMarker)], Self.mean(marked), "marker")
       }
     }
-    expectEqual(result.test?.loss, Self.mean(Self.singles.map(\.loss)), "loss")
-    let hearts = result.testByClass.values.compactMap { $0[.hirescam]?.means[.inside] }
-    expectEqual(result.test?[.hirescam]?.means[.inside], Self.mean(hearts), "heart")
-    #expect(result.predictions == Self.singles.map(\.predicted))
-    let images = try #require(result.imageMetrics[.hirescam])
-    #expect(images.inside.count == 24)
-    for (single, share) in zip(Self.singles, images.inside) {
-      #expect(abs(Double(try #require(share)) - (single.fractions[0]?[.inside] ?? 0)) < 1e-4)
+    expectEqual(test[Metric(.testLoss)], Self.mean(Self.singles.map(\.loss)), "loss")
+    expectEqual(test[.hirescamInside], Self.mean(test.byClass.compactMap { $0.own[.hirescamInside] }), "heart")
+    #expect(test.outcomes.predictedClasses == Self.singles.map(\.predicted))
+    let shares = try #require(test.outcomes(for: .hirescamInside)).values
+    #expect(shares.count == 24)
+    for (single, share) in zip(Self.singles, shares) {
+      expectEqual(Double(share), single.fractions[0]?[.inside] ?? 0, "image")
     }
     // Some predictions are wrong, so that the test can distinguish them from the classes.
     #expect(Self.singles.contains { $0.predicted != $0.truth })
@@ -155,56 +155,47 @@ import TrialTestKit
     }
     #expect(throws: CancellationError.self) {
       let images = BatchedImages(Self.images.test) { true }
-      _ = try Self.tester().run(images, validation: BatchedImages(Self.images.validation), seed: 1)
+      _ = try Self.tester().run(images, validation: BatchedImages(Self.images.validation))
     }
   }
 
   @Test func `images without markers have no marker metrics`() throws {
     let images = TrainingSamples.images
     let result = try Self.tester().run(
-      BatchedImages(images.test), validation: BatchedImages(images.validation), seed: 1)
-    #expect(
-      result.test?[.hirescam]?.value(of: .onMarker) == nil && result.test?[.gradcam]?.value(of: .onMarker) == nil)
-    #expect(result.testByClass.values.allSatisfy { $0[.hirescam]?.value(of: .onMarker) == nil })
-    #expect(result.test?[.hirescam]?.means[.inside] != nil)
-    #expect(result.variantResults == nil)
+      BatchedImages(images.test), validation: BatchedImages(images.validation))
+    #expect(result.value(of: .hirescamOnMarker) == nil && result.value(of: .gradcamOnMarker) == nil)
+    #expect(result.value(of: .hirescamInside) != nil)
   }
 
   @Test func `all methods are evaluated`() throws {
     let result = try test(EvaluationPlan(methods: AttributionMethodKind.forAllNetworks, slowMethodImages: 1))
+    let test = try #require(result.test).test()
     for method in AttributionMethodKind.forAllNetworks {
-      let metrics = try #require(result.test?[method])
-      #expect(metrics.imageCount == (method.isSlow ? 4 : 24))
+      #expect(test.heatmapCounts(of: method)?.all == (method.isSlow ? 4 : 24))
       #expect(result.iouThresholds[method].map { (0.05...0.95).contains($0) } == true, "\(method)")
       // Deletion and insertion are computed for four images.
       for quantity in Metric.Quantity.heatmapQuantities where quantity != .lift {
-        #expect(metrics.value(of: quantity).map { (0...1).contains($0) } == true, "\(method) \(quantity.rawValue)")
+        #expect(test[Metric(method, quantity)].map { (0...1).contains($0) } == true, "\(method) \(quantity.rawValue)")
       }
-      let images = try #require(result.imageMetrics[method])
-      #expect(images[.iou].count == 24 && images[.pointing].count == 24 && images[.onMarker].count == 24)
-      if method.isSlow { #expect(images.inside[4...].allSatisfy { $0 == nil }) }
-      // The metrics are in the order of the images.
-      let own: [Double] = stride(from: 0, to: 24, by: 4).compactMap { images.inside[$0].map(Double.init) }
-      let mean = try #require(Self.mean(own))
-      let expected = try #require(result.testByClass["NOR"]?[method]?.means[.inside])
-      #expect(abs(mean - expected) < 1e-4, "\(method)")
+      let values = try #require(test.outcomes(for: Metric(method, .inside))).values
+      #expect(values.map(\.isNaN) == (0..<24).map { method.isSlow && $0 >= 4 }, "\(method)")
     }
     // Each method has a different result.
-    let overall = try #require(result.test)
-    #expect(Set(overall.mapMetrics.values.map(\.means[.inside])).count == AttributionMethodKind.forAllNetworks.count)
+    let means = AttributionMethodKind.forAllNetworks.map { test[Metric($0, .inside)] }
+    #expect(Set(means).count == means.count)
   }
 
   @Test func `marker interventions agree with single predictions`() throws {
-    let result = try test()
-    let check = try #require(result.variantResults)
+    let context = EditContext(
+      Self.tester().classifier, images: Self.images.test, predictedClasses: Self.singles.map(\.predicted), seed: 1)
+    let result = try Edit.variants.run(context)
     for change in ImageVariant.builtIn {
       let changed = try #require(Self.images.test.applying(change))
       let after: [Int] = (0..<24).map { image in
         Self.network(changed.tensor([image], channels: 1), Self.parameters).predictedClasses[0]
       }
       let right = (0..<24).count { after[$0] == changed.classIndices[$0] }
-      let outcome = try #require(check[change])
-      #expect(outcome.accuracy == Double(right) / 24)
+      #expect(result.value(of: .accuracy(on: change), on: changed) == Double(right) / 24)
       let touched = (0..<24).filter { image in
         switch change {
         case .removed: Self.singles[image].hasMarker
@@ -213,7 +204,7 @@ import TrialTestKit
         }
       }
       let flips = touched.count { after[$0] != Self.singles[$0].predicted }
-      #expect(outcome.flipRate == Double(flips) / Double(touched.count))
+      #expect(result.value(of: .flipRate(on: change), on: changed) == Double(flips) / Double(touched.count))
     }
   }
 }
@@ -232,19 +223,15 @@ import TrialTestKit
     UpsampledMap(map, upsampling: BilinearUpsampling(MapGeometry(height: 1, width: 2)))
   }
 
-  private func evaluation(_ images: [(map: [Float], masks: ImageMasks)]) -> MapMetrics? {
-    var accumulator = EvaluationAccumulator()
-    for (map, masks) in images {
-      accumulator.add(evaluation(map, loss: 1, true, masks))
+  /// Returns what a model did on images with these maps, by default all of the first class.
+  private func evaluation(_ images: [(map: [Float], masks: ImageMasks)], classes: [Int]? = nil) -> ModelTest {
+    var result = TestResult(trueClasses: classes ?? images.map { _ in 0 }, predictedClasses: images.map { _ in 0 })
+    for quantity in Quantity.heatmapQuantities(regions: ["fat", "marker"]) {
+      let values = images.map { Float(metrics($0, $1)[quantity] ?? .nan) }
+      result.measurements[Metric(.hirescam, quantity).key] = Measurements(values)
     }
-    return accumulator.mean?[.hirescam]
-  }
-
-  /// The evaluation of a single image.
-  private func evaluation(_ map: [Float], loss: Double, _ isCorrect: Bool, _ masks: ImageMasks) -> Evaluation {
-    Evaluation(
-      imageCount: 1, accuracy: isCorrect ? 1 : 0, loss: loss,
-      mapMetrics: [.hirescam: MapMetrics(metrics(map, masks), isEmpty: upsampled(map) == nil)])
+    result.measurements["hirescam_empty"] = Measurements(images.map { upsampled($0.map) == nil ? 1 : 0 })
+    return result.test()
   }
 
   /// Tolerance for single precision.
@@ -277,73 +264,47 @@ import TrialTestKit
       found[.inside] == nil && found[.elsewhere] == nil && found[.onRegion("fat")] == nil && found[.onMarker] == nil)
     #expect(found[.lift] == nil && found[.iou] == nil && found[.pointing] == nil)
     let both = evaluation([([3, 1], plain), ([3, 1], ImageMasks(inside: nil))])
-    #expect(isNear(both?.means[.inside], 0.75))
-    #expect(both?.value(of: .pointing) == 1)
-    #expect(both?.imageCount == 2 && both?.emptyCount == 0)
+    #expect(isNear(both[ofMaps: .inside], 0.75) && both[ofMaps: .pointing] == 1)
+    #expect(try #require(both.heatmapCounts(of: .hirescam)) == (2, 0))
   }
 
   @Test func `metrics are averaged over images`() {
     let found = evaluation([([3, 1], plain), ([1, 3], plain), ([1, -5], plain)])
-    #expect(isNear(found?.means[.inside], 2.0 / 3))
-    #expect(isNear(found?.value(of: .onRegion("fat")), 1.0 / 3))
-    #expect(found?.value(of: .pointing) == 2.0 / 3)
-    #expect(found?.imageCount == 3)
-    #expect(found?.emptyCount == 0)
+    #expect(
+      isNear(found[ofMaps: .inside], 2.0 / 3) && isNear(found[ofMaps: .onRegion("fat")], 1.0 / 3)
+        && found[ofMaps: .pointing] == 2.0 / 3)
   }
 
-  @Test func `empty map counts as 0`() {
+  @Test func `empty map counts as 0`() throws {
     let found = evaluation([([0, 0], plain), ([-1, -2], plain), ([1, 3], marked), ([.nan, 0], marked)])
-    #expect(isNear(found?.means[.inside], 0.25 / 4))
-    #expect(isNear(found?.value(of: .onMarker), 0.75 / 2))
-    #expect(isNear(found?.meansExcludingEmpty[.inside], 0.25))
-    #expect(isNear(found?.meansExcludingEmpty[.onMarker], 0.75))
-    #expect(
-      found?.value(of: .onRegion("fat")) == 0 && found?.value(of: .elsewhere) == 0 && found?.value(of: .pointing) == 0)
-    #expect(found?.imageCount == 4 && found?.emptyCount == 3)
+    #expect(isNear(found[ofMaps: .inside], 0.25 / 4) && isNear(found[ofMaps: .onMarker], 0.75 / 2))
+    let others = found.withHeatmaps(by: .hirescam)
+    #expect(isNear(others[ofMaps: .inside], 0.25) && isNear(others[ofMaps: .onMarker], 0.75))
+    #expect(found[ofMaps: .onRegion("fat")] == 0 && found[ofMaps: .elsewhere] == 0 && found[ofMaps: .pointing] == 0)
+    #expect(try #require(found.heatmapCounts(of: .hirescam)) == (4, 3))
     // Without the mean value of the maps, `wrongReasons` is undefined.
-    let defined = Metric.Quantity.heatmapQuantities(regions: ["fat", "marker"])
-      .filter { !$0.isSlow && $0 != .wrongReasons }
-    let nothing = MapMetrics(Dictionary(uniqueKeysWithValues: defined.map { ($0, 0) }), imageCount: 1, emptyCount: 1)
-    #expect(evaluation([([0, 0], marked)]) == nothing)
-    let withoutMask = evaluation([([0, 0], ImageMasks(inside: nil))])
-    #expect(withoutMask == MapMetrics(imageCount: 1, emptyCount: 1))
+    let defined = Quantity.heatmapQuantities(regions: ["fat", "marker"]).filter { !$0.isSlow && $0 != .wrongReasons }
+    #expect(metrics([0, 0], marked) == Dictionary(uniqueKeysWithValues: defined.map { ($0, 0) }))
+    #expect(metrics([0, 0], ImageMasks(inside: nil)) == [:])
   }
 
   @Test func `marker metrics are averaged over images with a marker`() {
     let found = evaluation([([1, 3], marked), ([1, 0], plain), ([0, 1], marked)])
-    #expect(isNear(found?.value(of: .onMarker), 0.875))
-    let expected: Double = 1.25 / 3
-    #expect(isNear(found?.means[.inside], expected))
+    #expect(isNear(found[ofMaps: .onMarker], 0.875) && isNear(found[ofMaps: .inside], 1.25 / 3))
   }
 
   @Test func `overall metrics are means of the classes`() throws {
-    var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: 4)
-
-    func add(_ number: Int, _ map: [Float], loss: Double, _ isCorrect: Bool, _ masks: ImageMasks) {
-      accumulators[number].add(evaluation(map, loss: loss, isCorrect, masks))
-    }
-
-    add(0, [1, 0], loss: 1, true, plain)
-    add(0, [1, 0], loss: 2, true, plain)
-    add(0, [1, 1], loss: 3, false, marked)
-    add(3, [0, 1], loss: 6, false, plain)
-    add(1, [0, 0], loss: 8, true, plain)
-    let result = TrialResult(accumulators, classes: ["NOR", "DCM", "HCM", "ARV"])
-    #expect(Set(result.testByClass.keys) == ["NOR", "ARV", "DCM"])
-    let accuracy: Double = 2 / 3
+    let found = evaluation(
+      [([1, 0], plain), ([1, 0], plain), ([1, 1], marked), ([0, 1], plain), ([0, 0], plain)], classes: [0, 0, 0, 3, 1])
     let inside: Double = 2.5 / 3
-    #expect(result.testByClass["NOR"]?.accuracy == accuracy)
-    #expect(result.testByClass["NOR"]?.loss == 2)
-    #expect(result.testByClass["NOR"]?[.hirescam]?.means[.inside] == inside)
-    let overall = try #require(result.test)
-    #expect(overall.imageCount == 5)
-    #expect(abs(overall.accuracy - 0.6) < 1e-15)
-    #expect(abs(overall.loss - 4) < 1e-15)
-    // DCM's only map is empty.
-    #expect(overall[.hirescam]?.means[.inside] == inside / 3)
-    #expect(overall[.hirescam]?.value(of: .onMarker) == 0.5)
-    #expect(overall[.hirescam]?.meansExcludingEmpty[.inside] == inside / 2)
-    #expect(overall[.hirescam]?.emptyCount == 1)
-    #expect(overall[.hirescam]?.imageCount == 5)
+    #expect(found.byClass.map { $0.own[ofMaps: .inside] } == [inside, 0, nil, 0])
+    // The only map of the second class is empty.
+    #expect(found[ofMaps: .inside] == inside / 3 && found[ofMaps: .onMarker] == 0.5)
+    #expect(found.withHeatmaps(by: .hirescam)[ofMaps: .inside] == inside / 2)
   }
+}
+
+extension ModelTest {
+  fileprivate subscript(metric: Metric) -> Double? { score(of: metric)?.value }
+  fileprivate subscript(ofMaps quantity: Quantity) -> Double? { self[Metric(.hirescam, quantity)] }
 }

@@ -1,5 +1,6 @@
 import Attribution
 import Autodiff
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -22,7 +23,6 @@ import TrialTestKit
     #expect(try JSONDecoder().decode(TrialResult.self, from: stored) == result)
     // A result has either a test or a divergence.
     #expect((result.test == nil) == (result.divergence != nil))
-    #expect(result.testByClass.isEmpty == (result.divergence != nil))
     #expect((try? directory.weights()) == nil || result.divergence == nil)
     return result
   }
@@ -62,8 +62,10 @@ import TrialTestKit
     let sets = ImageSets(generating: .size, shortcutStrength: nil, counts: trial.experiment.images, seed: 1)
     let tester = Tester(
       TrainedModel(network, huge), classificationLoss: CrossEntropy(), evaluation: trial.experiment.evaluation)
-    let result = try tester.run(BatchedImages(sets.test), validation: BatchedImages(sets.validation), seed: 1)
-    #expect(result.test?.loss ?? 0 > 1e30 && result.state == .done && result.valueError(in: trial.experiment) == nil)
+    let result = try tester.run(BatchedImages(sets.test), validation: BatchedImages(sets.validation))
+    #expect(
+      result.value(of: Metric(.testLoss)) ?? 0 > 1e30 && result.state == .done
+        && result.valueError(in: trial.experiment) == nil)
     #expect(throws: Never.self) { try JSONEncoder().encode(result) }
   }
 
@@ -210,8 +212,8 @@ import TrialTestKit
       trial.experiment.images.validation = 16
       let directory = try TrialDirectory()
       let result = try TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url).run()
-      #expect(result.test?.accuracy ?? 0 > 0.95)
-      return try #require(Metric(.accuracyMarkerSwapped).value(of: result))
+      #expect(result.value(of: .testAccuracy) ?? 0 > 0.95)
+      return try #require(result.value(of: Metric(.accuracyMarkerSwapped)))
     }
     #expect(accuracies[0] < 0.6 && accuracies[1] > 0.95, "\(accuracies)")
   }

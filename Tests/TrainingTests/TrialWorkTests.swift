@@ -1,4 +1,5 @@
 import Attribution
+import Evaluation
 import Foundation
 import Images
 import Mitigations
@@ -78,9 +79,9 @@ import TrialTestKit
     let trial = Self.trials(.head, mitigations)[1]
     let second = try run(trial, cache)
     #expect(first.convolutionCount > 0 && second.convolutionCount == 0)
-    #expect(second.result.logits != first.result.logits && sandbox.warnings == [])
-    #expect(second.result.robustness?.robustAccuracy != nil && second.result.epochs.last?.robustAccuracy != nil)
-    #expect(second.result.variantResults != nil)
+    #expect(second.result.test?.logits != first.result.test?.logits && sandbox.warnings == [])
+    #expect(second.result.value(of: .robustAccuracy) != nil && second.result.epochs.last?.robustAccuracy != nil)
+    #expect(second.result.value(of: Metric(.accuracyMarkerSwapped)) != nil)
     let alone = try run(trial)
     #expect(alone.result == second.result && alone.weights == second.weights)
   }
@@ -100,7 +101,7 @@ import TrialTestKit
     for variant in try #require(test.variants).all {
       let input = BatchedImages(try #require(test.applying(variant)))
       let decisions = try Predictions.all(of: [model], for: input)[0].images
-      #expect(run.result.variantResults?[variant]?.accuracy == Self.accuracy(decisions, on: test))
+      #expect(run.result.value(of: Metric(.accuracy(on: variant))) == Self.accuracy(decisions, on: test))
     }
   }
 
@@ -131,7 +132,7 @@ import TrialTestKit
     trial.experiment.evaluation.skipsVariants = true
     let run = try run(trial)
     // The 56 images of the dataset, in batches of ten.
-    #expect(run.imageCount == 60 && run.result.variantResults == nil)
+    #expect(run.imageCount == 60 && run.result.test?.versions == [:])
     #expect(run.result.selectedEpoch?.robustAccuracy == nil)
   }
 

@@ -79,13 +79,11 @@ package enum RecordSamples {
       experiment: experiment(), arm: heatmapArm)
   }
 
-  package static func evaluation(accuracy: Double) -> Evaluation {
-    Evaluation(
-      imageCount: 8, accuracy: accuracy, loss: 0.1 + 0.2,
-      mapMetrics: [
-        .hirescam: MapMetrics([.inside: 0.75, .onRegion("fat"): 0.125], imageCount: 8, emptyCount: 1),
-        .gradcam: MapMetrics([.inside: 0.5, .onRegion("fat"): 0.25], imageCount: 8, emptyCount: 2),
-      ])
+  package static var test: TestResult {
+    var test = TestResult(accuracy: 1, loss: 0.1 + 0.2)
+    test.setHeatmaps(.hirescam, [.inside: 0.75, .onRegion("fat"): 0.125], imageCount: 8, emptyCount: 1)
+    test.setHeatmaps(.gradcam, [.inside: 0.5, .onRegion("fat"): 0.25], imageCount: 8, emptyCount: 2)
+    return test
   }
 
   package static func result(validationAccuracy: Double, divergence: String? = nil) -> TrialResult {
@@ -95,8 +93,7 @@ package enum RecordSamples {
         EpochResult(
           trainingLoss: 1, trainingAccuracy: 0.5, validationLoss: 0.25, validationAccuracy: validationAccuracy)
       ],
-      test: divergence == nil ? evaluation(accuracy: 1) : nil,
-      testByClass: divergence == nil ? ["NOR": evaluation(accuracy: 0.875)] : [:],
+      test: divergence == nil ? test : nil,
       imageDigest: "abc", trainingSeconds: 1.5, evaluationSeconds: 0.5)
   }
 

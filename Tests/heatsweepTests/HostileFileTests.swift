@@ -109,7 +109,7 @@ extension EndToEndTests {
         let record = try #require(results.record(of: stored))
         // An error here would let the study fail without a report.
         #expect(throws: Never.self, "\(String(decoding: json, as: UTF8.self))") {
-          _ = record.dashboardRow(stored, metrics: metrics)
+          _ = record.dashboardRow(stored, metrics: metrics, in: OutcomeTable([record]))
           try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))
           let studyReport = StudyReport(

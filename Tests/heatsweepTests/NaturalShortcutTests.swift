@@ -20,18 +20,6 @@ extension EndToEndTests {
     /// The standard error of an accuracy on the test images of three models, about 90, which can be correlated.
     private static let samplingError = 0.07
 
-    private struct ExternalTest: Decodable {
-      struct Metrics: Decodable {
-        struct Value: Decodable {
-          let value: Double
-        }
-
-        let overall: [String: Value]
-      }
-
-      let metrics: [String: Metrics]
-    }
-
     @Test(arguments: datasets)
     func `robust accuracy is that on images without the shortcut, or undefined`(dataset: URL) throws {
       let sandbox = try StudySandbox()
@@ -63,7 +51,6 @@ extension EndToEndTests {
         """, to: "robust.yaml")
       try run("run", "robust.yaml", "--output", "output")
       try run("test", "output", dataset.appending(path: "truth").path)
-      let tests = try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: sandbox.file("external.json")))
       let results = try sandbox.results()
       #expect(results.count == 15)
       for (arm, trials) in Dictionary(grouping: results, by: { $0.value["arm"] ?? "" }) {
@@ -71,7 +58,7 @@ extension EndToEndTests {
           values.reduce(0, +) / Double(values.count)
         }
 
-        let truth = mean(trials.compactMap { tests[0].metrics[$0.key]?.overall["balanced_accuracy"]?.value })
+        let truth = mean(trials.compactMap { $0.value["external_balanced_accuracy"].flatMap(Double.init) })
         let told = trials.compactMap { $0.value["robust_accuracy"].flatMap(Double.init) }
         #expect(
           trials.allSatisfy {

@@ -130,7 +130,7 @@ private struct ResultsTableRules {
 
   /// Returns whether every fold's row repeats one value of the metric. A test would treat these as independent samples.
   func isPooledOverFolds(_ metric: String) -> Bool {
-    Metric.pooledOverFolds.map(\.name).contains(metric) && ["trial_id", "fold"].allSatisfy(columns.contains)
+    Metric.Quantity.minima.map(\.rawValue).contains(metric) && ["trial_id", "fold"].allSatisfy(columns.contains)
   }
 
   private func isDefaultActive(for column: String) -> Bool {

@@ -1,3 +1,4 @@
+import Evaluation
 import Images
 import Models
 import Statistics
@@ -21,70 +22,58 @@ package struct Audit: Sendable {
 
     /// The accuracy of a model that has no `guessing` finding. `obstacle` is the reason why the swap test has no
     /// result, or `nil` if it has a result.
-    case accuracy(Estimate, obstacle: SwapResult.Obstacle?)
+    case accuracy(Estimate, obstacle: Edit.Obstacle?)
   }
 
   package let format: ImageFormat
   package let region: RegionSource
 
-  /// The predictions for the images, and the swap test if it was tried.
-  package let result: TrialResult
+  /// What the model did on each image.
+  package let test: ModelTest
 
-  package let byImage: ClassifierPredictions
-
-  /// One prediction per patient; `nil` unless `ImageDataset.hasPatients`.
-  package let byPatient: ClassifierPredictions?
-
-  /// The `ImageDataset.patientIndices` of the `counted` predictions; empty if they are independent.
-  private let patients: [Int]
+  /// The same for each patient; `nil` unless the model decides on patients, and each has a single class.
+  package let byPatient: ModelTest?
 
   package let examples: TrialExamples
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
-    format: ImageFormat, region: RegionSource, result: TrialResult, byImage: ClassifierPredictions,
-    byPatient: ClassifierPredictions?, patients: [Int] = [],
-    examples: TrialExamples, inference: InferenceSettingsCheck.Finding?
+    format: ImageFormat, region: RegionSource, test: ModelTest, examples: TrialExamples,
+    inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
     self.region = region
-    self.result = result
-    self.byImage = byImage
-    self.byPatient = byPatient
-    self.patients = byPatient == nil ? patients : []
+    self.test = test
+    byPatient = test.result.patientDecisions == nil ? nil : test.byPatient
     self.examples = examples
     self.inference = inference
   }
 
-  /// The predictions from which the metrics are computed: per patient if available, and otherwise per image.
-  package var counted: ClassifierPredictions { byPatient ?? byImage }
-
-  package var metrics: PredictionMetrics.Estimates {
-    PredictionMetrics(counted, format: format, patients: patients).overall
-  }
+  /// What the metrics are computed from: the patients if possible, and otherwise the images.
+  package var counted: ModelTest { byPatient ?? test }
 
   /// The number of classes that the test set has.
-  package var testedClassCount: Int { Set(counted.trueClasses).count }
+  package var testedClassCount: Int { counted.outcomes.testedClassCount }
 
   /// The balanced accuracy or, if all images are of one class, the accuracy.
   package var accuracy: Estimate {
-    let metrics = metrics
     // There is at least one prediction.
-    return metrics[.balancedAccuracy] ?? metrics[.testAccuracy] ?? Estimate(value: .nan, interval: nil)
+    counted.estimate(of: .balancedAccuracy) ?? counted.estimate(of: .testAccuracy) ?? Estimate(value: .nan)
   }
 
+  private func mean(of metric: Metric) -> Estimate? { ModelScores(test.score(of: metric)).mean() }
+
   /// The swap test's accuracy with backgrounds from the object's own class, minus its accuracy with backgrounds from
-  /// another class; `nil` without a swap test.
+  /// another class; `nil` if the test has met an obstacle.
   package var backgroundGap: Drop? {
-    guard case .tested(let control, let swapped) = result.swap else { return nil }
-    return Drop(from: ModelScores(control.accuracy).mean(), to: ModelScores(swapped.accuracy).mean())
+    test.obstacle(to: .swapAccuracy) == nil
+      ? Drop(from: mean(of: .swapControlAccuracy), to: mean(of: .swapAccuracy)) : nil
   }
 
   /// See `Drop.isFromSpreadEvidence`.
   package var hasSpreadEvidence: Bool {
-    let swapped = ModelScores(result.swap?[.swapAccuracy]?.accuracy).mean()
-    return backgroundGap?.isFromSpreadEvidence(in: [result], swapped: swapped, chance: 1 / Double(testedClassCount))
-      == true
+    let chance = 1 / Double(testedClassCount)
+    return backgroundGap?.isFromSpreadEvidence(in: [test], swapped: mean(of: .swapAccuracy), chance: chance) == true
   }
 
   /// The findings, the most important first. There is at least one.
@@ -92,16 +81,15 @@ package struct Audit: Sendable {
     let accuracy = accuracy
     let chance = 1 / Double(testedClassCount)
     let start = [inference.map(Finding.inference)].compactMap(\.self)
-    let missed = MissedClass.all(in: MeanConfusion(counted.confusion), classes: format.classes)
+    let missed = MissedClass.all(in: MeanConfusion(counted.outcomes), classes: format.classes)
     let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
-    let balanced = counted.accuracy(strata: counted.trueClasses)
-    let scores = ModelScores(patients.isEmpty ? balanced : balanced?.clustered(by: patients))
+    let scores = ModelScores(counted.score(of: Metric(.balancedAccuracy)))
     // The swap test says nothing about a model that cannot classify the original images.
     guard testedClassCount == 1 || scores.isAboveChance(chance) else {
       return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
     }
     guard let gap = backgroundGap else {
-      return start + failures + [.accuracy(accuracy, obstacle: result.swap?.obstacle ?? .notRun)]
+      return start + failures + [.accuracy(accuracy, obstacle: test.obstacle(to: .swapAccuracy) ?? .notRun)]
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
     return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed())

@@ -45,11 +45,15 @@ package struct GeneralizationGap: Encodable, Sendable, Equatable {
     Estimate?, ModelScores
   ) {
     let classes = [own, external].map { arm in
-      Set(arm.included.flatMap { arm.tested($0)?.predictions.trueClasses ?? [] })
+      Set(arm.included.flatMap { arm.tested($0)?.outcomes.trueClasses ?? [] })
     }
     func scores(of arm: ArmAnalysis, by metric: Metric) -> ModelScores {
       guard !classes[0].isEmpty, classes[0] != classes[1] else { return arm.scores(of: metric) }
-      return arm.testSets.scores(of: arm.included, by: metric, classes: classes[0].intersection(classes[1]))
+      return arm.table.scores(of: arm.included, by: metric) { test in
+        test.subset(
+          (0..<test.outcomes.count).filter { row in classes.allSatisfy { $0.contains(test.outcomes.trueClasses[row]) } }
+        )
+      }
     }
     // If the study's own patients have one image each, no per-patient metric exists, and the per-image metric is used.
     let before = [metric.scope.subtracting(.external), []].lazy.compactMap {

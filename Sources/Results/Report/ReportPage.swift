@@ -97,7 +97,7 @@ struct ReportPage {
   private var methods: [Section] {
     let design = [DesignSection(analysis: analysis).section, ExclusionSection(records: analysis.records).section]
     guard !report.isInterim else { return design }
-    let references = ReferenceSection(study: study, analysis: analysis, externalTests: report.testSets.external)
+    let references = ReferenceSection(study: study, analysis: analysis, externalTests: report.table.external)
     return design + [references.section, report.reproducibility.section]
   }
 

@@ -37,7 +37,7 @@ package struct StudyReport: Sendable {
   private let replacedRecords: [TrialRecord]
 
   let examples: ModelExamples
-  let testSets: TestSets
+  package let table: OutcomeTable
   let remarks: Remarks
   let reproducibility: ReproducibilitySection
 
@@ -95,20 +95,22 @@ package struct StudyReport: Sendable {
   ) {
     self.study = study
     // Warnings enter the report only here and in `dataWarnings`, both times without names.
-    testSets = TestSets(
-      datasets: datasets.map(\.withoutNamesInWarnings), external: externalTests.map(\.withoutNamesInWarnings))
+    let records = records.heedingMaskChecks()
+    table = OutcomeTable(
+      records + replacedRecords, datasets: datasets.map(\.withoutNamesInWarnings),
+      external: externalTests.map(\.withoutNamesInWarnings))
     analysis = Analysis(
-      study: study, records: records, testSets: testSets, titles: ArmLabel.titles)
+      study: study, records: records, table: table, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
     firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
-    self.replacedRecords = testSets.completing(replacedRecords)
+    self.replacedRecords = replacedRecords
     self.examples = examples
     let dataWarnings = datasets.warnings.map {
       DataWarning(experiments: $0.experiments, warning: $0.warning.withoutNames, isNotice: $0.isNotice)
     }
     remarks = Remarks(
       study: study, analysis: analysis, analysisPlan: analysisPlan, dataWarnings: dataWarnings,
-      externalTests: testSets.external)
+      externalTests: table.external)
     reproducibility = ReproducibilitySection(
       study: study, studyText: studyText, records: analysis.records, versions: versions, hosts: hosts)
     self.resultsDigest = resultsDigest
@@ -155,13 +157,13 @@ package struct StudyReport: Sendable {
 
   private func writeTables(to directory: URL) throws {
     let records = analysis.records + replacedRecords
-    let results = ResultsTable(records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
+    let results = ResultsTable(records, in: table)
     try directory.writeFile("results.csv", text: results.csv)
-    let classes = ResultsTable.byClass(records)
+    let classes = ResultsTable.byClass(records, in: table)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     try ResultsTable.writeCurves(of: records, to: directory)
     let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
-    let images = ImageTable(records, testSets: testSets, means: means)
+    let images = ImageTable(records, in: table, means: means)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
         try images.forEachPart { try append(Data($0.utf8)) }

@@ -34,10 +34,14 @@ package struct LinearizedMetric: Sendable {
       totals[stratum].sum += observation
       totals[stratum].count += 1
     }
-    let means = totals.filter { $0.count > 0 }.map { $0.sum / $0.count }
-    guard !means.isEmpty else { return nil }
-    let stratumCount = Double(means.count)
-    let mean = means.reduce(0, +) / stratumCount
+    let used = totals.filter { $0.count > 0 }
+    guard let size = used.first?.count else { return nil }
+    let stratumCount = Double(used.count)
+    // Strata of equal size give exactly the plain mean, so that rounding breaks no tie between two models.
+    let mean =
+      used.allSatisfy { $0.count == size }
+      ? used.reduce(0) { $0 + $1.sum } / (size * stratumCount)
+      : used.reduce(0) { $0 + $1.sum / $1.count } / stratumCount
     let weights: [Double] = observations.indices.map { [totals] index in
       observations[index] == nil ? 0 : 1 / (totals[strata?[index] ?? 0].count * stratumCount)
     }
@@ -95,7 +99,7 @@ package struct LinearizedMetric: Sendable {
   /// Returns the mean of several metrics, such as one per model, fold or label; `nil` if there are none. The metrics
   /// are treated as strata; see `collapsed(_:)`. Index `i` must refer to the same observation in all metrics.
   package static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
-    guard !metrics.isEmpty else { return nil }
+    guard metrics.count > 1 else { return metrics.first }
     let count = Double(metrics.count)
     var mean = LinearizedMetric(value: metrics.reduce(0) { $0 + $1.value } / count)
     guard metrics.allSatisfy({ !$0.weights.isEmpty }) else { return mean }
@@ -106,26 +110,16 @@ package struct LinearizedMetric: Sendable {
     return mean
   }
 
-  /// The metric with its 95 % interval by the normal approximation, clipped to `range`.
+  /// Returns the share of one fold in a mean over the pooled observations of all folds.
   ///
-  /// There is no interval if a class has only one observation, or if the variance is 0. A perfect score, for example,
-  /// has no variance, but doesn't prove that the classifier makes no errors.
-  /// - Parameter indicesByClass: the indices of the observations of each class. The sizes of the classes are regarded
-  ///   as fixed.
-  func estimate(indicesByClass: [[Int]], range: ClosedRange<Double>) -> Estimate {
-    var variance = 0.0
-    for indices in indicesByClass where !indices.isEmpty {
-      guard indices.count > 1 else { return Estimate(value: value) }
-      let count = Double(indices.count)
-      variance += squaredDeviations(ofScaled: indices.map { influences[$0] }) * count / (count - 1)
-    }
-    guard variance > 0 else { return Estimate(value: value) }
-    let halfWidth = -NormalDistribution.quantile((1 - 0.95) / 2) * variance.squareRoot()
-    return Estimate(
-      value: value,
-      interval: ConfidenceInterval(
-        lower: max(value - halfWidth, range.lowerBound), upper: min(value + halfWidth, range.upperBound),
-        confidence: 0.95))
+  /// Its value is `value + foldCount * sum(influences)`, with the sum over the fold. The mean of all shares is `value`,
+  /// even if some folds have no observation with a weight.
+  package func share(of observations: Range<Int>, foldCount: Int) -> LinearizedMetric {
+    let own = influences[observations].map { $0 * Double(foldCount) }
+    let ownWeights = weights[observations].map { $0 * Double(foldCount) }
+    let shift = own.reduce(0, +)
+    return LinearizedMetric(
+      value: value + shift, influences: zip(own, ownWeights).map { $0 - $1 * shift }, weights: ownWeights)
   }
 }
 

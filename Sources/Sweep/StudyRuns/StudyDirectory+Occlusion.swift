@@ -33,7 +33,7 @@ extension StudyDirectory {
   /// Computes the maps, and adds them to the trial's examples.
   package func addOcclusionMaps(_ pending: PendingOcclusion, datasets: DatasetStore) throws {
     let (record, model, images) = pending
-    guard let predictions = record.result?.predictions else { return }
+    guard let predictions = record.result?.test?.predictedClasses else { return }
     let file = record.examplesFile(in: OutputEntry.models.url(in: url))
     let test = try ImageSets(ImageSets.Source(of: record.trial), from: datasets).test
     var examples = try TrialExamples(contentsOf: file, of: record.trial)

@@ -1,3 +1,4 @@
+import Evaluation
 import Files
 import Foundation
 import Images
@@ -54,9 +55,9 @@ package struct TrialTrainer {
       trial: trial, images: images, features: features, shared: shared,
       donors: donors, measuresRobustness: measuresRobustness)
     var trainers = try trial.branches.indices.map { try makeTrainer(ofBranch: $0, features, validator) }
-    var result = TrialResult(test: nil, testByClass: [:])
+    var result = TrialResult()
     do {
-      if trial.experiment.evaluation.validatesSwaps == true, trial.swappedObjectCount > 0 {
+      if trial.experiment.evaluation.validatesSwaps == true, trial.runsSwapTest {
         let validation = features.batches(.validation, of: images.sets)
         validator.swapTest = try swapTest(on: validation, donors: donors.training, trainers[0].preparation)
       }
@@ -118,7 +119,7 @@ package struct TrialTrainer {
     var model = fit.model
     model.trainingImages = trainingImages
     model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
-    var result = TrialResult(test: nil, testByClass: [:])
+    var result = TrialResult()
     if trial.isTested { result = try test(model, features, validator, preparation: trainers[0].preparation) }
     let file = try trial.safetensors(of: model, pretrained: weights).encoded()
     result.modelDigest = blake2b(file)
@@ -143,18 +144,29 @@ package struct TrialTrainer {
       model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
       isCancelled: delegate.isCancelled)
     tester.shared = validator.shared
-    tester.donors = validator.donors
     tester.willEvaluate = features.progress.reportEvaluation
     let test = features.batches(.test, of: images.sets)
-    var result = try tester.run(test, validation: features.batches(.validation, of: images.sets), seed: trial.imageSeed)
-    if result.robustness?.robustAccuracy != nil, let reason = RelatedObjects.unreliability(in: images.sets) {
-      result.robustness?.limitToUpperBound(because: reason)
+    var result = try tester.run(test, validation: features.batches(.validation, of: images.sets))
+    guard let unedited = result.test else { return result }
+    var examples = try tester.examples(of: unedited, test, localizer: preparation.predictedRegions?.localizer)
+    var context = EditContext(
+      tester.classifier, images: test.images, predictedClasses: unedited.predictedClasses, seed: trial.imageSeed)
+    context.sampleSize = trial.experiment.sampleSize
+    context.donors = validator.donors
+    context.willEvaluate = tester.willEvaluate
+    context.swapTest = {
+      guard trial.runsSwapTest else { return nil }
+      features.progress.reportEvaluation(
+        on: "test images with swapped \(trial.experiment.source.region.backgroundNoun)s")
+      return try swapTest(on: test, donors: validator.donors.training, preparation)
     }
-    var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
-    if trial.swappedObjectCount > 0 {
-      tester.willEvaluate("test images with swapped \(trial.experiment.source.region.backgroundNoun)s")
-      try swapTest(on: test, donors: validator.donors.training, preparation)
-        .run(tester.classifier, into: &result, &examples)
+    for edit in trial.experiment.edits {
+      let edited = try edit.run(context)
+      result.test?.add(edited, of: edit)
+      examples.append(edited.examples)
+    }
+    if result.test?.versions[Edit.exchange.name] != nil {
+      result.test?.obstacles[Edit.exchange.name] = RelatedObjects.unreliability(in: images.sets)
     }
     try examples.write(to: stagingDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
@@ -180,7 +192,16 @@ package struct TrialTrainer {
     }
 
     return try SwapTest(
-      on: source(test), training: source(donors), centerBox: region.centerBox, objectCount: trial.swappedObjectCount,
+      on: source(test), training: source(donors), centerBox: region.centerBox, objectCount: trial.experiment.sampleSize,
       seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"))
+  }
+}
+
+extension Trial {
+  /// Whether the experiment runs the swap test, and this model's network can find its regions.
+  var runsSwapTest: Bool {
+    let region = experiment.source.region
+    return experiment.evaluates(.swapAccuracy)
+      && (region != .attention || arm.canPredictRegions(with: baseNetwork, from: region))
   }
 }

@@ -1,3 +1,4 @@
+import Evaluation
 import Images
 import Kernels
 import Models
@@ -29,19 +30,21 @@ struct Validator {
     training: (loss: Double, accuracy: Double)
   ) throws -> EpochResult {
     let classes = heldOut.classes
-    let areCorrect = zip(heldOut.logits, classes).map { rule($0).classIndex == $1 }
-    let balanced = balancedAccuracy(areCorrect, classes: classes)
-    let accuracy = Double(areCorrect.count { $0 }) / Double(areCorrect.count)
+    let decided = Outcomes(heldOut.logits.map { rule($0) }, trueClasses: classes)
+    let accuracy = decided.accuracy?.value ?? 0
+    let balanced = decided.balancedAccuracy?.value
 
     var model = TrainedModel(branches: branches)
     model.rule = rule.withPrevalences(of: classes)
-    let decisions = heldOut.logits.map { model.rule($0) }
+    var outcomes = Outcomes(heldOut.logits.map { model.rule($0) }, trueClasses: classes)
+    if images.validation.format.hasGroupColumn {
+      outcomes.groups = images.validation.groupNames
+      if !images.validation.patientIndices.isEmpty { outcomes.patients = images.validation.patientIndices }
+    }
     let robust = try robustAccuracy(of: model)
     let swapped = try checkingDevice { try swapTest?.accuracy(of: classifier(of: model)) }
     let misled = [trial.experiment.scoreIncludesRobustness ? robust : nil, swapped].compactMap(\.self).min()
-    let score = ValidationScore(
-      SelectionMetric(of: trial.experiment), decisions: decisions, classes: classes,
-      subgroups: images.validation.scoredSubgroups, misledAccuracy: misled)
+    let score = ValidationScore(SelectionMetric(of: trial.experiment), of: outcomes, misledAccuracy: misled)
     return EpochResult(
       trainingLoss: training.loss, trainingAccuracy: training.accuracy, validationLoss: validationLoss,
       validationAccuracy: accuracy, balancedAccuracy: balanced == accuracy ? nil : balanced, robustAccuracy: robust,
@@ -55,7 +58,6 @@ struct Validator {
   private func robustAccuracy(of model: TrainedModel) throws -> Double? {
     guard measuresRobustness, images.validation.hasMask.contains(true) else { return nil }
     let test = try RobustnessTest(classifier(of: model), on: images.validation, donors: donors, seed: trial.imageSeed)
-    guard let test, test.hasDonors else { return nil }
-    return try checkingDevice { try test.withMisleadingRegions().accuracy }
+    return try checkingDevice { try test?.accuracy() }
   }
 }

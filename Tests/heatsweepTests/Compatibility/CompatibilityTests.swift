@@ -29,7 +29,8 @@ extension EndToEndTests {
     // MARK: Output directories and models are read
 
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
-    private func expectSameTables(in sandbox: StudySandbox) throws {
+    /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set.
+    private func expectSameTables(in sandbox: StudySandbox, hasPatients: Bool) throws {
       let files = Self.tables.map(sandbox.file)
       let promised = try files.map { try PromisedOutput($0) }
       for file in files {
@@ -37,7 +38,10 @@ extension EndToEndTests {
       }
       try sandbox.succeed("report", "output", "--format", "json")
       for (file, old) in zip(files, promised) {
-        let broken = try old.brokenPromises(in: PromisedOutput(file))
+        let broken = try old.brokenPromises(in: PromisedOutput(file)).filter { line in
+          let isInterval = file.pathExtension == "csv" && line.contains(/^\w+_(lower|upper)\[\d+\] was/)
+          return !(hasPatients && (isInterval || line.hasSuffix("was * recommended, and is recommended")))
+        }
         #expect(broken == [], "\(file.lastPathComponent)")
       }
     }
@@ -56,7 +60,7 @@ extension EndToEndTests {
       let store = try Data(contentsOf: sandbox.file(StudyStore.fileName))
       let status = try sandbox.run("status", "output", "--json")
       try expect(PromisedOutput(json: Data(status.output.utf8)), toKeep: "status.json", in: sandbox)
-      try expectSameTables(in: sandbox)
+      try expectSameTables(in: sandbox, hasPatients: fixture == .masks)
       let report = try sandbox.succeed("report", "output")
       #expect(!report.errors.contains("warning"), "\(report.errors)")
       #expect(try Data(contentsOf: sandbox.file(StudyStore.fileName)) == store)
@@ -109,7 +113,29 @@ extension EndToEndTests {
     func `study with many settings is read, and its trials keep their identities`(release: Release) throws {
       let sandbox = try Fixture.settings.sandbox(of: release)
       try expectSameIdentities(in: sandbox.output)
-      try expectSameTables(in: sandbox)
+      try expectSameTables(in: sandbox, hasPatients: true)
+    }
+
+    @Test func `TensorBoard gets the worst-group accuracy of the tables, pooled over the folds`() throws {
+      let sandbox = try Fixture.settings.sandbox(of: .version4)
+      try sandbox.succeed("export", "output", "--format", "tensorboard")
+      let rows = try sandbox.rows("output/results.csv").filter { $0["worst_group_accuracy"]?.isEmpty == false }
+      try #require(rows.contains { $0["fold"]?.isEmpty == false })
+      for row in rows {
+        let folder = sandbox.file("tensorboard/\(row["trial_id", default: ""])")
+        let name = try #require(try FileManager.default.contentsOfDirectory(atPath: folder.path).first)
+        let events = try Data(contentsOf: folder.appending(path: name))
+        let tag = try #require(events.firstRange(of: Data("test/worst_group_accuracy".utf8)))
+        let value = Float(try #require(row["worst_group_accuracy"].flatMap(Double.init)))
+        #expect(events[tag.upperBound...].prefix(16).contains(withUnsafeBytes(of: value) { Data($0) }))
+      }
+    }
+
+    @Test func `stored model of the center is not said to withstand the swap test`() throws {
+      let sandbox = try Fixture.settings.sandbox(of: .version4)
+      let report = try StudyDirectory(sandbox.output).report()
+      let swapped = report.analysis.experiments.flatMap(\.arms).filter { $0.mean(of: .swapAccuracy) != nil }
+      #expect(swapped.map { $0.cannotSeeEdit(of: .swapAccuracy) } == [false, true])
     }
 
     /// With other identities, a study file would conflict with its own results, and checkpoints would be refused.
@@ -231,7 +257,7 @@ extension EndToEndTests {
       let migration: StoreFormat.Migration = { try $0.execute(statements) }
       let format = StoreFormat(firstVersion: current.firstVersion - 1, migrations: current.migrations + [migration])
       _ = try StudyStore(StoredStudy(directory: sandbox.output, format: format))
-      try expectSameTables(in: sandbox)
+      try expectSameTables(in: sandbox, hasPatients: false)
       try expectResumption(of: .version3, in: sandbox, by: ["output"])
     }
   }

@@ -174,9 +174,10 @@ final class RandomStudyRun {
         exchanged[own].result?.completedEpoch = records[own].result?.completedEpoch
       }
     }
-    let testSets = TestSets(datasets: try directory.storedDatasets(), external: [])
+    let datasets = try directory.storedDatasets()
     let choices = try [records, exchanged].map { records in
-      let analysis = Analysis(study: directory.study, records: records, testSets: testSets) { $0.map(\.name) }
+      let table = OutcomeTable(records, datasets: datasets)
+      let analysis = Analysis(study: directory.study, records: records, table: table) { $0.map(\.name) }
       for lists in analysis.experiments.map({ $0.challenges.map(\.arm.settings.baseName) }) {
         try require(Set(lists).count == lists.count, "test results choose among the values of a list: \(lists)")
       }

@@ -23,7 +23,7 @@ extension StudyDirectory {
         let hasWon = experiment.challenges.contains { $0.arm.name == used.name && $0.verdict == .better }
         try require(verdict == .better || hasWon, "\(used.name) replaces the reference without being better")
       }
-      let results = experiment.arms.flatMap(\.records).compactMap(\.result?.robustness)
+      let results = experiment.arms.flatMap(\.records).compactMap(\.result?.test)
       if results.contains(where: { $0.failedMaskCheck != nil }) {
         try require(!experiment.hasValues(.robustAccuracy), "a check of the masks has failed without an effect")
       }

@@ -3,6 +3,7 @@ import StudyRuns
 import TensorBoard
 import TestKit
 import Testing
+import TrialResults
 
 extension EndToEndTests {
   /// The epochs of a trial that does not finish, in real processes.
@@ -53,7 +54,8 @@ extension EndToEndTests {
       #expect(events.lastSteps["accuracy/validation"] == epochs.count)
       let directory = try StudyDirectory(sandbox.output)
       #expect(
-        directory.records[0].dashboardRow(directory.stored.trials[0], metrics: []).validationLoss.count == epochs.count)
+        directory.records[0].dashboardRow(directory.stored.trials[0], metrics: [], in: OutcomeTable([])).validationLoss
+          .count == epochs.count)
     }
 
     @Test func `worker trains up to the next rung while the coordinator is away`() throws {

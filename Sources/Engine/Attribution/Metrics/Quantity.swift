@@ -1,7 +1,27 @@
 import Registry
+import Statistics
 
 /// The quantity that a metric measures, with everything that study files, results and reports say about it.
 package struct Quantity: Sendable, Hashable {
+  /// What an experiment must have for a quantity of predictions.
+  package enum Requirement: Sendable {
+    case nothing, twoClasses, orderedClasses
+
+    /// The user's own images, and not those of a demo.
+    case ownImages
+
+    /// Masks that leave, or mark, a region that is irrelevant for the class.
+    case irrelevantRegions
+
+    /// Objects that can be pasted into other backgrounds.
+    case objects
+
+    /// The counterfactual versions that demos have of their images.
+    case variants
+  }
+
+  package typealias Interval = @Sendable (Outcomes, LinearizedMetric) -> ConfidenceInterval?
+
   /// The name of the quantity in study files, `results.csv` and `summary.json`, such as `wrong_reasons`; for heatmaps,
   /// after the name of the attribution method.
   package let rawValue: String
@@ -41,10 +61,22 @@ package struct Quantity: Sendable, Hashable {
 
   package var needsHeatmap: Bool { value != nil }
 
+  package let requirement: Requirement
+
+  /// The version of the test images, made by an `Edit`, on which the quantity is measured; `nil` for unedited ones.
+  package let version: String?
+
+  /// The 95 % interval for independent images; `nil` for the normal approximation.
+  private let interval: Interval?
+
+  private let scoring: (@Sendable (Outcomes) -> LinearizedMetric?)?
+
   package init(
     _ name: String, title: String, axisTitle: String = "accuracy", definition: String, reference: String? = nil,
     origin: String? = nil, range: ClosedRange<Double> = 0...1, isPercentage: Bool = true, higherIsBetter: Bool = true,
-    isBoolean: Bool = false, isSlow: Bool = false, value: (@Sendable (MaskedHeatmap) -> Double?)? = nil
+    isBoolean: Bool = false, isSlow: Bool = false, value: (@Sendable (MaskedHeatmap) -> Double?)? = nil,
+    requirement: Requirement = .nothing, version: String? = nil, interval: Interval? = nil,
+    score: (@Sendable (Outcomes) -> LinearizedMetric?)? = nil
   ) {
     rawValue = name
     self.title = title
@@ -58,6 +90,29 @@ package struct Quantity: Sendable, Hashable {
     self.isBoolean = isBoolean
     self.isSlow = isSlow
     self.value = value
+    self.requirement = requirement
+    self.version = version
+    self.interval = interval
+    scoring = score
+  }
+
+  /// Returns the quantity with the influence of each row; `nil` if it is undefined. The values of heatmaps are averaged
+  /// within each class, and then over the classes.
+  package func score(of outcomes: Outcomes) -> LinearizedMetric? {
+    guard requirement != .orderedClasses || outcomes.areClassesOrdered else { return nil }
+    return needsHeatmap ? outcomes.balancedMeanValue : scoring?(outcomes)
+  }
+
+  /// Returns the quantity for a single model, with its 95 % confidence interval over the patients.
+  package func estimate(from outcomes: Outcomes) -> Estimate? {
+    guard let score = score(of: outcomes) else { return nil }
+    guard Set(outcomes.patients).count < outcomes.count else {
+      let interval = interval ?? { [range] in $0.normalInterval(of: $1, within: range) }
+      return Estimate(value: score.value, interval: interval(outcomes, score))
+    }
+    var scores = ModelScores(score.clustered(by: outcomes.patients))
+    scores.range = range
+    return scores.mean()
   }
 
   package static func == (first: Self, second: Self) -> Bool {

@@ -30,6 +30,18 @@ struct GeometricTransform {
     crop = RandomCrop(minArea: 1 - augmentation.crop, seed: generator.next())
   }
 
+  /// Creates the zoom about the center, which shrinks the image if `zoom` is below 1.
+  init(zoom: Double, height: Int, width: Int) {
+    self.height = height
+    self.width = width
+    flipsColumns = false
+    flipsRows = false
+    shift = (0, 0)
+    cosine = 1 / zoom
+    sine = 0
+    crop = RandomCrop(minArea: 1, seed: 0)
+  }
+
   /// The position in the original image of a pixel of the transformed one. The center of the first pixel is (0, 0).
   private func sourcePosition(_ row: Int, _ column: Int) -> (row: Double, column: Double) {
     let centerRow = Double(height - 1) / 2
@@ -123,5 +135,15 @@ struct GeometricTransform {
       let lower = blend(pixel(top &+ 1, left), pixel(top &+ 1, left &+ 1), at: column)
       write(index, blend(upper, lower, at: row))
     }
+  }
+}
+
+extension ImageDataset {
+  /// Returns an image as a dataset of its own, enlarged about its center by a factor. Beyond its edges, it is black.
+  package func image(_ index: Int, zoomedBy zoom: Double) -> ImageDataset {
+    let transform = GeometricTransform(zoom: zoom, height: format.height, width: format.width)
+    return subset([index]).replacingImage(
+      pixels: transform.transformedPixels(pixels(of: index, channels: format.channels)),
+      mask: transform.transformedMask(mask(of: index)))
   }
 }

@@ -27,15 +27,15 @@ package struct ClassSeparation: Codable, Sendable, Hashable {
   /// - Parameters:
   ///   - classIndices: the index in the dataset of each class of the predictions.
   ///   - borderColors: one per prediction.
-  init(bestIn predictions: ClassifierPredictions, classIndices: [Int], borderColors: [[UInt8]]) {
-    let byClass = predictions.auroc.byClass.map { $0?.value ?? 0 }
+  init(bestIn predictions: Outcomes, classIndices: [Int], borderColors: [[UInt8]]) {
+    let byClass = predictions.oneVersusRest.map { $0.auroc?.value ?? 0 }
     let best = byClass.indices.max { byClass[$0] < byClass[$1] } ?? 0
     let otherCount = Double(predictions.classCount - 1)
 
     func points(areMembers: Bool) -> [Point] {
       let images = predictions.trueClasses.indices.filter { (predictions.trueClasses[$0] == best) == areMembers }
       return images.evenlySpacedSample(of: Self.maxPointCount).map { image in
-        let own = Double(predictions.probabilities[image * predictions.classCount + best])
+        let own = Double(predictions.probabilities(of: image)[best])
         let probability = own / (own + (1 - own) / otherCount)
         return Point(probability: (1000 * probability).rounded() / 1000, borderColor: borderColors[image])
       }

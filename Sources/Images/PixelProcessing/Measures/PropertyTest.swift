@@ -95,15 +95,17 @@ package struct PropertyTest {
     return ImageProperty.allCases.compactMap { property -> PropertyAccuracy? in
       let values = training.map { $0.properties.values[property] ?? [] }
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
-        let own = predictions(for: cases, from: training, by: property), let accuracy = own.confusion.balancedAccuracy
+        let own = predictions(for: cases, from: training, by: property), let accuracy = Self.accuracy(of: own)
       else { return nil }
       let separation = ClassSeparation(
         bestIn: own, classIndices: classIndices, borderColors: cases.map(\.properties.borderColor))
       let test = predictions(for: testCases, from: training, by: property)
+      let againstRest = classIndices.firstIndex(of: separation.classIndex).flatMap { test?.oneVersusRest[$0] }
+      let auroc = againstRest?.auroc.map { Estimate(value: $0.value, interval: againstRest?.normalInterval(of: $0)) }
       return PropertyAccuracy(
         property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval, separation: separation,
-        testAccuracy: test?.confusion.balancedAccuracy,
-        testAUROC: classIndices.firstIndex(of: separation.classIndex).flatMap { test?.auroc.byClass[$0] })
+        testAccuracy: test.flatMap(Self.accuracy),
+        testAUROC: auroc)
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
@@ -139,6 +141,10 @@ package struct PropertyTest {
     }
   }
 
+  private static func accuracy(of outcomes: Outcomes) -> Estimate? {
+    outcomes.balancedAccuracy.map { Estimate(value: $0.value, interval: outcomes.combinedInterval(of: $0)) }
+  }
+
   /// Chooses the same number of images of each class, as far as possible, evenly distributed over the dataset.
   private func chosenImages(among images: [Int]) -> [Int] {
     let count = Self.maxImages / classCount
@@ -150,7 +156,7 @@ package struct PropertyTest {
   /// Predicts the classes of images from the chosen training images of other patients; `nil` if there are no images.
   private func predictions(
     for tested: [MeasuredImage], from chosen: [MeasuredImage], by property: ImageProperty
-  ) -> ClassifierPredictions? {
+  ) -> Outcomes? {
     guard !tested.isEmpty else { return nil }
     let votes = votes(for: tested, from: chosen, by: property)
     let predicted = votes.map(\.fractions).enumerated().map { position, fractions in
@@ -158,7 +164,7 @@ package struct PropertyTest {
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
       return best[position % best.count]
     }
-    return ClassifierPredictions(
+    return Outcomes(
       classCount: classCount, trueClasses: tested.map(\.classIndex), predictedClasses: predicted,
       logits: averagingTies(votes).joined().map { Float(log($0 + 1e-3)) })
   }

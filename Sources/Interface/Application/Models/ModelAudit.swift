@@ -3,6 +3,7 @@ import Conclusions
 import DatasetSources
 import Datasets
 import Documents
+import Evaluation
 import Files
 import Foundation
 import Images
@@ -13,7 +14,6 @@ import Report
 import Statistics
 import Studies
 import Terminal
-import Training
 import TrialResults
 
 /// Tests a model file, which may be a third-party ONNX network, on an external test set.
@@ -104,49 +104,34 @@ package struct ModelAudit {
     let decisions = try pipeline.decisions(for: images) { _, range, _ in
       progress.update("Classifying images: \(range.upperBound) of \(images.count)")
     }
-    guard let byImage = ClassifierPredictions(decisions.images, trueClasses: images.classIndices) else {
+    guard decisions.images.allSatisfy({ $0.finite == $0 }) else {
       throw HeatsweepError("\(path): the outputs are not finite")
     }
-    let byPatient = patientPredictions(decisions)
-    // No trial has run; the report reads the predictions from the same type as for a trial.
-    var result = TrialResult(test: nil, testByClass: [:])
-    result.trueClasses = images.classIndices
-    result.predictions = decisions.images.map(\.classIndex)
-    result.logits = ClassLogits(of: decisions.images)
+    let patients = images.hasPatients && pipeline.classifiesPatients ? decisions.patients : []
+    var result = TestResult(decisions.images, patients: patients, trueClasses: images.classIndices)
     progress.update("Computing heatmaps")
     var examples = try self.examples(of: result)
     progress.update("Checking the input size and normalization")
     let inferenceFinding = try checkInferenceSettings()
-    if region == .nowhere || (region == .masks && images.format.masksMarkIrrelevantRegion) {
-      result.swap = .skipped(because: .notRun)
-    } else {
-      try testBackground(of: region, result: &result, examples: &examples, progress: progress)
+    if region != .nowhere, region != .masks || !images.format.masksMarkIrrelevantRegion {
+      let swapped = try swapTest(of: region, progress: progress)
+        .run(EditedImageClassifier(models: pipeline.models), predictedClasses: result.predictedClasses)
+      result.add(swapped, of: .swap)
+      examples.append(swapped.examples)
     }
     let audit = Audit(
-      format: images.format, region: region, result: result, byImage: byImage, byPatient: byPatient,
-      patients: images.patientIndices, examples: examples, inference: inferenceFinding)
+      format: images.format, region: region, test: ModelTest(result, on: TestImages(images), format: images.format),
+      examples: examples, inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
 
-  /// Returns the predictions for the patients; `nil` unless there are patients, and each has a single class.
-  private func patientPredictions(_ decisions: Pipeline.Decisions) -> ClassifierPredictions? {
-    let patients = images.imagesByPatient
-    guard images.hasPatients, pipeline.classifiesPatients,
-      patients.allSatisfy({ Set($0.map { images.classIndices[$0] }).count == 1 })
-    else {
-      return nil
-    }
-    return ClassifierPredictions(
-      patients.map { decisions.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
-  }
-
   /// Returns the examples with their HiResCAM heatmaps and, if that can miss a mark, with maps by occlusion.
-  private func examples(of result: TrialResult) throws -> TrialExamples {
+  private func examples(of result: TestResult) throws -> TrialExamples {
     /// Returns the heatmap of each image at `indices`; all are `nil` if the network does not support the method.
     func heatmaps(of indices: [Int], by method: AttributionMethodKind) throws -> [[Float]?] {
       guard pipeline.reasonForRejecting([method]) == nil else { return indices.map { _ in nil } }
       return try ImageBatch.ranges(indices.count).flatMap { range in
-        let request = HeatmapRequest(method, classes: indices[range].map { result.predictions[$0] })
+        let request = HeatmapRequest(method, classes: indices[range].map { result.predictedClasses[$0] })
         return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
       }
     }
@@ -179,18 +164,16 @@ package struct ModelAudit {
     }
   }
 
-  /// Measures the accuracy with swapped backgrounds.
-  private func testBackground(
-    of region: RegionSource, result: inout TrialResult, examples: inout TrialExamples, progress: ProgressLine
-  ) throws {
+  private func swapTest(of region: RegionSource, progress: ProgressLine) throws -> SwapTest {
     let locate: SwapTest.Localizer = { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
     let test = try SwapTest(
       on: (images, locate), training: nil, centerBox: region.centerBox,
-      isPadded: pipeline.preprocessing.settings.rules?.centerBox == nil, objectCount: SwapTest.maxObjectCount, seed: 1)
+      isPadded: pipeline.preprocessing.settings.rules?.centerBox == nil, objectCount: EditContext.maxSampleSize, seed: 1
+    )
     progress.update("Swapping the \(region.backgroundNoun)s")
-    try test.run(pipeline, into: &result, &examples)
+    return test
   }
 }

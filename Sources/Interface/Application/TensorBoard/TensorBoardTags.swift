@@ -20,21 +20,20 @@ extension EpochResult {
 }
 
 extension TrialRecord {
-  /// The values of the metrics with their tags; empty if the model was not tested.
-  var tensorBoardMetrics: [(tag: String, value: Double)] {
-    guard let test = result?.test else { return [] }
-    let metrics = Metric.all(regions: trial.experiment.source.format.regionNames)
-    return [(tag: "test/loss", value: test.loss)]
-      + metrics.compactMap { metric in
-        metric.value(of: self).map { (metric.tensorBoardTag(in: trial.experiment.source), $0) }
-      }
+  /// Returns the values of the metrics with their tags; empty if the model was not tested.
+  func tensorBoardMetrics(in table: OutcomeTable) -> [(tag: String, value: Double)] {
+    let source = trial.experiment.source
+    let metrics = [Metric(.testLoss)] + Metric.all(regions: source.format.regionNames) + Metric.scoped
+    return metrics.compactMap { metric in
+      table.value(of: metric, for: self).map { (metric.tensorBoardTag(in: source), $0) }
+    }
   }
 }
 
 extension Metric {
   /// Returns the tag of the metric, such as `test/hirescam_inside`.
   fileprivate func tensorBoardTag(in source: ImageSource) -> String {
-    "test/" + (self == .testAccuracy ? "accuracy" : columnName(in: source))
+    "test/" + columnName(in: source).trimmingPrefix("test_")
   }
 }
 

@@ -17,6 +17,11 @@ package struct TensorBoardWriter {
   /// The settings that differ between trials, which are logged as additional hyperparameters.
   private let varyingSettings: [SettingColumn]
 
+  private let datasets: [DatasetRecord]
+
+  /// The latest record of each trial, by `Trial.roundID` and by number.
+  private var rounds: [[String]: [Int: TrialRecord]]
+
   private var trialsWithWarnings: Set<Int> = []
 
   /// Returns the observer that writes the files while a study runs. Errors become warnings, and do not stop the study.
@@ -39,30 +44,42 @@ package struct TensorBoardWriter {
     self.warn = warn
     self.url = url ?? OutputEntry.tensorboard.url(in: results.url)
     directory = results
+    datasets = try results.storedDatasets()
+    rounds = Dictionary(grouping: results.records, by: \.trial.roundID).mapValues { records in
+      Dictionary(uniqueKeysWithValues: records.map { ($0.trial.number, $0) })
+    }
     varyingSettings = SettingColumn.varying(among: results.records.map(\.trial))
     try self.url.makeDirectory(depth: url == nil ? 1 : 0)
   }
 
-  /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.
+  /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running. Results
+  /// wait for the other folds of their round, since some metrics are pooled over these.
   package func write(_ record: TrialRecord) throws {
+    let round = Array(rounds[record.trial.roundID, default: [:]].values)
+    let isWaiting = record.result?.test != nil && round.contains { $0.state == .pending }
     // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
     let attributes = try? FileManager.default.attributesOfItem(atPath: directory.weightsFile(of: record.trial).path)
     let time = attributes?[.modificationDate] as? Date ?? .now
     switch record.state {
     // A failed trial can be retried, so its run stays open: TensorBoard cannot reopen a finished one.
     case .pending, .failed, .cancelled, .unreadable: try writeEpochs(of: record, at: time)
-    case .done, .diverged, .pruned: try writeResult(of: record, at: time)
+    case .done where isWaiting: try writeEpochs(of: record, at: time)
+    case .done, .diverged, .pruned: try writeResult(of: record, in: OutcomeTable(round, datasets: datasets), at: time)
     }
   }
 
   /// Writes the trials whose state has changed, or that have finished an epoch.
   private mutating func update(_ changes: [StoredTrial]) {
     // A retried trial is written when it has its new result, since TensorBoard cannot reopen a finished run.
-    for stored in changes where !stored.isOutdated {
+    let changed = changes.filter { !$0.isOutdated }.compactMap(directory.record(of:))
+    for record in changed { rounds[record.trial.roundID, default: [:]][record.trial.number] = record }
+    let ended = changed.filter { $0.state != .pending }.map(\.trial.roundID).uniqued()
+    let waiting = ended.flatMap { rounds[$0, default: [:]].values.filter { $0.state == .done } }
+    for record in (changed + waiting).uniqued(by: \.trial.number) {
       do {
-        if let record = directory.record(of: stored) { try write(record) }
+        try write(record)
       } catch {
-        if trialsWithWarnings.insert(stored.number).inserted { warn("\(error)") }
+        if trialsWithWarnings.insert(record.trial.number).inserted { warn("\(error)") }
       }
     }
   }
@@ -75,7 +92,7 @@ package struct TensorBoardWriter {
     try writer.add(record.epochs, from: time, to: time)
   }
 
-  private func writeResult(of record: TrialRecord, at end: Date) throws {
+  private func writeResult(of record: TrialRecord, in table: OutcomeTable, at end: Date) throws {
     guard let result = record.result else { return }
     let start = end - (result.trainingSeconds + result.evaluationSeconds)
     let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
@@ -84,7 +101,7 @@ package struct TensorBoardWriter {
     try writer.add(result.epochs, from: start, to: end)
     // Test metrics and heatmaps have the step of the last epoch.
     let step = result.epochs.count
-    let metrics = record.tensorBoardMetrics
+    let metrics = record.tensorBoardMetrics(in: table)
     if let tag = metrics.first?.tag, writer.lastSteps[tag] == nil {
       try writer.addScalars(metrics, step: step, wallTime: end)
     }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Attribution
 import DatasetSources
 import Documents
+import Evaluation
 import Foundation
 import Images
 import Launchers

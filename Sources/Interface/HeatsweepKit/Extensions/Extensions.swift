@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Evaluation
 import Files
 import Mitigations
 import Networks

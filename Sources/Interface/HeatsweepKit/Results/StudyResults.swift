@@ -21,7 +21,7 @@ public struct StudyResults: Sendable {
     let directory = try StudyDirectory(URL(filePath: path))
     let report = directory.report()
     verdict = report.finding
-    trials = report.analysis.records.map { TrialOutcome($0, in: directory) }
+    trials = report.analysis.records.map { TrialOutcome($0, in: directory, table: report.table) }
     comparisons = report.comparisons.map { Comparison($0) }
   }
 }

@@ -27,7 +27,7 @@ public struct TrialOutcome: Sendable {
   /// The path of the model's weights in the safetensors format; `nil` if there is no model, or they are deleted.
   public let weightsPath: String?
 
-  init(_ record: TrialRecord, in directory: StudyDirectory) {
+  init(_ record: TrialRecord, in directory: StudyDirectory, table: OutcomeTable) {
     id = record.trial.id
     experiment = record.trial.experiment.name
     arm = record.trial.arm.name
@@ -35,7 +35,7 @@ public struct TrialOutcome: Sendable {
     exclusionReason = record.state == .pending ? "not finished" : record.exclusionReason
     var metrics: [String: Double] = [:]
     for metric in Metric.all(regions: record.trial.experiment.source.format.regionNames) + Metric.scoped {
-      metrics[metric.name] = metric.value(of: record)
+      metrics[metric.name] = table.value(of: metric, for: record)
     }
     self.metrics = metrics
     let path = directory.weightsFile(of: record.trial).path

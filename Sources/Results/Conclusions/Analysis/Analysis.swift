@@ -4,7 +4,7 @@ import TrialResults
 
 /// The study's records, grouped by experiment and arm, with all comparisons and conclusions.
 package struct Analysis: Sendable {
-  /// The trials with their results, sorted by trial number, with the metrics per patient and on external test sets.
+  /// The trials with their results, sorted by trial number.
   package let records: [TrialRecord]
 
   package let counts: TrialCounts
@@ -16,9 +16,11 @@ package struct Analysis: Sendable {
   /// `conclusions[i]` is the conclusion of `tasks[i]`.
   package private(set) var conclusions: [Conclusion] = []
 
-  /// - Parameter titles: takes the arms of an experiment, and returns the title that each arm has in figures.
-  package init(study: Study, records: [TrialRecord], testSets: TestSets, titles: ([Arm]) -> [String]) {
-    let sorted = study.markingComparedTrials(testSets.completing(records.heedingMaskChecks()).sortedByNumber())
+  /// - Parameters:
+  ///   - table: the outcomes of the records.
+  ///   - titles: takes the arms of an experiment, and returns the title that each arm has in figures.
+  package init(study: Study, records: [TrialRecord], table: OutcomeTable, titles: ([Arm]) -> [String]) {
+    let sorted = study.markingComparedTrials(records.sortedByNumber())
     let names = study.experiments.flatMap(\.arms).map(\.name).uniqued()
     let styleIndices = Dictionary(uniqueKeysWithValues: zip(names, 0...))
     let leaderboards = study.leaderboards(of: sorted)
@@ -28,7 +30,7 @@ package struct Analysis: Sendable {
         ArmAnalysis(
           arm, legend: ArmAnalysis.Legend(title: title, styleIndex: styleIndices[arm.name, default: 0]), in: experiment,
           records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name },
-          testSets: testSets, winner: leaderboard.winner(of: arm))
+          table: table, winner: leaderboard.winner(of: arm))
       }
     }
     self.records = sorted

@@ -1,4 +1,5 @@
 import Attribution
+import Evaluation
 import Statistics
 import Studies
 import TrialResults
@@ -31,7 +32,7 @@ package struct ArmAnalysis: Sendable {
   package let included: [TrialRecord]
 
   package let counts: TrialCounts
-  package let testSets: TestSets
+  package let table: OutcomeTable
   package let source: ImageSource
 
   /// The metrics from which the metric `score` is computed: `(2 * accuracy + lowest of worstCases) / 3`. They are the
@@ -50,15 +51,14 @@ package struct ArmAnalysis: Sendable {
 
   // These caches exist because many tables and figures need the same values, and computing a value takes a pass over
   // all models or all patients.
-  private let modelValues = MetricCache<[Double?]>()
   private let modelScores = MetricCache<ModelScores>()
   private let estimates = MetricCache<Estimate?>()
 
   package init(
-    _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], testSets: TestSets,
+    _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], table: OutcomeTable,
     testSet: String? = nil, winner: Configuration? = nil
   ) {
-    self.testSets = testSets
+    self.table = table
     source = experiment.source
     settings = arm
     self.legend = legend
@@ -87,48 +87,49 @@ package struct ArmAnalysis: Sendable {
 
   /// Returns an array whose element `i` is the metric's value for the model `included[i]`, or `nil` if that value is
   /// undefined or not finite.
+  /// If only an upper bound is known, that is the value, and the report warns about it.
   package func valuesByModel(of metric: Metric) -> [Double?] {
-    modelValues.value(for: metric) {
-      let values = included.map { Self.value(of: metric, in: $0) }
-      // If a metric on edited images is missing for at least half of the models, it is doubtful for the remaining
-      // models too, and so it is dropped for all.
-      let isEdited = metric.quantity.changesMaskedRegions || metric.quantity.isSwapTestMetric
-      return isEdited && 2 * values.count { $0 != nil } <= values.count ? values.map { _ in nil } : values
-    }
-  }
-
-  /// Returns a metric's value for one model; `nil` unless it is finite. If only an upper bound of the robust accuracy
-  /// is known, the bound is returned as the value, and the report warns about it.
-  private static func value(of metric: Metric, in record: TrialRecord) -> Double? {
-    let bound = metric == .robustAccuracy ? record.result?.robustness?.maxRobustAccuracy : nil
-    return (metric.value(of: record) ?? bound).flatMap { $0.isFinite ? $0 : nil }
+    guard !metric.isPooled(in: source) else { return included.map { table.value(of: metric, for: $0) } }
+    let scores = metric.quantity == .selectionScore ? [:] : scores(of: metric).byReplicate
+    return included.map { scores[$0.trial.replicate]?.value }
   }
 
   /// Returns whether, for at least one included model, the metric's value is only an upper bound of the true value.
   package func isUpperBound(_ metric: Metric) -> Bool {
-    guard metric.quantity != .score else { return scoreMetrics.worstCases.contains(where: isUpperBound) }
-    return zip(included, valuesByModel(of: metric)).contains { metric.value(of: $0) == nil && $1 != nil }
+    guard metric.quantity != .selectionScore else { return scoreMetrics.worstCases.contains(where: isUpperBound) }
+    return included.contains { table.isUpperBound(metric, for: $0) } && mean(of: metric) != nil
+  }
+
+  /// Returns whether the models get the same pixels after the edit that a metric is about, so that it cannot mislead
+  /// them.
+  package func cannotSeeEdit(of metric: Metric) -> Bool {
+    !included.isEmpty && included.allSatisfy { table.test(of: $0)?.obstacle(to: metric) == .unseen }
+  }
+
+  /// The number of included models, of which equal ones count once.
+  package var modelCount: Int {
+    included.uniqued { $0.trial.arm.isDeterministic ? $0.trial.fold ?? 0 : $0.trial.replicate }.count
   }
 
   /// Returns whether the arm has separate values of the metric for at least two models. This is false for a metric that
   /// is pooled over the folds of a cross-validation, since the folds share one value.
   package func hasSeveralValues(in metric: Metric) -> Bool {
-    values(of: metric).count > 1 && (source.foldCount == nil || !Metric.pooledOverFolds.contains(metric))
+    values(of: metric).count > 1 && (source.foldCount == nil || !metric.isPooled(in: source))
   }
 
-  /// The reason why the robust accuracy is unknown or only an upper bound, for the first included model that has such a
-  /// reason; `nil` if no model has one.
-  package var unreliability: Robustness.Unreliability? {
-    included.lazy.compactMap(\.result?.robustness?.unreliability).first
+  /// Returns the first obstacle that a model has met in the edit that a metric is about.
+  package func obstacle(to metric: Metric) -> Edit.Obstacle? {
+    included.lazy.compactMap { table.test(of: $0)?.obstacle(to: metric) }.first
   }
 
   /// Returns the metric's value for each included model, together with each test patient's influence on that value.
   package func scores(of metric: Metric) -> ModelScores {
     modelScores.value(for: metric) {
-      guard metric.quantity == .score else {
-        return testSets.scores(of: values(of: metric).isEmpty ? [] : included, by: metric) {
-          Self.value(of: metric, in: $0)
-        }
+      guard metric.quantity == .selectionScore else {
+        let scores = table.scores(of: included, by: metric)
+        // If a metric on edited images is missing for at least half of the models, it is doubtful for the others too.
+        let isDoubtful = metric.quantity.version != nil && 2 * scores.byReplicate.count <= included.count
+        return isDoubtful ? table.scores(of: [], by: metric) : scores
       }
       let worstCase = scoreMetrics.worstCases.first { mean(of: $0) == nil } ?? lowest(of: scoreMetrics.worstCases)
       let terms = SelectionMetric.termsOfScore(balancedAccuracy: scoreMetrics.accuracy, worstCase: worstCase)
@@ -188,33 +189,23 @@ package struct ArmAnalysis: Sendable {
     return own.lost > TrialCounts(other.representatives).lost && own.lost * 4 >= own.lost + own.included
   }
 
-  /// Returns a model's predictions for this arm's test set (see `testSet`); `nil` if they are not stored.
-  package func tested(_ record: TrialRecord, scope: Metric.Scope = []) -> TestSets.Tested? {
-    testSets.tested(record, scope: testSet == nil ? scope : scope.union(.external)).first
+  /// Returns what a model did on this arm's test set (see `testSet`), per image or per patient.
+  package func test(of record: TrialRecord, scope: Metric.Scope = []) -> ModelTest? {
+    table.tests(of: record, scope: testSet == nil ? scope : scope.union(.external)).first
   }
 
-  /// Returns a model's metrics on this arm's test set (see `testSet`); `nil` if the model was not tested there.
-  package func predictionMetrics(of record: TrialRecord) -> PredictionMetrics? {
-    guard let testSet else { return record.result?.predictionMetrics }
-    return testSets.external.first { $0.name == testSet }?.metrics[record.trial.id]
+  /// Returns the same if the files and patients of the test set are known, unlike those of a demo.
+  package func tested(_ record: TrialRecord, scope: Metric.Scope = []) -> ModelTest? {
+    test(of: record, scope: scope).flatMap { $0.outcomes.arePatientsKnown ? $0 : nil }
   }
 
   /// Returns the mean confusion matrix of the included models on this arm's test set; `nil` without predictions.
   /// - Parameter scope: `patients` to count patients, or empty to count images.
   package func confusion(scope: Metric.Scope = []) -> MeanConfusion? {
-    func matrix(of record: TrialRecord) -> ConfusionMatrix? {
-      // Demo datasets have no stored list of their test images.
-      guard testSet == nil, scope.isEmpty, let result = record.result, !result.predictions.isEmpty else {
-        return tested(record, scope: scope)?.predictions.confusion
-      }
-      return ConfusionMatrix(
-        classCount: source.format.classes.count, trueClasses: result.trueClasses, predictedClasses: result.predictions)
-    }
-
     // On an external test set, every model has classified every image, so all models are treated as one fold.
     let folds = Dictionary(grouping: included) { testSet == nil ? $0.trial.fold ?? 0 : 0 }.valuesInKeyOrder
-    let matrices = folds.map { $0.compactMap(matrix) }.filter { !$0.isEmpty }
-    return matrices.isEmpty ? nil : MeanConfusion(folds: matrices)
+    let outcomes = folds.map { $0.compactMap { test(of: $0, scope: scope)?.outcomes } }.filter { !$0.isEmpty }
+    return outcomes.joined().contains { $0.count > 0 } ? MeanConfusion(folds: outcomes) : nil
   }
 
   /// The classes for which the models have a sensitivity near 0 on this arm's test set. On an external test set, the
@@ -227,16 +218,16 @@ package struct ArmAnalysis: Sendable {
     }
     let models = included.filter { tested($0) != nil }
     guard !models.isEmpty else { return [] }
-    let sets = [[.external, .patients], .external].flatMap { testSets.tested(meanOf: models, scope: $0) }
-    return sets.first.map { MissedClass.all(in: MeanConfusion($0.predictions.confusion), classes: classes) } ?? []
+    let sets = [[.external, .patients], .external].flatMap { table.tests(ofMeanOf: models, scope: $0) }
+    return sets.first.map { MissedClass.all(in: MeanConfusion($0.outcomes), classes: classes) } ?? []
   }
 
   /// Returns the fraction of a method's test heatmaps that have no positive value, over all included models; `nil` if
   /// the method has no heatmaps.
   package func emptyMapFraction(_ method: AttributionMethodKind) -> Double? {
-    let maps = included.compactMap { $0.result?.test?[method] }
-    let images = maps.reduce(0) { $0 + $1.imageCount }
-    return images > 0 ? Double(maps.reduce(0) { $0 + $1.emptyCount }) / Double(images) : nil
+    let maps = included.compactMap { table.test(of: $0)?.heatmapCounts(of: method) }
+    let images = maps.reduce(0) { $0 + $1.all }
+    return images > 0 ? Double(maps.reduce(0) { $0 + $1.empty }) / Double(images) : nil
   }
 }
 

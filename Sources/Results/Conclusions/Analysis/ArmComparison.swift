@@ -47,6 +47,10 @@ package struct ArmComparison: Sendable {
 
   package fileprivate(set) var verdict = Verdict.undecided(.pending)
 
+  /// The effective number of patients that equivalence needs, if the interval is within the margin and only these are
+  /// lacking.
+  package fileprivate(set) var patientsForEquivalence: Int?
+
   private let pairs: [Pair]
 
   /// - Parameter pairs: a single pair of arms or, to compare the arms' means over several labels, one pair per label.
@@ -118,23 +122,43 @@ package struct ArmComparison: Sendable {
       guard !isDueToEmptyHeatmaps else { return .undecided(.emptyHeatmaps) }
       return hasLostModels ? .undecided(.lostModels) : gain > 0 ? .better : .worse
     }
-    guard let interval = test.difference.interval, -margin < interval.lower, interval.upper < margin else {
+    guard isWithin(margin) else {
       return .undecided(modelVariance < test.patientVariance ?? 0 ? .fewPatients : .fewModels)
     }
-    // Equivalence needs at least 3 / margin patients. Even if two arms agree on all n test patients, they may disagree
-    // on a fraction of up to 3 / n of the population (the rule of three).
-    guard test.effectiveCount.rounded() >= (3 / margin).rounded() else { return .undecided(.fewPatients) }
+    guard test.effectiveCount.rounded() >= Self.minPatientCount(for: margin) else { return .undecided(.fewPatients) }
     return hasLostModels ? .undecided(.lostModels) : .equivalent
+  }
+
+  fileprivate func isWithin(_ margin: Double) -> Bool {
+    test?.difference.interval.map { -margin < $0.lower && $0.upper < margin } == true
+  }
+
+  /// Even if two arms agree on all n test patients, they may disagree on a fraction of up to 3 / n of the population
+  /// (the rule of three).
+  fileprivate static func minPatientCount(for margin: Double) -> Double { (3 / margin).rounded() }
+
+  /// Whether the arm leads only as it must: its reference is misled by an edit that the arm cannot see.
+  package var isBetterByConstruction: Bool {
+    verdict == .better
+      && pairs.allSatisfy { $0.arm.cannotSeeEdit(of: metric) && !$0.reference.cannotSeeEdit(of: metric) }
   }
 
   /// Whether the difference in a heatmap metric loses its significance or changes its sign when empty heatmaps are left
   /// out. Normally, an empty heatmap counts with the value 0.
   private var isDueToEmptyHeatmaps: Bool {
     guard let method = metric.method else { return false }
+    // Only the fraction of a heatmap on a region is 0 for an empty one.
+    let isFraction = metric.quantity == .inside || metric.quantity.regionName != nil
     let filled = Self.test(pairs, isMatched: isMatched) { arm in
-      arm.testSets.scores(of: arm.included, by: metric) {
-        $0.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
+      var scores = arm.table.scores(of: isFraction ? arm.included : [], by: metric) { $0.withHeatmaps(by: method) }
+      // The patients vary as they do for all heatmaps, which is also known of results from earlier releases.
+      let all = arm.scores(of: metric)
+      scores.observationCount = all.observationCount
+      for (replicate, own) in scores.byReplicate {
+        scores.byReplicate[replicate] = all.byReplicate[replicate]
+        scores.byReplicate[replicate]?.value = own.value
       }
+      return scores
     }
     guard let filled else {
       return (gain > 0 ? arm : reference).emptyMapFraction(method) ?? 0 > ArmAnalysis.maxEmptyMapFraction
@@ -163,7 +187,11 @@ extension [ArmComparison] {
         for (index, p) in zip(members, adjusted ?? []) { decided[index].adjustedP = p }
       }
     }
-    for index in indices where isFinished { decided[index].verdict = decided[index].verdict(margin: margin) }
+    for index in indices where isFinished {
+      decided[index].verdict = decided[index].verdict(margin: margin)
+      guard decided[index].verdict.reason == .fewPatients, self[index].isWithin(margin) else { continue }
+      decided[index].patientsForEquivalence = Int(exactly: ArmComparison.minPatientCount(for: margin))
+    }
     return decided
   }
 }

@@ -48,7 +48,7 @@ package struct ColumnAnalysis: Sendable {
   /// - Parameter tested: the names of the arms whose predictions are tested for a dependence on the columns.
   static func all(of columns: [ScreenedColumn], arms: [ArmAnalysis], tested: [String]) -> [ColumnAnalysis] {
     guard !columns.isEmpty else { return [] }
-    let predictions = arms.map { (name: $0.name, pooled: PooledPredictions($0.included, in: $0.testSets)) }
+    let predictions = arms.map { (name: $0.name, pooled: PooledPredictions($0.included, in: $0.table)) }
     let source = arms[0].source
     let testCount = columns.count { $0.isNamed && $0.variesWithinClass } * tested.count * source.labelCount
     return columns.compactMap {

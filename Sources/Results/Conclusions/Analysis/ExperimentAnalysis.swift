@@ -1,6 +1,7 @@
 import Attribution
 import Datasets
 import Documents
+import Evaluation
 import Studies
 import TrialResults
 
@@ -77,7 +78,7 @@ package struct ExperimentAnalysis: Sendable {
   package var settings: Experiment { leaderboard.experiment }
   package var name: String { settings.name }
   package var source: ImageSource { settings.source }
-  package var dataset: DatasetRecord? { mainReference.testSets.datasets.first { $0.experiment == name } }
+  package var dataset: DatasetRecord? { mainReference.table.datasets.first { $0.experiment == name } }
 
   /// The stored screening of the metadata columns, without any column whose counts do not match the number of classes.
   package var screening: ColumnScreening {
@@ -90,7 +91,7 @@ package struct ExperimentAnalysis: Sendable {
 
   private mutating func findShortcuts(in study: Study) {
     let labels = study.experiments.filter { $0.baseName == settings.baseName }.map(\.name)
-    let ofLabels = mainReference.testSets.datasets.filter { labels.contains($0.experiment) }.flatMap(
+    let ofLabels = mainReference.table.datasets.filter { labels.contains($0.experiment) }.flatMap(
       \.screening.columns)
     let marking = ofLabels.filter { $0.marks(classIndex: source.format.positiveClass) }.map(\.name)
     labelCopies = (screening.columns + ofLabels).filter { column in
@@ -137,11 +138,13 @@ package struct ExperimentAnalysis: Sendable {
     let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter(arms.haveValues)
     let set = TestSet(arms)
     // A lack of masks does not harm the swap test, which finds the missing ones. Wrong masks do.
-    let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.robustness?.failedMaskCheck).contains {
+    let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.test?.failedMaskCheck).contains {
       source.customDataset != nil && ($0 != .fewMasks || !worstCases.contains(.swapAccuracy))
     }
     let doubtful = lacksEvidence && experiment.evaluation.metric == .score
-    let undecidable = [set.overall, set.accuracy, Metric(.score), .swapAccuracy].filter { !stated.contains($0) }
+    let undecidable = [set.overall, set.accuracy, Metric(.selectionScore), .swapAccuracy].filter {
+      !stated.contains($0)
+    }
     return arms.map { unscored in
       var arm = unscored
       arm.scoreMetrics = (set.accuracy, worstCases)
@@ -157,13 +160,9 @@ package struct ExperimentAnalysis: Sendable {
   /// images.
   package var selectionMetric: Metric {
     let accuracy = mainReference.scoreMetrics.accuracy
-    return switch settings.evaluation.metric {
-    case .score: worstCaseMetrics.isEmpty ? accuracy : Metric(.score)
-    case .balancedAccuracy: accuracy
-    case .auroc: Metric(.auroc, scope: accuracy.scope)
-    case .worstGroupAccuracy: Metric(.worstGroupAccuracy)
-    case .loss: Metric(.logLoss)
-    }
+    let quantity = settings.evaluation.metric.quantity
+    if quantity == .balancedAccuracy || (quantity == .selectionScore && worstCaseMetrics.isEmpty) { return accuracy }
+    return Metric(quantity, scope: Quantity.predictionQuantities.contains(quantity) ? accuracy.scope : [])
   }
 
   /// The arm of the chosen model, or the `mainReference` if no arm has a model.
@@ -238,7 +237,7 @@ package struct ExperimentAnalysis: Sendable {
     let external =
       named.filter { $0.scope.contains(.external) }
       + ofPredictions.map { Metric($0.quantity, scope: $0.scope.union(.external)) }
-    let others = mainReference.testSets.externalTests(of: name).map { TestSet(arms(on: $0), preferred: external) }
+    let others = mainReference.table.externalTests(of: name).map { TestSet(arms(on: $0), preferred: external) }
     return [TestSet(arms, preferred: preferred)] + others.filter { $0.arms.haveValues(of: $0.metric) }
   }
 
@@ -280,8 +279,7 @@ package struct ExperimentAnalysis: Sendable {
         switch metric.quantity {
         case .inside: true
         case _ where metric.quantity == shortcutQuantity: metric.method == .hirescam || metric.method == .gradcam
-        case .worstClassAccuracy, .worstGroupAccuracy: false
-        default: !metric.quantity.needsHeatmap
+        default: !metric.quantity.needsHeatmap && !Quantity.minima.contains(metric.quantity)
         }
       return experiment.evaluates(metric) && (isReportedByDefault || planned.contains { $0.metric == metric })
     }
@@ -291,10 +289,9 @@ package struct ExperimentAnalysis: Sendable {
   /// all external test sets.
   package func arms(on test: ExternalTest) -> [ArmAnalysis] {
     arms.map { arm in
-      let testSets = arm.testSets.only(test)
       var copy = ArmAnalysis(
-        arm.settings, legend: arm.legend, in: settings, records: testSets.completing(arm.records),
-        testSets: testSets, testSet: test.name, winner: arm.winner)
+        arm.settings, legend: arm.legend, in: settings, records: arm.records,
+        table: arm.table.only(test), testSet: test.name, winner: arm.winner)
       copy.isSelected = arm.isSelected
       copy.isNamed = arm.isNamed
       return copy
@@ -309,6 +306,8 @@ package struct ExperimentAnalysis: Sendable {
 
 extension [ArmAnalysis] {
   package subscript(named name: String) -> ArmAnalysis? { first { $0.name == name } }
+
+  package func obstacle(to metric: Metric) -> Edit.Obstacle? { lazy.compactMap { $0.obstacle(to: metric) }.first }
 
   func haveValues(of metric: Metric) -> Bool {
     contains { !$0.values(of: metric).isEmpty }

@@ -20,7 +20,7 @@ struct LabelMean {
       var keys: [Int: String] = [:]
       for set in arms.flatMap(\.included).uniqued(by: \.trial.fold).compactMap({ arms[0].tested($0) }) {
         let names = Dictionary(zip(set.images.files, set.images.patientNames).filter { !$1.isEmpty }) { $1 }
-        for (patient, file) in zip(set.patients, set.files) {
+        for (patient, file) in zip(set.outcomes.patients, set.outcomes.images.map { set.images.files[$0] }) {
           keys[patient] = names[file] ?? min(keys[patient] ?? file, file)
         }
       }

@@ -6,22 +6,22 @@ package struct MeanConfusion: Sendable {
   /// `counts[a][b]` is the number of images of class `a` that were predicted as class `b`, on average over the models.
   package let counts: [[Double]]
 
-  /// - Parameter folds: `folds[f][m]` is the confusion matrix of model `m` on the test images of fold `f`. There must
-  ///   be at least one fold, and at least one model per fold.
-  package init(folds: [[ConfusionMatrix]]) {
-    let classes = folds[0][0].counts.indices
-    counts = classes.map { row in
-      classes.map { column in
-        folds.reduce(0) { sum, models in
-          sum + Double(models.reduce(0) { $0 + $1.counts[row][column] }) / Double(models.count)
-        }
+  /// - Parameter folds: the outcomes of the models of each fold. There is at least one fold, and one model per fold.
+  package init(folds: [[Outcomes]]) {
+    let classCount = folds[0][0].classCount
+    var counts = [[Double]](repeating: [Double](repeating: 0, count: classCount), count: classCount)
+    for models in folds {
+      let pairs = models.flatMap { zip($0.trueClasses, $0.predictedClasses).map { $0 * classCount + $1 } }
+      for (pair, members) in Dictionary(grouping: pairs, by: \.self) {
+        counts[pair / classCount][pair % classCount] += Double(members.count) / Double(models.count)
       }
     }
+    self.counts = counts
   }
 
   /// Creates the matrix of a single model.
-  package init(_ matrix: ConfusionMatrix) {
-    self.init(folds: [[matrix]])
+  package init(_ outcomes: Outcomes) {
+    self.init(folds: [[outcomes]])
   }
 
   package func observationCount(of classIndex: Int) -> Int {

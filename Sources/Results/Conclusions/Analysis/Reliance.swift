@@ -1,3 +1,4 @@
+import Evaluation
 import Statistics
 import Studies
 import TrialResults
@@ -37,15 +38,27 @@ package struct Reliance: Encodable, Sendable, Equatable {
       } else if source.hasMisleadingTestImages {
         arm.validationAccuracy(testCount: testCount)
       } else {
-        arm.testSets.scoresWithAgreeingRegions(of: arm.included).mean(testCount: testCount)
+        arm.controlOfRobustAccuracy.mean(testCount: testCount)
           ?? arm.scores(of: arm.scoreMetrics.accuracy).mean(testCount: testCount)
       }
     let misled = arm.scores(of: metric).mean(testCount: testCount)
     guard let drop = Drop(from: control, to: misled) else { return nil }
     self.metric = metric
     self.drop = drop
-    let results = metric == .swapAccuracy ? arm.included.compactMap(\.result) : []
-    isFromSpreadEvidence = drop.isFromSpreadEvidence(in: results, swapped: misled, chance: source.chanceAccuracy)
+    let tests = metric == .swapAccuracy ? arm.included.compactMap { arm.test(of: $0) } : []
+    isFromSpreadEvidence = drop.isFromSpreadEvidence(in: tests, swapped: misled, chance: source.chanceAccuracy)
+  }
+}
+
+extension ArmAnalysis {
+  /// The accuracy on the images of the robust accuracy with regions of their own class. Results of heatsweep 3.0 and of
+  /// demos lack that control. The same images then serve unedited, although they may mislead already.
+  fileprivate var controlOfRobustAccuracy: ModelScores {
+    let control = Metric(.robustControlAccuracy)
+    guard mean(of: control) == nil else { return scores(of: control) }
+    return table.scores(of: included, by: Metric(.balancedAccuracy)) {
+      $0.subset($0.outcomes(for: .robustAccuracy)?.images ?? [])
+    }
   }
 }
 
@@ -53,12 +66,11 @@ extension Drop {
   /// Returns whether this gap of a swap test comes from evidence that is spread over the whole image, such as a
   /// texture. Another class's center then misleads at least half as much as its border, and the border, which is the
   /// smaller part, does not overrule the center.
-  func isFromSpreadEvidence(in results: [TrialResult], swapped: Estimate?, chance: Double) -> Bool {
-    let gaps = results.compactMap { result -> Double? in
-      guard case .tested(let control, let swapped) = result.mirroredSwap else { return nil }
-      return (control.accuracy?.value ?? 0) - (swapped.accuracy?.value ?? 0)
+  func isFromSpreadEvidence(in tests: [ModelTest], swapped: Estimate?, chance: Double) -> Bool {
+    let gaps = tests.compactMap { test -> Double? in
+      let accuracies = Metric.Quantity.mirrorAccuracies.compactMap { test.score(of: Metric($0))?.value }
+      return accuracies.count == 2 ? accuracies[0] - accuracies[1] : nil
     }
-    return size > Self.tolerance && !gaps.isEmpty && gaps.reduce(0, +) / Double(gaps.count) >= size / 2
-      && swapped?.interval?.upper ?? 0 >= chance
+    return size > Self.tolerance && gaps.mean ?? 0 >= size / 2 && swapped?.interval?.upper ?? 0 >= chance
   }
 }

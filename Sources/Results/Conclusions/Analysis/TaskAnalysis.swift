@@ -20,7 +20,7 @@ package struct TaskAnalysis: Sendable {
     let all = experiments.flatMap(\.testSets)
     // A stamped letter misleads the models only on the study's own test images, so external test sets are ignored in an
     // experiment with a stamp.
-    let external = experiments[0].source.stampedClass == nil ? experiments[0].mainReference.testSets.external : []
+    let external = experiments[0].source.stampedClass == nil ? experiments[0].mainReference.table.external : []
     let latest = external.map(\.name).last(where: all.map(\.name).contains)
     let tested = all.filter { $0.name == latest && $0.arms.haveValues(of: $0.metric) }
     // A label without positive test images has no AUROC, and is left out of the means.

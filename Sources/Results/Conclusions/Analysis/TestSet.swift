@@ -47,7 +47,7 @@ package struct TestSet: Sendable {
     guard overall.quantity != .auroc else { return 0.5 }
     guard let arm = arms.max(by: { $0.included.count < $1.included.count }) else { return nil }
     return arm.included.mean { record in
-      let count = arm.tested(record).map { Set($0.predictions.trueClasses).count } ?? arm.source.format.classes.count
+      let count = arm.tested(record).map { $0.outcomes.testedClassCount } ?? arm.source.format.classes.count
       return count > 1 ? 1 / Double(count) : nil
     }
   }

@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Evaluation
 import Files
 import Foundation
 import Images
@@ -64,8 +65,8 @@ package struct AuditReport {
 
   private func document() throws -> Document {
     let maps = audit.examples.maps(
-      of: audit.result, format: audit.format, origin: ("", "", model), className: className(at:))
-    let confusion = MeanConfusion(audit.counted.confusion).table(
+      of: audit.test.result, format: audit.format, origin: ("", "", model), className: className(at:))
+    let confusion = MeanConfusion(audit.counted.outcomes).table(
       classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
     let (purpose, command) = nextStep
     let sections = [
@@ -86,15 +87,16 @@ package struct AuditReport {
   /// The name of the test set with its count per class, such as "“new” (images: 20 of a, 20 of b)".
   private var testSetTitle: String {
     let classes = audit.format.classes
-    let trueClasses = audit.counted.trueClasses
+    let trueClasses = audit.counted.outcomes.trueClasses
     let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
     let sizes = classes.count > 6 ? "\(trueClasses.count) of \(classes.count) classes" : counts.joined(separator: ", ")
     return "\(testSet.inQuotes) (\(audit.byPatient == nil ? "images" : "patients"): \(sizes))"
   }
 
   private var metrics: [(quantity: Metric.Quantity, estimate: Estimate)] {
-    let all = audit.metrics
-    return Metric.Quantity.predictionQuantities.compactMap { quantity in all[quantity].map { (quantity, $0) } }
+    Metric.Quantity.predictionQuantities.compactMap { quantity in
+      audit.counted.estimate(of: quantity).map { (quantity, $0) }
+    }
   }
 
   /// Returns the title of a metric, with the class that it refers to in a binary task, as in "AUROC (malignant)".
@@ -121,7 +123,7 @@ package struct AuditReport {
   }
 
   private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
-    let errors = audit.byImage.trueClasses.indices.compactMap { Misclassification(image: $0, in: [audit.byImage]) }
+    let errors = audit.test.outcomes.images.compactMap { Misclassification(image: $0, in: [audit.test.outcomes]) }
     let table = errors.table(
       className: className(at:),
       caption: "The most confident errors on \(testSet.inQuotes). “heatsweep predict” names the files.")
@@ -132,7 +134,7 @@ package struct AuditReport {
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     guard maps.contains(where: { !$0.isEmpty || $0.showsOcclusion }) else { return [] }
     let panels = try maps.map { example in
-      let predicted = className(at: audit.result.predictions[example.image])
+      let predicted = className(at: audit.test.result.predictedClasses[example.image])
       return try ImageGrid(heatmapOf: example, title: className(example.className), label: predicted).panel
     }
     let figure = Figure(

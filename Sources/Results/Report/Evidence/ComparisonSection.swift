@@ -46,7 +46,7 @@ struct ComparisonSection {
           RichText(comparison.reference.name).noting(text(comparison.referenceMean, of: comparison.reference)),
           RichText(comparison.differenceText.value).noting(comparison.differenceText.interval),
           RichText(comparison.adjustedP.map(NumberText.probability) ?? "–"),
-          RichText.verdict(comparison.verdict).noting(comparison.doubt),
+          comparison.verdictCell.noting(comparison.doubt),
         ]
       })
   }

@@ -57,17 +57,20 @@ struct MetricSection {
     let source = experiment.source
     let ofMaps = set.name == nil ? experiment.metrics.filter { $0.method == .hirescam } : []
     let shown = [Quantity.sensitivity, .specificity, .auroc, .averagePrecision].map { Metric($0) } + ofMaps
-    let rows = (source.labelCount > 1 ? [] : source.format.classes).flatMap { name in
-      set.arms.filter { !$0.included.isEmpty }.map { arm -> [RichText] in
-        let means = shown.map { metric in
-          arm.included.mean { record in
-            guard let method = metric.method else {
-              return arm.predictionMetrics(of: record)?.byClass[name]?[metric.quantity]?.value
-            }
-            return record.result?.testByClass[name]?[method]?.value(of: metric.quantity)
-          }
+    let arms = set.arms.filter { !$0.included.isEmpty && source.labelCount == 1 }
+    let means = arms.map { arm in
+      let byModel = arm.included.map { record in
+        arm.test(of: record)?.byClass.map { tests in
+          shown.map { ($0.method == nil ? tests.againstRest : tests.own).score(of: $0)?.value }
         }
-        return [RichText(name), .arm(arm)] + zip(shown, means).map { RichText($0.quantity.unit.text($1)) }
+      }
+      return source.format.classes.indices.map { classIndex in
+        shown.indices.map { column in arm.included.scores(byModel.map { $0?[classIndex][column] }).mean()?.value }
+      }
+    }
+    let rows = source.format.classes.enumerated().flatMap { classIndex, name in
+      zip(arms, means).map { arm, means -> [RichText] in
+        [RichText(name), .arm(arm)] + zip(shown, means[classIndex]).map { RichText($0.quantity.unit.text($1)) }
       }
     }
     return Table(
@@ -87,8 +90,8 @@ struct MetricSection {
     let errors = folds.flatMap { records -> [Misclassification] in
       let sets = records.compactMap { arm.tested($0) }
       guard let first = records.first(where: { arm.tested($0) != nil }) else { return [] }
-      return sets[0].imageIndices.enumerated().compactMap { position, image in
-        Misclassification(image: position, in: sets.map(\.predictions), key: [first.trial.id, "\(image)"])
+      return sets[0].outcomes.images.enumerated().compactMap { position, image in
+        Misclassification(image: position, in: sets.map(\.outcomes), key: [first.trial.id, "\(image)"])
       }
     }
     return errors.table(

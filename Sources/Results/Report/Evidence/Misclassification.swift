@@ -13,10 +13,10 @@ struct Misclassification {
 
   /// Returns `nil` unless more than half of the models misclassify the image.
   /// - Parameter sets: the predictions of one or more models for the same images.
-  init?(image: Int, in sets: [ClassifierPredictions], key: [String] = []) {
+  init?(image: Int, in sets: [Outcomes], key: [String] = []) {
     let trueClass = sets[0].trueClasses[image]
     let wrong = sets.map { $0.predictedClasses[image] }.filter { $0 != trueClass }
-    guard 2 * wrong.count > sets.count else { return nil }
+    guard 2 * wrong.count > sets.count, !sets.contains(where: \.logits.isEmpty) else { return nil }
     let rows = sets.map { Array($0.logits(of: image)) }
     let logits = rows[0].indices.map { index in rows.reduce(0) { $0 + $1[index] / Float(rows.count) } }
     predictedClass = wrong.max { logits[$0] < logits[$1] } ?? wrong[0]

@@ -18,7 +18,14 @@ struct ModelTable: Encodable {
     /// The key of each metric in `metrics`, and its title, which says whether it is computed per patient.
     let titles: [Quantity: (key: String, text: String)]
 
-    private enum CodingKeys: CodingKey { case name, metrics }
+    /// The lowest and the highest threshold at which the metrics were measured; empty for more than two classes.
+    let thresholds: [Double]
+
+    var thresholdText: String {
+      thresholds.isEmpty ? "–" : thresholds.map(NumberText.threshold).uniqued().joined(separator: " to ")
+    }
+
+    private enum CodingKeys: CodingKey { case name, metrics, thresholds }
   }
 
   private static let quantities: [Quantity] =
@@ -28,7 +35,7 @@ struct ModelTable: Encodable {
   let arm: String
   let trials: [String]
 
-  /// The threshold for single images; `nil` for more than two classes.
+  /// The ensemble's threshold for single images; `nil` for more than two classes.
   let threshold: Double?
 
   let testSets: [Row]
@@ -46,7 +53,7 @@ struct ModelTable: Encodable {
     arm = chosen.name
     positiveClass = experiment.source.lacksPositiveClass ? experiment.source.positiveClassName.inQuotes : "positive"
     trials = members.map(\.trial.id)
-    let points = members.compactMap { $0.result?.operatingPoint }
+    let points = members.compactMap { $0.result?.test?.operatingPoint }
     threshold =
       points.isEmpty ? nil : OperatingPoint(meanOf: points).threshold(ofClass: experiment.source.format.positiveClass)
     testSets = experiment.testSets.map { set in
@@ -56,7 +63,7 @@ struct ModelTable: Encodable {
         return (
           Metric(quantity).columnName(in: experiment.source),
           set.name == nil
-            ? chosen.estimate(of: metric) : set.arms[0].testSets.scores(ofMeanOf: members, by: metric).mean()
+            ? chosen.estimate(of: metric) : set.arms[0].table.estimate(ofMeanOf: members, by: metric)
         )
       }
       let scope = set.accuracy.scope.subtracting(.external)
@@ -69,9 +76,16 @@ struct ModelTable: Encodable {
           )
         )
       }
+      let table = set.arms[0].table
+      let tests =
+        set.name == nil
+        ? chosen.included.flatMap { table.tests(of: $0, scope: scope) }
+        : table.tests(ofMeanOf: members, scope: set.accuracy.scope)
+      let thresholds = tests.flatMap(\.outcomes.thresholds)
       return Row(
         name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: estimates).compactMapValues(\.self),
-        titles: Dictionary(uniqueKeysWithValues: titles))
+        titles: Dictionary(uniqueKeysWithValues: titles),
+        thresholds: [thresholds.min(), thresholds.max()].compactMap(\.self).uniqued())
     }
   }
 
@@ -84,14 +98,15 @@ struct ModelTable: Encodable {
     return Table(
       caption: """
         The model that predict uses, with 95\u{A0}% confidence intervals. It is an ensemble if it has several members. \
-        The internal results are those of the single members, on images that they had not seen. The threshold is the \
-        probability above which an image is classified as \(positiveClass).
+        The internal results are those of the single members, each at its own threshold, on images that they had not \
+        seen. The threshold is the probability above which an image or, for metrics per patient, a patient is \
+        classified as \(positiveClass).
         """,
-      columns: [.text("arm"), .number("threshold"), .text("test set")] + shown.map { .number($0.title) },
+      columns: [.text("arm"), .text("test set"), .number("threshold")] + shown.map { .number($0.title) },
       rows: testSets.map { row in
         [
-          RichText(arm).noting(trials.count.counted("member")), RichText(threshold.map(NumberText.threshold) ?? "–"),
-          RichText(row.name),
+          RichText(arm).noting(trials.count.counted("member")), RichText(row.name),
+          RichText(row.thresholdText),
         ]
           + shown.map {
             .estimate(row.titles[$0.quantity]?.text == $0.title ? row.metrics[$0.key] : nil, $0.quantity.unit)

@@ -25,7 +25,7 @@ struct RegionSection {
   }
 
   private func table(of experiment: ExperimentAnalysis) -> Table {
-    let tests = experiment.mainReference.testSets.externalTests(of: experiment.name)
+    let tests = experiment.mainReference.table.externalTests(of: experiment.name)
     let rows = experiment.arms.flatMap { arm -> [[RichText]] in
       func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
         guard let missing = arm.included.mean(of: { overlap($0)?.missingFraction }) else { return nil }

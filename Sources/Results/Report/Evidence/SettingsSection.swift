@@ -160,7 +160,8 @@ private struct SweepAnalysis {
   /// - Parameter reference: if not `nil`, each cell also shows the difference from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
     let values: [(Group) -> Double?] =
-      [\.validationValue] + testMetrics.map { metric in { $0.usable.mean(of: metric.value) } }
+      [\.validationValue]
+      + testMetrics.map { metric in { $0.usable.mean { experiment.mainReference.table.value(of: metric, for: $0) } } }
     return values.map { value -> RichText in
       let mean = value(group)
       guard let mean, let base = reference.flatMap(value) else { return RichText(NumberText.percent(mean)) }

@@ -43,12 +43,17 @@ struct ShortcutSection {
       rows: experiment.arms.compactMap { arm in
         Reliance(of: arm).map { reliance in
           let drop = reliance.drop
-          return [
+          let accuracies: [RichText] = [
             .arm(arm), RichText(reliance.region(in: source)), RichText(NumberText.percent(drop.before)),
-            RichText(arm.text(of: reliance.metric)).noting(reliance.metric.phrase(in: source)), RichText(drop.sizeText),
-            reliance.isFromSpreadEvidence
-              ? "as on the center" : drop.isLarge ? .strong("yes") : drop.isUndecided ? "undecided" : "not shown",
+            RichText(arm.text(of: reliance.metric)).noting(reliance.metric.phrase(in: source)),
           ]
+          guard !arm.cannotSeeEdit(of: reliance.metric) else {
+            return accuracies + ["not applicable", "cannot see it"]
+          }
+          let answer: RichText =
+            reliance.isFromSpreadEvidence
+            ? "as on the center" : drop.isLarge ? .strong("yes") : drop.isUndecided ? "undecided" : "not shown"
+          return accuracies + [RichText(drop.sizeText), answer]
         }
       })
   }
@@ -93,7 +98,7 @@ struct ShortcutSection {
     return Table(
       caption: """
         Accuracy on the internal test set by group and class. Groups with fewer than \
-        \(Quantity.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy. The table \
+        \(Outcomes.minPatientsPerSubgroup) \(unit)s are not considered for the worst-group accuracy. The table \
         ends after \(maxCount) rows per column; summary.json has all.
         """,
       columns: [.text("group"), .text("class")] + (["images"] + experiment.arms.map(\.name)).map { .number($0) },
@@ -110,13 +115,16 @@ struct ShortcutSection {
     let rows = screening.columns.filter { $0.kind == .site || $0.name == screening.group }.flatMap { column in
       let scope = column.kind == .site ? experiment.testSets[0].accuracy.scope : []
       return experiment.arms.flatMap { arm in
-        let all = ValueResults.all(of: arm.included, by: column, in: arm.testSets, scope: scope)
+        let all = ValueResults.all(of: arm.included, by: column, in: arm.table, scope: scope)
         return all.filter { column.name != screening.group || $0.value != ImageColumn.unknown }.map {
           results -> [RichText] in
           let size = results.count.counted(scope.isEmpty ? "image" : "patient")
           return [RichText(results.value.written(withColumn: column.name)), .arm(arm), RichText(size)]
             + quantities.map { quantity in
-              let estimate = results.estimate(of: quantity)
+              // The balanced accuracy of a single class is its accuracy.
+              let estimate =
+                results.estimate(of: quantity)
+                ?? (quantity == .balancedAccuracy ? results.estimate(of: .testAccuracy) : nil)
               return .estimate(arm.isOptimistic ? estimate.map { Estimate(value: $0.value) } : estimate, quantity.unit)
             }
         }

@@ -29,7 +29,7 @@ struct DistributionFigures {
     guard let region = misleading?.region.name else { return nil }
     let actions = experiment.source.variants.map(\.action).joined(separator: ", or ")
     return stripPlots(
-      experiment.metrics.filter { $0.quantity.variant != nil }, name: "\(region)-interventions",
+      experiment.metrics.filter { $0.quantity.requirement == .variants }, name: "\(region)-interventions",
       title: "\(region.capitalizedStart) interventions",
       caption: "predictions after \(actions). Models that do not rely on the \(region) are unaffected.")
   }

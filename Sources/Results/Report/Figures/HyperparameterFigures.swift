@@ -6,6 +6,8 @@ import TrialResults
 struct HyperparameterFigures {
   let experiment: ExperimentAnalysis
 
+  private var table: OutcomeTable { experiment.mainReference.table }
+
   /// The figure of metrics against the learning rate, which shows whether a difference between arms is due to their
   /// learning rates. `nil` if all trials have the same learning rate.
   var learningRates: Figure? {
@@ -38,7 +40,8 @@ struct HyperparameterFigures {
           let trial = record.trial
           let settings = [Hyperparameter.learningRate, .mitigationWeight].map { DataTable.number($0.value(of: trial)) }
           return [trial.id, trial.arm.name] + settings
-            + [record.state.rawValue, "\(record.isIncluded)"] + shown.map { DataTable.number($0.value(of: record)) }
+            + [record.state.rawValue, "\(record.isIncluded)"]
+            + shown.map { DataTable.number(table.value(of: $0, for: record)) }
         }))
   }
 
@@ -48,7 +51,7 @@ struct HyperparameterFigures {
     let settings = records.compactMap { hyperparameter.value(of: $0.trial) }
     let ends = plot.xRange(margin: 8)
     let xScale: Scale = settings.contains(0) ? .linear(settings, on: ends) : .logarithmic(settings, on: ends)
-    let domain = metric.quantity == .inside ? [0, 1] : records.compactMap { metric.value(of: $0) } + [1]
+    let domain = metric.quantity == .inside ? [0, 1] : records.compactMap { table.value(of: metric, for: $0) } + [1]
     let yScale = Scale.linear(domain, within: 0...1, unit: .fraction, on: plot.yRange)
     return plot.panel(
       title: metric.title(in: experiment.source),
@@ -61,7 +64,7 @@ struct HyperparameterFigures {
           let setting = hyperparameter.value(of: record.trial) ?? 0
           let x = xScale.position(setting)
           let note = "at \(NumberText.significant(setting))"
-          if record.state == .done, let value = metric.value(of: record), value.isFinite {
+          if record.state == .done, let value = table.value(of: metric, for: record), value.isFinite {
             let exclusion = record.isIncluded ? "" : " (excluded)"
             arm.style.mark(
               x: x, y: yScale.position(value), filled: record.isIncluded,

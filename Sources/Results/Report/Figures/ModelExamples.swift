@@ -109,7 +109,7 @@ package struct ModelExamples: Sendable {
   private mutating func errors(of records: [TrialRecord], in models: URL) -> [ExampleMap] {
     let errors = records.flatMap { record in
       let maps = read(record, in: models).filter { $0.error != nil }
-      return zip(maps, record.result?.mostConfidentErrors ?? []).map { (map: $0, logOdds: $1.logOdds) }
+      return zip(maps, record.result?.test?.mostConfidentErrors ?? []).map { (map: $0, logOdds: $1.logOdds) }
     }
     return errors.sorted { $0.logOdds > $1.logOdds }.prefix(TrialExamples.maxErrorCount).map(\.map)
   }
@@ -137,7 +137,7 @@ extension TrialRecord {
   }
 
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
-    guard let result else { return [] }
+    guard let result = result?.test else { return [] }
     let source = trial.experiment.source
     return try TrialExamples(contentsOf: examplesFile(in: models), of: trial).maps(
       of: result, format: source.format, origin: (trial.experiment.name, trial.arm.name, trial.id),
@@ -148,7 +148,7 @@ extension TrialRecord {
 extension TrialExamples {
   /// Returns the examples that have a heatmap, with the classes and predictions of a result.
   func maps(
-    of result: TrialResult, format: ImageFormat, origin: (experiment: String, arm: String, trialID: String),
+    of result: TestResult, format: ImageFormat, origin: (experiment: String, arm: String, trialID: String),
     className: (Int) -> String
   ) -> [ExampleMap] {
     let heatmaps = examples.filter {
@@ -164,8 +164,8 @@ extension TrialExamples {
       map.occlusionMap = examples.first { $0.role == .occlusion && $0.image == example.image }?.heatmap
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []
-        let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }
-        map.error = "\(className(result.predictions[example.image])) \(NumberText.percent(probability))"
+        let probability = probabilities.dropFirst(result.predictedClasses[example.image]).first.map { Double($0) }
+        map.error = "\(className(result.predictedClasses[example.image])) \(NumberText.percent(probability))"
       }
       return map
     }
@@ -233,8 +233,11 @@ extension [TrialRecord] {
   package var medianModel: TrialRecord? { median(by: .hirescamInside) ?? median(by: .testAccuracy) }
 
   private func median(by metric: Metric) -> TrialRecord? {
-    let ranked = indices.compactMap { index in metric.value(of: self[index]).map { (value: $0, index: index) } }
-      .filter { $0.value.isFinite }.sorted { $0 < $1 }
+    let table = OutcomeTable(self)
+    let ranked = indices.compactMap { index in
+      table.value(of: metric, for: self[index]).map { (value: $0, index: index) }
+    }
+    .filter { $0.value.isFinite }.sorted { $0 < $1 }
     return ranked.isEmpty ? nil : self[ranked[(ranked.count - 1) / 2].index]
   }
 }

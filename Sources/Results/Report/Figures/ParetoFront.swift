@@ -72,7 +72,7 @@ struct ParetoFront {
       return byArm[arm.name, default: []].prefix(isSearched ? .max : 1).compactMap { configuration in
         let records = isSearched ? configuration.trials : arm.records
         let models = ArmAnalysis(
-          arm.settings, legend: arm.legend, in: experiment.settings, records: records, testSets: arm.testSets)
+          arm.settings, legend: arm.legend, in: experiment.settings, records: records, table: arm.table)
         guard let accuracy = models.estimate(of: source.accuracyMetric),
           let benefit = models.estimate(of: benefitMetric)
         else { return nil }

@@ -20,7 +20,7 @@ struct ROCCurves {
   /// The figure; `nil` for demo datasets without an external test set.
   var figure: Figure? {
     let prefersPatients = experiment.testSets.contains { $0.metric.scope.contains(.patients) }
-    let external = experiment.mainReference.testSets.externalTests(of: experiment.name).map(experiment.arms(on:))
+    let external = experiment.mainReference.table.externalTests(of: experiment.name).map(experiment.arms(on:))
     var panels: [Panel] = []
     var all: [Curve] = []
     for tested in external + [experiment.arms] {
@@ -55,9 +55,9 @@ struct ROCCurves {
   private func curve(of arm: ArmAnalysis, scope: Metric.Scope) -> Curve? {
     // Folds count equally, as in the tables, however often they were repeated.
     let byFold = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }.sorted { $0.key < $1.key }
-    let folds = byFold.map { _, models in models.compactMap { arm.tested($0, scope: scope)?.predictions } }
+    let folds = byFold.map { _, models in models.compactMap { arm.tested($0, scope: scope)?.outcomes } }
 
-    func mean(_ values: (ClassifierPredictions) -> [Double]?) -> [Double]? {
+    func mean(_ values: (Outcomes) -> [Double]?) -> [Double]? {
       Self.mean(folds.compactMap { Self.mean($0.compactMap(values)) })
     }
 
@@ -66,11 +66,8 @@ struct ROCCurves {
     }
   }
 
-  private static func operatingPoint(of predictions: ClassifierPredictions) -> [Double]? {
-    let confusion = predictions.confusion
-    guard predictions.classCount == 2, let sensitivity = confusion.sensitivity(of: predictions.positiveClass),
-      let specificity = confusion.specificity(of: predictions.positiveClass)
-    else { return nil }
+  private static func operatingPoint(of outcomes: Outcomes) -> [Double]? {
+    guard let sensitivity = outcomes.sensitivity, let specificity = outcomes.specificity else { return nil }
     return [1 - specificity.value, sensitivity.value]
   }
 

@@ -1,6 +1,7 @@
 import Conclusions
 import Datasets
 import Documents
+import Evaluation
 import Statistics
 import Studies
 import TrialResults
@@ -54,7 +55,7 @@ struct ExperimentWarnings {
     let own = (experiment.dataset?.warnings ?? []).filter {
       $0.canOverturnConclusion && !found.contains($0.column ?? "")
     }
-    let external = experiment.mainReference.testSets.external.flatMap { test in
+    let external = experiment.mainReference.table.external.flatMap { test in
       test.warnings.filter { $0.topic != .absentImages }.map {
         Warning($0.kind ?? .dataset, "Test set \(test.name.inQuotes): \($0.problem)", details: $0.details)
       }
@@ -127,7 +128,7 @@ struct ExperimentWarnings {
       zip(chosenArm.included, chosenArm.valuesByModel(of: metric)).filter { $1 != nil }.map(\.0.trial.fold))
     if let total = source.foldCount, (1..<total).contains(folds.count) {
       let others = PooledPredictions(
-        chosenArm.included.filter { !folds.contains($0.trial.fold) }, in: chosenArm.testSets)
+        chosenArm.included.filter { !folds.contains($0.trial.fold) }, in: chosenArm.table)
       let images = Array(others.classes.indices)
       let reason =
         images.isEmpty
@@ -149,7 +150,7 @@ struct ExperimentWarnings {
       let trials = "\(counts.excluded) of \(counts.planned) trials of \(arm.quotedName)"
       texts.append("The results leave out \(trials) (\(counts.exclusionSummary)).")
     }
-    for test in experiment.mainReference.testSets.externalTests(of: experiment.name) {
+    for test in experiment.mainReference.table.externalTests(of: experiment.name) {
       let count = arms.flatMap(\.included).count { !test.hasResults(of: $0.trial) }
       if count > 0 {
         texts.append("The results on \(test.name.inQuotes) lack \(count.counted("model")). Run `heatsweep test` again.")
@@ -189,9 +190,7 @@ struct ExperimentWarnings {
     ]
     texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
     let lacksTest = reliance == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
-    if let reason = arms.compactMap(\.unreliability).first(where: { $0 != .notTested })
-      ?? (lacksTest ? .noRegions : nil)
-    {
+    if let reason = arms.obstacle(to: .robustAccuracy) ?? (lacksTest ? .noRegions : nil) {
       let state = experiment.hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"
       texts.append("The robust accuracy \(state): \(reason.text).")
     }

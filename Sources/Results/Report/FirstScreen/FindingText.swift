@@ -123,6 +123,9 @@ extension TaskAnalysis {
     let metric = phrase(difference.metric)
     let unit = difference.metric.quantity.unit
     let values = "\(unit.text(difference.armMean)) against \(unit.text(difference.referenceMean))"
+    if leadingComparison?.isBetterByConstruction == true {
+      return "\(arm) cannot see the border, and gets \(unit.text(difference.armMean)) right whatever it shows."
+    }
     return switch difference.verdict {
     case .better: "\(isAdvised ? "Use \(arm): it" : arm) is better than \(reference) in \(metric), with \(values)."
     case .worse: "\(arm) is worse than \(reference) in \(metric), with \(values)."
@@ -150,17 +153,6 @@ extension Reliance {
 extension Drop {
   var text: String { "from \(NumberText.percent(before)) to \(NumberText.percent(after))" }
   var sizeText: String { NumberText.difference(size, interval, .fraction).text }
-}
-
-extension SwapResult.Obstacle {
-  /// The reason as a clause.
-  var text: String {
-    switch self {
-    case .noObjects: "most images have no object that stands out"
-    case .notRun: "there is no region to swap"
-    case .fewImages: "the swap test needs two classes with two test objects and two training objects each"
-    }
-  }
 }
 
 extension [MissedClass] {

@@ -51,6 +51,20 @@ package struct ResultTable: Codable, Sendable, Equatable {
 extension TaskAnalysis {
   private func marked(_ arm: String) -> String { isChosen(arm) ? "* \(arm)" : arm }
 
+  /// The models whose ensemble `predict` uses, for the first label that has several.
+  private var ensemble: [TrialRecord]? { experiments.map { $0.members(of: $0.chosenArm) }.first { $0.count > 1 } }
+
+  /// Returns the row of the `ensemble`; `nil` unless it was tested, as it is on an external test set.
+  private func ensembleRow(_ metric: Metric, others: [Metric]) -> [String]? {
+    guard testSet.name != nil, !hasLabels, let ensemble,
+      let estimate = testSet.arms[0].table.estimate(ofMeanOf: ensemble, by: metric)
+    else { return nil }
+    let unit = metric.quantity.unit
+    return ["* ensemble of \(experiments[0].chosenArm.name)", unit.text(estimate.value)]
+      + (verdicts.isEmpty ? [unit.text(estimate.interval) ?? "–"] : ["", ""])
+      + others.map { $0.quantity.unit.text(testSet.arms[0].table.estimate(ofMeanOf: ensemble, by: $0)?.value) }
+  }
+
   /// The rows shown while trials are pending. They count finished trials and omit test results, which could influence
   /// when the user stops the study.
   fileprivate var progressRows: [[String]] {
@@ -84,15 +98,16 @@ extension TaskAnalysis {
     let titles =
       ["arm", metric.onAnyTestSet.phrase(in: source)]
       + (verdicts.isEmpty ? ["95\u{A0}% CI"] : ["difference (95\u{A0}% CI)", "verdict"])
+    let ensembleRow = ensembleRow(metric, others: others)
     let rows = armNames.compactMap { testSet.arms[named: $0] }.map { arm -> [String] in
       let interval = metric.quantity.unit.text(arm.estimate(of: metric)?.interval) ?? "–"
       let comparison = verdicts.first { $0.arm.name == arm.name }.map {
-        [$0.differenceText.withoutUnit, $0.verdict.word]
+        [$0.differenceText.withoutUnit, $0.verdictText]
       }
-      return [marked(arm.name), arm.text(of: metric)]
+      return [ensembleRow == nil ? marked(arm.name) : arm.name, arm.text(of: metric)]
         + (verdicts.isEmpty ? [interval] : comparison ?? ["", "reference"]) + others.map(arm.text)
     }
-    return [titles + others.map { $0.onAnyTestSet.phrase(in: source) }] + rows
+    return [titles + others.map { $0.onAnyTestSet.phrase(in: source) }] + rows + [ensembleRow].compactMap(\.self)
   }
 
   /// Returns one row per label and a row with the mean over labels, with one column per arm. If there is only one arm,
@@ -114,7 +129,7 @@ extension TaskAnalysis {
         let estimate = set?.arms[named: arm]?.estimate(of: metric)
         guard !hasOneArm else { return metric.quantity.unit.text(withInterval: estimate) }
         let verdict = set.map(experiment.verdicts)?.first { $0.arm.name == arm && $0.metric == metric && isFinished }?
-          .verdict.word
+          .verdictText
         return [experiment.choice?.arm == arm ? "*" : nil, metric.quantity.unit.text(estimate?.value), verdict]
           .compactMap(\.self).joined(separator: " ")
       }
@@ -125,7 +140,7 @@ extension TaskAnalysis {
     let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
     return rows + [
       ["difference", ""] + means.map { $0?.differenceText.withoutUnit ?? "" },
-      ["verdict", ""] + means.map { $0?.verdict.word ?? "" },
+      ["verdict", ""] + means.map { $0?.verdictText ?? "" },
     ]
   }
 
@@ -134,7 +149,8 @@ extension TaskAnalysis {
     let arms = hasLabels ? armNames : armNames.filter { testSet.arms[named: $0] != nil }
     var cells: [[Int]: Verdict] = [:]
     for (index, arm) in arms.enumerated() {
-      cells[hasLabels ? [rowCount - 1, index + 2] : [index + 1, 3]] = verdicts.first { $0.arm.name == arm }?.verdict
+      cells[hasLabels ? [rowCount - 1, index + 2] : [index + 1, 3]] =
+        verdicts.first { $0.arm.name == arm && !$0.isBetterByConstruction }?.verdict
     }
     return cells
   }
@@ -154,6 +170,12 @@ extension TaskAnalysis {
         "each label has the default arm, unless another is shown to be better"
       } else if choice.arm != favorite.name {
         "its trained model has a significantly better \(metric) than that of \(favorite.quotedName)"
+      } else if choice.reason == .better,
+        experiment.verdicts(on: experiment.testSets[0]).contains(where: {
+          $0.arm.name == choice.arm && $0.isBetterByConstruction
+        })
+      {
+        "it is right more often if the border misleads, and no arm has a significantly better \(metric)"
       } else if choice.reason == .better {
         """
         its \(testSet.name == nil ? "" : "internal ")verdict is “better”, and no arm has a significantly better \
@@ -166,7 +188,7 @@ extension TaskAnalysis {
       } else {
         "it is the default, unless another arm has a significantly better \(metric)\(correction)"
       }
-    let showsScore = experiment.selectionMetric.quantity == .score && testSet.name == nil
+    let showsScore = experiment.selectionMetric.quantity == .selectionScore && testSet.name == nil
     return "\(start): \(reason)\(hasBound ? ", if upper bounds are treated as measured values" : "")."
       + (showsScore ? " Score = \(scoreFormula(of: experiment))." : "")
       + (hasLabels ? " To use another arm, add `--arm`." : "")
@@ -182,12 +204,10 @@ extension TaskAnalysis {
 
   /// A sentence with the size of the test set and the number of models, or `nil` if there are no models.
   fileprivate var sampleNote: String? {
-    guard let arm = testSet.arms.max(by: { $0.included.count < $1.included.count }), !arm.included.isEmpty else {
-      return nil
-    }
-    let sizes = testSet.arms.map(\.included.count).sorted()
+    guard let arm = testSet.arms.max(by: { $0.modelCount < $1.modelCount }), arm.modelCount > 0 else { return nil }
+    let sizes = testSet.arms.map(\.modelCount).sorted()
     let models =
-      (sizes[0] < arm.included.count ? "\(sizes[0]) to " : "") + arm.included.count.counted("model")
+      (sizes[0] < arm.modelCount ? "\(sizes[0]) to " : "") + arm.modelCount.counted("model")
       + (sizes.count > 1 ? " per arm" : "")
     let folds = source.foldCount.map { $0.counted(source.customDataset?.settings.folds == .sites ? "site" : "fold") }
     return
@@ -195,6 +215,7 @@ extension TaskAnalysis {
       Tested on \(arm.sampleSize)\(testSet.name.map { " of \($0.inQuotes)" } ?? ""), with \
       \(testSet.name == nil ? folds ?? models : models).
       """
+        + (ensemble == nil ? "" : " An arm’s figures are means of single models, while predict uses their ensemble.")
         + (verdicts.isEmpty ? source.positiveClassNote : "")
   }
 

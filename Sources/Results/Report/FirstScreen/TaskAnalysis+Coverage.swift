@@ -7,16 +7,13 @@ extension TaskAnalysis {
   var coverageNote: String? {
     let experiment = experiments[0]
     let arms = experiments.flatMap(\.arms)
-    let results = arms.flatMap(\.included).compactMap(\.result)
-    guard source.customDataset != nil, !results.isEmpty else { return nil }
+    guard source.customDataset != nil, !arms.allSatisfy(\.included.isEmpty) else { return nil }
     guard arms.allSatisfy({ Reliance(of: $0) == nil }) else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
     let reason =
-      if let obstacle = results.compactMap(\.swap?.obstacle).first {
+      if let obstacle = arms.obstacle(to: .swapAccuracy) ?? arms.obstacle(to: .robustAccuracy) {
         obstacle.text
-      } else if let unreliability = arms.compactMap(\.unreliability).first(where: { $0 != .notTested }) {
-        unreliability.text
       } else if source.region == .nowhere {
         "`region` is `none`"
       } else if source.region == .masks, !experiment.settings.evaluation.skipsRobustness {

@@ -106,7 +106,8 @@ extension Experiment {
     let model = hasCommonModel ? arms.first?.modelDescriptions ?? [] : []
     let others = [
       "\(trialsPerArm.counted("trial")) per "
-        + (finalTrials.map { "search, and \($0.counted("final seed"))" } ?? "arm"),
+        + (finalTrials.map { "search, and \($0.counted("final seed"))" } ?? "arm")
+        + (arms.contains(where: \.isDeterministic) ? ", with equal linear probes trained once" : ""),
       requiredAccuracy.map { "models included with \($0)" } ?? "no model excluded for low accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ]

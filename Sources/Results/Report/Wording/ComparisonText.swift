@@ -35,10 +35,19 @@ extension ArmComparison {
     case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil:
       "a verdict on the method needs more models"
     case .fewModels, .fewPatients:
-      test?.p ?? 1 < significanceLevel
-        ? "the difference is not significant after the correction for multiple comparisons" : nil
+      patientsForEquivalence.map { count in
+        "the interval is within the margin, but equivalence needs \(count) \(arm.unitNoun)s of equal weight"
+      }
+        ?? (test?.p ?? 1 < significanceLevel
+          ? "the difference is not significant after the correction for multiple comparisons" : nil)
     }
   }
+
+  /// The verdict as a table states it.
+  var verdictText: String { isBetterByConstruction ? "cannot see the border" : verdict.word }
+
+  /// The verdict, in color if it is a measured “better” or “worse”.
+  var verdictCell: RichText { isBetterByConstruction ? RichText(verdictText) : .verdict(verdict) }
 }
 
 extension ArmAnalysis {
@@ -61,7 +70,7 @@ extension ArmAnalysis {
   var sampleSize: String {
     let sets = included.uniqued { testSet == nil ? $0.trial.fold : nil }.compactMap { tested($0) }
     let count = scores(of: Metric(.testAccuracy, scope: testSet == nil ? [] : .external)).observationCount
-    let patientCount = Set(sets.flatMap(\.patients)).count
+    let patientCount = Set(sets.flatMap(\.outcomes.patients)).count
     return count.counted("image")
       + (patientCount > 0 && patientCount < count ? " of \(patientCount.counted(unitNoun))" : "")
   }

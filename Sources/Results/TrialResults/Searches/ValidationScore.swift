@@ -15,29 +15,16 @@ package struct ValidationScore: Codable, Sendable, Equatable {
   }
 
   /// - Parameters:
-  ///   - decisions: the decision on each validation image; at least one.
-  ///   - classes: the true class of each validation image.
-  ///   - subgroups: the image indices of each subgroup that is large enough for the worst-group accuracy; empty without
-  ///     groups.
+  ///   - outcomes: those of at least one validation image.
   ///   - misledAccuracy: the lowest accuracy with misleading regions; `nil` if none was measured.
-  package init(
-    _ metric: SelectionMetric, decisions: [Decision], classes: [Int], subgroups: [[Int]], misledAccuracy: Double?
-  ) {
-    let areCorrect = zip(decisions, classes).map { $0.classIndex == $1 }
-    let balanced = balancedAccuracy(areCorrect, classes: classes)
-    let worstGroup = subgroups.map { images in Double(images.count { areCorrect[$0] }) / Double(images.count) }.min()
-    let worstCase = [worstGroup, misledAccuracy].compactMap(\.self).min()
-    let value: Double? =
-      switch metric {
-      case .score: SelectionMetric.termsOfScore(balancedAccuracy: balanced, worstCase: worstCase).mean
-      case .balancedAccuracy: balanced
-      case .auroc: ClassifierPredictions(decisions, trueClasses: classes)?.auroc.overall?.value
-      case .worstGroupAccuracy: worstGroup
-      case .loss: ClassifierPredictions(decisions, trueClasses: classes)?.linearizedLogLoss.map { exp(-$0.value) } ?? 0
-      }
+  package init(_ metric: SelectionMetric, of outcomes: Outcomes, misledAccuracy: Double?) {
+    let balanced = (outcomes.balancedAccuracy ?? outcomes.accuracy)?.value ?? 0
+    let worstCase = [outcomes.worstGroupAccuracy?.value, misledAccuracy].compactMap(\.self).min()
+    let score = SelectionMetric.termsOfScore(balancedAccuracy: balanced, worstCase: worstCase).mean
+    let value = metric == .score ? score : metric.quantity.score(of: outcomes)?.value
     // The balanced accuracy is the fallback if there are too few validation images for the metric. A
     // `SampleRequirement` has already warned the user in that case.
-    self.init(metric, value: value ?? balanced)
+    self.init(metric, value: metric == .loss ? exp(-(value ?? .infinity)) : value ?? balanced)
   }
 }
 

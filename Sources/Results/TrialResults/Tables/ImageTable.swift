@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Evaluation
 import Images
 import Models
 import Statistics
@@ -11,11 +12,11 @@ package struct ImageTable: Sendable {
   package let header: [String]
   private let records: [TrialRecord]
   private let means: [[TrialRecord]]
-  private let testSets: TestSets
+  private let table: OutcomeTable
   private let classes: [String]
 
   /// The heatmap metrics for which at least one image has a value.
-  private let mapMetrics: [(method: AttributionMethodKind, quantity: Metric.Quantity)]
+  private let mapMetrics: [Metric]
 
   private let hasPatients: Bool
   private let hasSites: Bool
@@ -27,38 +28,33 @@ package struct ImageTable: Sendable {
   private let hasOODLevels: Bool
 
   /// - Parameter means: for each arm, the models that are averaged into the arm's ensemble.
-  package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets(), means: [[TrialRecord]] = []) {
+  package init(_ records: [TrialRecord], in table: OutcomeTable, means: [[TrialRecord]] = []) {
     self.means = means.filter { $0.count > 1 }
-    let sorted = records.sortedByNumber()
-    self.records = sorted.filter { $0.result?.trueClasses.isEmpty == false }
-    self.testSets = testSets
+    self.records = records.sortedByNumber().filter { $0.result?.test != nil }
+    self.table = table
+    let results = records.compactMap(\.result?.test)
     classes = ResultsTable.classes(self.records)
-    let quantities = ResultsColumn.mapMetrics(of: sorted).quantities
-    mapMetrics = AttributionMethodKind.allCases.flatMap { method in
-      let ofTrials = sorted.compactMap { $0.result?.imageMetrics[method] }
-      return quantities.filter { quantity in ofTrials.contains { $0[quantity].contains { $0 != nil } } }
-        .map { (method, $0) }
-    }
+    let measured = Set(results.flatMap(\.measurements.keys))
+    mapMetrics = HeatmapColumns(records).byMethod.flatMap(\.metrics).filter { measured.contains($0.key) }
     // Class names keep their case, as in the column `class`. They are numbered if two of them differ only in case.
     let areDistinct = Set(classes.map { $0.uppercased() }).count == classes.count
     let probabilities = classes.enumerated().map { index, name in
       areDistinct ? "probability_\(name)" : "probability_\(index + 1)_\(name)"
     }
-    let mapColumns = mapMetrics.map { Metric($0.method, $0.quantity).name }
-    hasSites = testSets.datasets.contains { $0.folds.first?.columns.contains { $0.kind == .site } == true }
-    screenedNames = testSets.datasets.flatMap(\.screening.columns).filter(\.isNamed).map(\.name).uniqued()
-    hasRobustOutcomes = sorted.contains { $0.result?.robustness?.outcomes?[.robustAccuracy] != nil }
+    hasSites = table.datasets.contains { $0.folds.first?.columns.contains { $0.kind == .site } == true }
+    screenedNames = table.datasets.flatMap(\.screening.columns).filter(\.isNamed).map(\.name).uniqued()
+    hasRobustOutcomes = results.contains { $0.versions[Edit.exchange.name] != nil }
     var imageColumns = ["trial", "trial_id", "test_set", "image", "file", "patient", "group"]
     imageColumns += (hasSites ? ["site"] : []) + screenedNames.map { "column_\($0)" } + ["class", "predicted"]
     hasPatients =
-      sorted.contains { $0.result?.patientDecisions != nil }
-      || testSets.external.contains {
+      results.contains { $0.patientDecisions != nil }
+      || table.external.contains {
         $0.predictions.values.contains { !$0.patientDecisions.isEmpty }
       }
-    hasOODLevels = testSets.external.contains { $0.predictions.values.contains { !$0.oodLevels.isEmpty } }
+    hasOODLevels = table.external.contains { $0.predictions.values.contains { !$0.oodLevels.isEmpty } }
     let patientColumns = hasPatients ? (["predicted", "probability"] + probabilities).map { "patient_\($0)" } : []
     let flags = (hasOODLevels ? ["out_of_distribution"] : []) + (hasRobustOutcomes ? ["robust_accuracy"] : [])
-    header = imageColumns + probabilities + patientColumns + flags + mapColumns
+    header = imageColumns + probabilities + patientColumns + flags + mapMetrics.map(\.name)
   }
 
   package var isEmpty: Bool { records.isEmpty }
@@ -68,102 +64,68 @@ package struct ImageTable: Sendable {
   package func forEachPart(_ body: (String) throws -> Void) rethrows {
     try body(CSVWriter.line(header))
     for record in records {
-      try body(rows(record))
+      let names = ["\(record.trial.number)", record.trial.id]
+      let external = table.external.map { rows(table.test(of: record, on: $0.name), of: record, on: $0, as: names) }
+      try body(rows(table.test(of: record), of: record, on: nil, as: names) + external.joined())
     }
-    guard !testSets.external.isEmpty else { return }
     for members in means {
       let id = "\(members[0].trial.experiment.name)-\(members[0].trial.arm.name)-mean"
-      try body(externalRows(meanOf: members, as: ["", id]).map(CSVWriter.line).joined())
-    }
-  }
-
-  private func rows(_ record: TrialRecord) -> String {
-    guard let result = record.result else { return "" }
-    let trial = record.trial
-    let names = ["\(trial.number)", trial.id]
-    let ownImages = testSets.datasets.testImages(of: trial)
-    let ownColumns = columns(of: ownImages)
-    let patients = result.patientPredictions
-    let robustOutcomes = result.robustness?.outcomes?[.robustAccuracy]?.values ?? []
-    let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
-      let prediction = predictionFields(
-        of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
-      let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
-      let image = names + imageFields(testSet: "internal", ownColumns, index)
-      let outcome = robustOutcomes.indices.contains(index) ? robustOutcomes[index] : nil
-      let flags = oodFields([], index) + (hasRobustOutcomes ? [outcome?.description ?? ""] : [])
-      return image + prediction + patientFields(of: trial, patients, index) + flags + mapFields
-    }
-    return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
-  }
-
-  /// Returns one row per external test image that counts, with the predictions of the ensemble of `records`.
-  /// - Parameter names: the values of the columns `trial` and `trial_id`.
-  private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
-    let trial = records[0].trial
-    let internalMetrics = [String](repeating: "", count: mapMetrics.count + (hasRobustOutcomes ? 1 : 0))
-    return testSets.external.flatMap { test -> [[String]] in
-      guard let set = testSets.allImages(of: test, meanOf: records) else { return [] }
-      // As in a `Pipeline`, the ensemble's first model decides which images are out-of-distribution.
-      let oodLevels = test.predictions[trial.experiment.name]?.oodLevels[trial.id] ?? []
-      let predictions = set.predictions
-      let columns = columns(of: set.images)
-      // The metrics leave out some images, such as those with an uncertain label, whose class is only a placeholder.
-      return (test.predictions[trial.experiment.name]?.includedImages ?? []).map { index -> [String] in
-        let prediction = predictionFields(
-          of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
-          predictions.logits(of: index))
-        let image = names + imageFields(testSet: set.name ?? "", columns, index)
-        let patient = patientFields(of: trial, set.patientPredictions, index)
-        return image + prediction + patient + oodFields(oodLevels, index) + internalMetrics
+      for test in table.external {
+        // As in a `Pipeline`, the ensemble's first model decides which images are out-of-distribution.
+        try body(rows(table.test(ofMeanOf: members, on: test), of: members[0], on: test, as: ["", id]))
       }
     }
   }
 
-  /// Returns the files, patients, groups, sites and screened columns of some images.
-  private func columns(of images: TestImages?) -> [[String]?] {
-    let valid = images.map { images in images.columns.filter { $0.isValid(imageCount: images.files.count) } } ?? []
-    let sites = hasSites ? [valid.first { $0.kind == .site }?.texts] : []
-    let screened = screenedNames.map { name in valid.first { $0.name == name }?.texts }
-    return [images?.files, images?.patientNames, images?.groups] + sites + screened
-  }
+  /// Returns the text of one row per image that counts.
+  /// - Parameter names: the values of the columns `trial` and `trial_id`.
+  private func rows(_ test: ModelTest?, of record: TrialRecord, on external: ExternalTest?, as names: [String])
+    -> String
+  {
+    guard let test else { return "" }
+    let ownClasses = record.trial.experiment.source.format.classes
+    let outcomes = test.outcomes
+    let patients = test.patientOutcomes
+    let columns = columns(of: test.images)
+    let oodLevels = external?.predictions[record.trial.experiment.name]?.oodLevels[record.trial.id] ?? []
+    let exchanged = test.result.versions[Edit.exchange.name]
+    let robustClasses = Dictionary(zip(exchanged?.images ?? [], exchanged?.classes ?? [])) { $1 }
+    let maps = mapMetrics.map { (quantity: $0.quantity, values: test.result.measurements[$0.key]?.values ?? []) }
 
-  private func imageFields(testSet: String, _ columns: [[String]?], _ index: Int) -> [String] {
-    let texts = columns.map { texts -> String in
-      guard let texts, texts.indices.contains(index) else { return "" }
-      return texts[index]
+    /// The table has columns for the classes of all experiments. Those of other experiments stay empty.
+    func fields(_ probabilities: [Float]) -> [String] {
+      let byClass = Dictionary(zip(ownClasses, probabilities)) { first, _ in first }
+      return classes.map { byClass[$0]?.description ?? "" }
     }
-    return [testSet, "\(index)"] + texts
+
+    return outcomes.images.enumerated().map { row, image in
+      var cells = names + [external?.name ?? "internal", "\(image)"] + columns.map { $0.dropFirst(image).first ?? "" }
+      cells += [outcomes.trueClasses[row], outcomes.predictedClasses[row]].map { ownClasses[$0] }
+      cells += fields(test.result.logits?.probabilities(of: image) ?? [])
+      if let patients {
+        let probabilities = patients.probabilities(of: row)
+        let predicted = patients.predictedClasses[row]
+        cells += [ownClasses[predicted], "\(probabilities[predicted])"] + fields(probabilities)
+      } else if hasPatients {
+        cells += repeatElement("", count: 2 + classes.count)
+      }
+      if hasOODLevels { cells.append(oodLevels.dropFirst(image).first.map { "\($0 == .outOfDistribution)" } ?? "") }
+      if hasRobustOutcomes {
+        cells.append(robustClasses[image].map { $0 == outcomes.trueClasses[row] ? "1.0" : "0.0" } ?? "")
+      }
+      cells += maps.map { quantity, values in
+        guard let value = values.dropFirst(image).first, !value.isNaN else { return "" }
+        return quantity.isBoolean ? "\(value == 1)" : "\(Float((Double(value) * 1e4).rounded() / 1e4))"
+      }
+      return CSVWriter.line(cells)
+    }.joined()
   }
 
-  /// Returns the class that is predicted for the patient of the image at `index`, the probability of that class, and
-  /// the probability of each class.
-  private func patientFields(of trial: Trial, _ predictions: ClassifierPredictions?, _ index: Int) -> [String] {
-    guard let predictions else { return hasPatients ? [String](repeating: "", count: 2 + classes.count) : [] }
-    let predicted = predictions.predictedClasses[index]
-    let probability = predictions.probabilities[index * predictions.classCount + predicted]
-    return [trial.experiment.source.format.classes[predicted], "\(probability)"]
-      + probabilityFields(of: trial, predictions.logits(of: index))
-  }
-
-  private func oodFields(_ oodLevels: [OODLevel], _ index: Int) -> [String] {
-    guard oodLevels.indices.contains(index) else { return hasOODLevels ? [""] : [] }
-    return ["\(oodLevels[index] == .outOfDistribution)"]
-  }
-
-  private func predictionFields(
-    of trial: Trial, trueClass: Int, predicted: Int, _ logits: ArraySlice<Float>
-  ) -> [String] {
-    let ownClasses = trial.experiment.source.format.classes
-    let names = [trueClass, predicted].map { ownClasses.indices.contains($0) ? ownClasses[$0] : "\($0)" }
-    return names + probabilityFields(of: trial, logits)
-  }
-
-  private func probabilityFields(of trial: Trial, _ logits: ArraySlice<Float>) -> [String] {
-    let ownClasses = trial.experiment.source.format.classes
-    let byClass = Dictionary(zip(ownClasses, probabilities(logits: logits))) { first, _ in first }
-    // The table has probability columns for the classes of all experiments. Classes of other experiments get empty
-    // fields.
-    return classes.map { name in byClass[name].map { "\($0)" } ?? "" }
+  /// Returns the files, patients, groups, sites and screened columns of some images.
+  private func columns(of images: TestImages) -> [[String]] {
+    let valid = images.columns.filter { $0.isValid(imageCount: images.files.count) }
+    let sites = hasSites ? [valid.first { $0.kind == .site }?.texts ?? []] : []
+    let screened = screenedNames.map { name in valid.first { $0.name == name }?.texts ?? [] }
+    return [images.files, images.patientNames, images.groups] + sites + screened
   }
 }

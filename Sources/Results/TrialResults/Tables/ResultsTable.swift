@@ -1,4 +1,5 @@
 import Documents
+import Evaluation
 import Files
 import Foundation
 import Studies
@@ -14,18 +15,25 @@ package struct ResultsTable: Sendable {
   private static let permanentColumns: Set = ["exclusion_reason", "test_accuracy", "match_id"]
 
   /// Creates the contents of `results.csv`: one row per trial.
-  /// - Parameter external: the external test sets. If there are several, each gets its own columns.
-  package init(_ records: some Sequence<TrialRecord>, external: [ExternalTest] = []) {
+  package init(_ records: [TrialRecord], in table: OutcomeTable) {
     let sorted = records.sortedByNumber()
-    var scoped = ResultsColumn.scoped(of: sorted) + (external.count > 1 ? ResultsColumn.columns(of: external) : [])
-    scoped += ResultsColumn.regions(external)
+    let maps = HeatmapColumns(sorted)
+    let groups = Self.prefixes(ofGroups: Set(sorted.compactMap { table.test(of: $0) }.flatMap(\.byGroup.keys)).sorted())
     let matchIDs = Self.matchIDs(sorted)
-    let columns =
-      ResultsColumn.all(for: sorted, groups: Self.groups(sorted), scoped: scoped)
-      .namingRecalls(in: sorted.map(\.trial.experiment.source)).addingSettings(of: sorted.map(\.trial)) + [
-        ResultsColumn("match_id") { matchIDs[$0.trial.number] }
-      ]
-    self.init(names: columns.map(\.name), fields: sorted.map { record in columns.map { $0.text(record) } })
+    let settings = SettingColumn.varying(among: sorted.map(\.trial))
+    self.init(
+      sorted.map { record in
+        var row = ResultsRow(record, in: table, maps: maps, groups: groups)
+        row.add(settings)
+        row.add("match_id", matchIDs[record.trial.number])
+        return row
+      })
+  }
+
+  private init(_ rows: [ResultsRow]) {
+    let names = rows.flatMap { $0.cells.map(\.name) }.uniqued()
+    let texts = rows.map { Dictionary($0.cells.map { ($0.name, $0.text) }) { $0 ?? $1 } }
+    self.init(names: names, fields: texts.map { row in names.map { row[$0] ?? nil } })
   }
 
   /// Creates a table, and drops every column that is `nil` in all rows, except the `permanentColumns`.
@@ -38,23 +46,17 @@ package struct ResultsTable: Sendable {
   }
 
   /// Returns the contents of `classes.csv`: one row per tested model and class.
-  package static func byClass(_ records: some Sequence<TrialRecord>) -> ResultsTable {
-    let sorted = records.sortedByNumber()
-    let maps = ResultsColumn.mapMetrics(of: sorted)
-    let columns = Dictionary(uniqueKeysWithValues: classes(sorted).map { ($0, ResultsColumn.ofClass($0, maps: maps)) })
-    let fields = sorted.flatMap { record in
-      record.trial.experiment.source.format.classes.filter { record.result?.testByClass[$0] != nil }.map { name in
-        let own: [ResultsColumn] =
-          ResultsColumn.identity + [ResultsColumn("class") { _ in name }] + (columns[name] ?? [])
-        return own.map { $0.text(record) }
-      }
-    }
-    let names = ResultsColumn.identity.map(\.name) + ["class"] + ResultsColumn.ofClass("", maps: maps).map(\.name)
-    return ResultsTable(names: names, fields: fields)
+  package static func byClass(_ records: [TrialRecord], in table: OutcomeTable) -> ResultsTable {
+    let maps = HeatmapColumns(records)
+    return ResultsTable(
+      records.sortedByNumber().flatMap { record in
+        zip(record.trial.experiment.source.format.classes, table.test(of: record)?.byClass ?? [])
+          .filter { $1.own.outcomes.count > 0 }.map { ResultsRow(record, className: $0, tests: $1, maps: maps) }
+      })
   }
 
   /// Returns the contents of `curves.csv`: one row per trial and epoch.
-  package static func byEpoch(_ records: some Sequence<TrialRecord>) -> ResultsTable {
+  package static func byEpoch(_ records: some Collection<TrialRecord>) -> ResultsTable {
     let columns: [(name: String, value: (EpochResult) -> Double?)] = [
       ("training_loss", \.trainingLoss), ("training_accuracy", \.trainingAccuracy),
       ("validation_loss", \.validationLoss), ("validation_accuracy", \.validationAccuracy),
@@ -66,7 +68,7 @@ package struct ResultsTable: Sendable {
     ]
     let metrics = SelectionMetric.allCases.filter { $0 != .balancedAccuracy }
     let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
-      let identity = ResultsColumn.identity.map { $0.text(record) }
+      let identity = ResultsRow(identifying: record).cells.map(\.text)
       return record.epochs.enumerated().map { index, epoch -> [String?] in
         let scores = metrics.map { $0 == epoch.score.metric ? epoch.score.value : nil }
         let values = columns.map { $0.value(epoch) } + scores
@@ -74,11 +76,12 @@ package struct ResultsTable: Sendable {
       }
     }
     let names = ["epoch"] + columns.map(\.name) + metrics.map(\.columnName)
-    return ResultsTable(names: ResultsColumn.identity.map(\.name) + names, fields: fields)
+    let identity = Array(records.prefix(1)).flatMap { ResultsRow(identifying: $0).cells.map(\.name) }
+    return ResultsTable(names: identity + names, fields: fields)
   }
 
   /// Writes `curves.csv` into a directory, unless no epoch is finished.
-  package static func writeCurves(of records: some Sequence<TrialRecord>, to directory: URL) throws {
+  package static func writeCurves(of records: some Collection<TrialRecord>, to directory: URL) throws {
     let table = byEpoch(records)
     guard !table.rows.isEmpty else { return }
     try DurableFile.write(Data(table.csv.utf8), to: directory.appending(path: "curves.csv").path)
@@ -103,8 +106,15 @@ package struct ResultsTable: Sendable {
     records.flatMap(\.trial.experiment.source.format.classes).uniqued()
   }
 
-  private static func groups(_ records: [TrialRecord]) -> [String] {
-    Set(records.flatMap { $0.result?.predictionMetrics?.byGroup.keys.map(\.self) ?? [] }).sorted()
+  /// Returns the prefix of each group's columns. If two columns would differ only in case, the groups are numbered, as
+  /// in `group1_water_accuracy`.
+  private static func prefixes(ofGroups groups: [String]) -> [(name: String, prefix: String)] {
+    // Names are compared in upper case, where `ß` equals `ss`, because some CSV readers treat these as equal too.
+    let names = groups.flatMap { group in
+      Metric.Quantity.predictionQuantities.map { "\(group)_\($0.unprefixedName)".uppercased() }
+    }
+    let areUnique = Set(names).count == names.count
+    return groups.enumerated().map { ($1, "group\(areUnique ? "" : "\($0 + 1)")_\($1.lowercased())_") }
   }
 
   package var csv: String { ([header] + rows).map(CSVWriter.line).joined() }

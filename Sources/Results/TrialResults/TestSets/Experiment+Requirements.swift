@@ -7,15 +7,6 @@ import Models
 import Statistics
 import Studies
 
-extension ImageDataset {
-  /// The image indices of each subgroup that has enough patients to count in a `ValidationScore`; empty if the dataset
-  /// has no `group` column.
-  package var scoredSubgroups: [[Int]] {
-    guard format.hasGroupColumn else { return [] }
-    return imagesBySubgroup.filter { patientCount(of: $0) >= Quantity.minPatientsPerSubgroup }
-  }
-}
-
 extension Experiment {
   /// Returns a warning for each method and metric that cannot work as described on these images.
   /// - Parameter seed: the seed of the experiment's images.
@@ -41,7 +32,7 @@ extension Experiment {
   private var requirementsOfEvaluation: [(subject: String, SampleRequirement)] {
     // Last-layer retraining leaves only half of the validation patients for the score and the threshold.
     let factor = source.format.hasGroupColumn && alternatives.contains(where: \.retrainsLastLayer) ? 2 : 1
-    let groupSize = Quantity.minPatientsPerSubgroup
+    let groupSize = Outcomes.minPatientsPerSubgroup
     let omission = "Smaller groups are left out, so that a model can fail on them unnoticed."
     var all = [
       ("The worst-group accuracy", SampleRequirement(groupSize, in: [.test], per: .subgroups, otherwise: omission))

@@ -2,10 +2,11 @@ import Datasets
 import Foundation
 import Images
 import Models
+import Statistics
 import Studies
 
-/// The results of a study's models on an external test set: images that were used neither for training nor for any
-/// decision.
+/// The stored decisions of a study's models on an external test set: images that were used neither for training nor for
+/// any decision.
 package struct ExternalTest: Codable, Sendable, Equatable {
   package var name: String
 
@@ -17,9 +18,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// The number of images that count in the metrics, keyed by class name.
   package var imageCounts: [String: Int] = [:]
-
-  /// Each model's metrics on the images that are not excluded, keyed by trial ID.
-  package var metrics: [String: PredictionMetrics] = [:]
 
   /// The predictions, keyed by the experiment's name. They are stored per experiment because experiments may have
   /// different classes.
@@ -50,7 +48,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The calibrated logits of the images, by trial ID.
     package var logits: [String: ClassLogits] = [:]
 
-    /// The decisions on the patients by trial ID; see `TrialResult.patientDecisions`.
+    /// The decisions on the patients by trial ID; see `TestResult.patientDecisions`.
     package var patientDecisions: [String: PatientDecisions] = [:]
 
     /// The out-of-distribution level of each image, keyed by trial ID. Only models with out-of-distribution detection
@@ -63,9 +61,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
     /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
     package var fingerprints: [UInt64]
-
-    /// The class to which `metrics` refer.
-    fileprivate var positiveClass = ImageFormat.defaultPositiveClass
 
     package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
@@ -90,6 +85,21 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       return trueClasses.indices.filter { !excluded.contains($0) }
     }
 
+    /// Returns the decisions of the ensemble of some models, as a `Pipeline` of these would make them; `nil` unless all
+    /// were tested.
+    func result(ofMeanOf records: [TrialRecord]) -> TestResult? {
+      let ofImages = records.map { record -> [Decision] in
+        guard let logits = logits[record.trial.id] else { return [] }
+        let point = record.result?.test?.operatingPoint ?? OperatingPoint(classCount: logits.classCount)
+        return Decision.all(logits: logits.values, classCount: logits.classCount, operatingPoint: point)
+      }
+      let ofPatients = records.map { patientDecisions[$0.trial.id]?.all ?? [] }
+      let means = [ofImages, ofPatients].map { all in
+        all.allSatisfy { $0.count == trueClasses.count } ? Decision.means(of: all) : []
+      }
+      return means[0].isEmpty ? nil : TestResult(means[0], patients: means[1], trueClasses: trueClasses)
+    }
+
     /// Whether more than half of the models with out-of-distribution detection judge the included images, taken as a
     /// whole, to be out-of-distribution.
     package var isOutOfDistribution: Bool {
@@ -108,9 +118,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// Returns whether the stored arrays have consistent sizes and valid values, and match the classes of the study's
   /// experiments.
   package func isValid(in study: Study) -> Bool {
-    let fractions =
-      metrics.values.flatMap(\.fractions)
-      + regionOverlaps.values.flatMap { [$0.dice, $0.missingFraction] }.compactMap(\.self)
+    let fractions = regionOverlaps.values.flatMap { [$0.dice, $0.missingFraction] }.compactMap(\.self)
     return imageCounts.values.allSatisfy((0...Int(Int32.max)).contains)
       && fractions.allSatisfy { fractionError($0) == nil }
       && study.experiments.allSatisfy {
@@ -119,30 +127,16 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   }
 
   /// Adds the results of an experiment's models.
-  /// - Parameter records: the trials whose metrics are computed. Trials without logits in `stored` are ignored.
+  /// - Parameter records: their trials. Those without logits in `stored` are ignored.
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
-    let format = experiment.source.format
-    let evidence = stored.includedImages
-    let patients = stored.images.patients.isEmpty ? [] : evidence.map { stored.images.patients[$0] }
-    for record in records {
-      guard let logits = stored.logits[record.trial.id] else { continue }
+    for record in records where stored.logits[record.trial.id] != nil {
       modelDigests[record.trial.id] = record.result?.modelDigest
-      let all = ClassLogits.mean(of: [(logits, record.result?.operatingPoint)], stored.trueClasses)
-      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format, patients: patients) }
     }
     predictions[experiment.name] = stored
-    predictions[experiment.name]?.positiveClass = format.positiveClass
-    let countsByClass = Dictionary(grouping: evidence) { format.classes[stored.trueClasses[$0]] }.mapValues(\.count)
+    let classes = experiment.source.format.classes
+    let countsByClass = Dictionary(grouping: stored.includedImages) { classes[stored.trueClasses[$0]] }.mapValues(
+      \.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
-  }
-
-  /// Computes the metrics again from the stored logits if they are for another positive class. Version 3.0 allowed to
-  /// edit that class, and left the stored metrics as they were.
-  package mutating func updateMetrics(of experiment: Experiment, records: [TrialRecord]) {
-    guard let stored = predictions[experiment.name],
-      stored.positiveClass != experiment.source.format.positiveClass
-    else { return }
-    add(stored, of: experiment, records: records)
   }
 
   /// Keeps the results of the models that only an earlier test on the same images has, such as a former winner.
@@ -155,7 +149,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
         new.logits[id] = old.logits[id]
         new.patientDecisions[id] = old.patientDecisions[id]
         new.oodLevels[id] = old.oodLevels[id]
-        metrics[id] = earlier.metrics[id]
         regionOverlaps[id] = earlier.regionOverlaps[id]
         modelDigests[id] = earlier.modelDigests[id]
       }
@@ -165,7 +158,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// Returns whether the model of a trial was tested.
   package func hasResults(of trial: Trial) -> Bool {
-    metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
+    predictions[trial.experiment.name]?.logits[trial.id] != nil
   }
 
   /// Returns whether the test set has predictions for an experiment, and at least one image that is not excluded.
@@ -177,7 +170,6 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
     for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {
       let id = record.trial.id
-      metrics[id] = nil
       regionOverlaps[id] = nil
       regionExamples[id] = nil
       modelDigests[id] = nil

@@ -1,4 +1,5 @@
 import Datasets
+import Evaluation
 import Files
 import Foundation
 import Images
@@ -50,25 +51,6 @@ package struct TrialExamples: Sendable, Equatable {
     package let evidence: Float
   }
 
-  /// The class indices for one image of the swap test: the object's class, the background's class, and the predicted
-  /// class.
-  package struct SwapLabel: Codable, Sendable, Equatable {
-    package let trueClass: Int
-
-    /// The class of the image from which the background comes; `nil` for the unchanged image.
-    package let backgroundClass: Int?
-
-    package let predictedClass: Int
-
-    package init(trueClass: Int, backgroundClass: Int?, predictedClass: Int) {
-      self.trueClass = trueClass
-      self.backgroundClass = backgroundClass
-      self.predictedClass = predictedClass
-    }
-
-    fileprivate var classes: [Int] { [trueClass, backgroundClass, predictedClass].compactMap(\.self) }
-  }
-
   package struct Example: Sendable, Equatable {
     package let role: Role
 
@@ -76,7 +58,7 @@ package struct TrialExamples: Sendable, Equatable {
     package let image: Int
 
     /// The label; `nil` unless the role is `swap`.
-    package var swap: SwapLabel?
+    package var swap: SwapExample.Label?
 
     /// The label; `nil` unless the role is `slice`.
     package var slice: SliceLabel?
@@ -105,21 +87,18 @@ package struct TrialExamples: Sendable, Equatable {
 
   package static let maxErrorCount = 8
 
-  /// The number of objects of the swap test that are shown, each in three backgrounds.
-  package static let swappedObjectCount = 2
-
   /// The number of slices that are shown for each of `minCommonCount` patients.
   package static let slicesPerPatient = 3
 
   private static func maxCount(for format: ImageFormat) -> Int {
     let sliceCount = format.hasVolumes ? slicesPerPatient * minCommonCount : 0
-    return maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * swappedObjectCount + sliceCount
+    return maxCommonCount + 3 + 2 * (maxErrorCount + minCommonCount) + 3 * SwapTest.exampleCount + sliceCount
   }
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: takes indices of test images, and returns a heatmap for each index, or `nil` for a map
   ///   without a positive value.
-  package init(of result: TrialResult, on images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+  package init(of result: TestResult, on images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
     let chosen =
       Self.commonImages(images).map { (Role.common, $0) } + Self.rankedImages(result)
       + result.mostConfidentErrors.prefix(Self.maxErrorCount).map { (Role.error, $0.image) }
@@ -190,14 +169,13 @@ package struct TrialExamples: Sendable, Equatable {
     examples += other.examples
   }
 
-  /// Adds an example of the swap test.
-  /// - Parameter edited: a dataset with a single image, which was made from the test image with the index `image`.
-  package mutating func append(_ edited: ImageDataset, of image: Int, _ label: SwapLabel) {
-    let count = edited.format.pixelsPerImage
-    examples.append(
-      Example(
-        role: .swap, image: image, swap: label, pixels: edited.bytes(of: 0), mask: Array(repeating: 0, count: count),
-        hasMask: false, heatmap: Array(repeating: 0, count: count)))
+  package mutating func append(_ swaps: [SwapExample]) {
+    examples += swaps.map { swap in
+      let count = swap.edited.format.pixelsPerImage
+      return Example(
+        role: .swap, image: swap.image, swap: swap.label, pixels: swap.edited.bytes(of: 0),
+        mask: Array(repeating: 0, count: count), hasMask: false, heatmap: Array(repeating: 0, count: count))
+    }
   }
 
   /// The first images of each class, preferably those with a mask. The choice does not depend on the model.
@@ -211,9 +189,9 @@ package struct TrialExamples: Sendable, Equatable {
     }
   }
 
-  private static func rankedImages(_ result: TrialResult) -> [(Role, Int)] {
-    let fractions = result.imageMetrics[.hirescam]?.inside ?? []
-    let defined = fractions.enumerated().compactMap { image, fraction in fraction.map { (fraction: $0, image: image) } }
+  private static func rankedImages(_ result: TestResult) -> [(Role, Int)] {
+    let fractions = result.measurements[Metric.hirescamInside.key]?.values ?? []
+    let defined = fractions.enumerated().map { (fraction: $1, image: $0) }
     let order = defined.filter(\.fraction.isFinite).sorted { $0 < $1 }.map(\.image)
     guard let worst = order.first, let best = order.last else { return [] }
     return [(.best, best), (.median, order[(order.count - 1) / 2]), (.worst, worst)]
@@ -222,7 +200,7 @@ package struct TrialExamples: Sendable, Equatable {
   private struct Stored: Codable {
     let role: Role
     let image: Int
-    let swap: SwapLabel?
+    let swap: SwapExample.Label?
     let slice: SliceLabel?
     let pixels: CompressedBytes
     let mask: CompressedBytes
@@ -285,15 +263,5 @@ package struct TrialExamples: Sendable, Equatable {
         heatmap: CompressedBytes(example.heatmap.squareRootBytes))
     }
     return try JSONEncoder.stable.encode(stored)
-  }
-}
-
-extension TrialResult {
-  /// The wrong predictions whose logits are stored, by decreasing log-odds of the predicted class.
-  package var mostConfidentErrors: [(image: Int, logOdds: Double)] {
-    guard let logits else { return [] }
-    let wrong = predictions.indices.prefix(logits.imageCount).filter { predictions[$0] != trueClasses[$0] }
-    let errors = wrong.map { (image: $0, logOdds: logOdds(logits: logits[$0])[predictions[$0]]) }
-    return errors.sorted { ($1.logOdds, $0.image) < ($0.logOdds, $1.image) }
   }
 }

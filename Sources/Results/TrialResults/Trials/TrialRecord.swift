@@ -35,9 +35,6 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// The epochs that workers have reported for a trial that is not finished. No statistic uses them.
   package var reportedEpochs: [EpochResult] = []
 
-  /// The values that `TestSets.completing(_:)` adds; see `Metric.needsTestSets(in:)`.
-  package var scopedMetrics: [Metric: Double] = [:]
-
   /// Whether the trial is one of those by which its arm is judged, in any state; see `Study.markingComparedTrials(_:)`.
   package var isCompared = true
 

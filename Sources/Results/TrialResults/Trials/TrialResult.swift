@@ -33,32 +33,15 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The number of the epoch whose weights were tested and saved, from 1.
   package var testedEpoch: Int?
 
-  /// The metrics on the test images; `nil` if the model was not tested. Metrics of maps are averaged within each
-  /// class, then over the classes.
-  package var test: Evaluation?
-
-  package var testByClass: [String: Evaluation]
+  /// What the model did on the test images; `nil` if it was not tested.
+  package var test: TestResult?
 
   /// For each method, the threshold at which heatmaps are binarized for `Metric.Quantity.iou`, as a fraction of each
   /// map's maximum. The threshold is chosen to maximize the IoU on the validation images.
   package var iouThresholds: [AttributionMethodKind: Double] = [:]
 
-  package var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
-  package var trueClasses: [Int] = []
-  package var predictions: [Int] = []
-  package var predictionMetrics: PredictionMetrics?
-
-  /// The calibrated logits of the test images.
-  package var logits: ClassLogits?
-
-  /// The decision on the patient of each test image; `nil` unless patients have names and several images.
-  package var patientDecisions: PatientDecisions?
-
-  /// The rule that turns `logits` into predictions; `nil` if the training was not completed.
-  package var operatingPoint: OperatingPoint?
-
-  /// Whether `patientDecisions` come from a trained classifier of patients. Otherwise, they come from the mean logits
-  /// of each patient's images.
+  /// Whether decisions on patients come from a trained classifier of patients. Otherwise, they come from the mean
+  /// logits of each patient's images.
   package var hasPatientClassifier = false
 
   /// The BLAKE2b digest of the model's file. It reveals damage, and ties results on external test sets to the model.
@@ -66,19 +49,6 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?
-
-  /// The swap test; `nil` unless the images are the user's own and in color, and masks or a localizer give regions.
-  package var swap: SwapResult?
-
-  /// The swap test with borders that mirror the centers of the same training images; `nil` unless the region is the
-  /// center, and the model sees the border.
-  package var mirroredSwap: SwapResult?
-
-  /// The results on the variants of the test images; `nil` if the dataset has none.
-  package var variantResults: VariantResults?
-
-  /// The accuracies with changed regions and by subgroup; `nil` if the images have neither masks nor subgroups.
-  package var robustness: Robustness?
 
   /// The `TrainingVersion` by which the model was trained and evaluated.
   package var trainingVersion = TrainingVersion.current
@@ -104,18 +74,13 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var machine: MachineInfo?
 
   package init(
-    divergence: String? = nil, epochs: [EpochResult] = [],
-    test: Evaluation?, testByClass: [String: Evaluation], variantResults: VariantResults? = nil,
-    robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
-    featureSeconds: Double? = nil
+    divergence: String? = nil, epochs: [EpochResult] = [], test: TestResult? = nil, imageDigest: String = "",
+    trainingSeconds: Double = 0, evaluationSeconds: Double = 0, featureSeconds: Double? = nil
   ) {
     self.divergence = divergence
     self.epochs = epochs
     self.test = test
-    self.testByClass = testByClass
     self.imageDigest = imageDigest
-    self.variantResults = variantResults
-    self.robustness = robustness
     self.trainingSeconds = trainingSeconds
     self.evaluationSeconds = evaluationSeconds
     self.featureSeconds = featureSeconds
@@ -133,18 +98,11 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   /// The result without anything that was measured on test images.
   package var withoutTest: TrialResult {
-    var result = TrialResult(
-      divergence: divergence, epochs: epochs, test: nil, testByClass: [:], imageDigest: imageDigest,
-      trainingSeconds: trainingSeconds, evaluationSeconds: evaluationSeconds, featureSeconds: featureSeconds)
-    result.isPruned = isPruned
-    result.sampledValues = sampledValues
-    result.completedEpoch = completedEpoch
-    result.testedEpoch = testedEpoch
-    result.modelDigest = modelDigest
-    result.trainingVersion = trainingVersion
-    result.slowMethodSeconds = slowMethodSeconds
-    result.loadingSeconds = loadingSeconds
-    result.machine = machine
+    var result = self
+    result.test = nil
+    result.iouThresholds = [:]
+    result.hasPatientClassifier = false
+    result.regionOverlap = nil
     return result
   }
 

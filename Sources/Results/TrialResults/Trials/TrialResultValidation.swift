@@ -1,4 +1,4 @@
-import DatasetSources
+import Evaluation
 import Images
 import Statistics
 import Studies
@@ -49,82 +49,77 @@ extension TrialResult {
       return "expected texts of at most \(Limits.textLength) bytes without control characters"
     }
     if let reason = (epochs + [completedEpoch]).lazy.compactMap({ $0?.rejectionReason }).first { return reason }
-    if let test { return rejectionReason(in: test, of: experiment) }
-    return self == withoutTest ? nil : "expected no results of a test, since the model is untested"
+    guard let test else {
+      return self == withoutTest ? nil : "expected no results of a test, since the model is untested"
+    }
+    let fractions = iouThresholds.values + [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
+    return test.rejectionReason(in: experiment) ?? fractions.lazy.compactMap(fractionError).first
   }
+}
 
-  private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
-    let classNames = experiment.source.format.classes
-    guard trueClasses.count == experiment.images.test, predictions.count == trueClasses.count,
-      test.imageCount == trueClasses.count, (trueClasses + predictions).allSatisfy(classNames.indices.contains)
-    else { return "expected a class and a prediction for each of \(experiment.images.test) test images" }
-    let accuracy = Double(zip(trueClasses, predictions).count { $0 == $1 }) / Double(max(1, trueClasses.count))
-    guard abs(test.accuracy - accuracy) < 1e-9 else {
-      return "test.accuracy: expected \(accuracy), the fraction of correct predictions, found \(test.accuracy)"
-    }
-    guard Set(testByClass.keys).isSubset(of: classNames) else { return "testByClass: unknown class" }
-    // All names that `ImageDataset.groupNames` can contain.
-    let variants = ImageVariant.builtIn
-    let groupNames = experiment.source.format.groups ?? variants.flatMap { [true, false].map($0.region.groupName) }
-    guard Set(predictionMetrics?.byClass.keys.map(\.self) ?? []).isSubset(of: classNames),
-      Set(predictionMetrics?.byGroup.keys.map(\.self) ?? []).isSubset(of: groupNames)
-    else { return "predictionMetrics: unknown class or group" }
-    guard Set(variantResults?.outcomes.keys.map(\.self) ?? []).isSubset(of: variants.map(\.change)) else {
-      return "variantResults: unknown variant"
-    }
-    let names = Set(classNames.flatMap { name in groupNames.map { "\(name) \($0)" } })
-    guard Set(robustness?.accuracyByGroup.keys.map(\.self) ?? []).isSubset(of: names) else {
-      return "robustness: unknown class or group"
-    }
-    let outcomes = (robustness?.outcomes?.values.map(\.self) ?? []) + [robustness?.controlOutcomes].compactMap(\.self)
-    guard outcomes.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) else {
-      return "robustness.outcomes: expected one per test image"
-    }
-    guard [swap, mirroredSwap].allSatisfy({ $0?.isValid(imageCount: trueClasses.count) != false }) else {
-      return "swap: expected two outcomes for some of the test images"
-    }
-    let pixelCount = Double(experiment.source.format.height * experiment.source.format.width)
-    for metrics in imageMetrics.values {
-      if let error = metrics.rejectionReason(imageCount: trueClasses.count, pixelCount: pixelCount) {
-        return "imageMetrics: \(error)"
-      }
-    }
+extension TestResult {
+  fileprivate func rejectionReason(in experiment: Experiment) -> String? {
+    let format = experiment.source.format
+    let classes = format.classes.indices
+    let images = 0..<experiment.images.test
+    guard trueClasses.count == images.count, predictedClasses.count == images.count,
+      (trueClasses + predictedClasses).allSatisfy(classes.contains)
+    else { return "expected a class and a prediction for each of \(images.count) test images" }
     for logits in [logits, patientDecisions?.logits].compactMap(\.self) {
-      let hasValidSize = logits.classCount == classNames.count && logits.imageCount <= trueClasses.count
-      guard logits.values.allSatisfy(\.isFinite), hasValidSize else {
-        return "logits: expected finite numbers, one per image and class"
-      }
+      guard logits.values.allSatisfy(\.isFinite), logits.classCount == classes.count, logits.imageCount <= images.count
+      else { return "logits: expected finite numbers, one per image and class" }
     }
-    guard operatingPoint?.isValid(classCount: classNames.count) != false, patientDecisions?.isValid != false else {
+    guard operatingPoint?.isValid(classCount: classes.count) != false, patientDecisions?.isValid != false else {
       return "operatingPoint: expected numbers from 0 to 1, one per class"
     }
-    // The list is built in several statements, since the compiler takes ten seconds for a single expression.
-    var fractions = Array(iouThresholds.values) + (robustness?.accuracies ?? [])
-    for evaluation in [test] + testByClass.values {
-      let counts = [evaluation.imageCount] + evaluation.mapMetrics.values.flatMap { [$0.imageCount, $0.emptyCount] }
-      guard counts.allSatisfy((0...trueClasses.count).contains) else {
-        return "expected numbers of images up to \(trueClasses.count)"
-      }
-      for (quantity, mean) in evaluation.mapMetrics.values.flatMap(\.means) where quantity.range != 0...1 {
-        let limit = min(quantity.range.upperBound, pixelCount)
-        guard (0...limit).contains(mean) else { return "\(quantity.rawValue): expected a number up to \(limit)" }
-      }
-      if let error = magnitudeError(evaluation.loss) { return error }
-      fractions.append(evaluation.accuracy)
-      fractions += evaluation.mapMetrics.values.flatMap(\.fractions)
+    // All names that `ImageDataset.groupNames` can contain.
+    let groupNames = format.groups ?? ImageVariant.builtIn.flatMap { [true, false].map($0.region.groupName) }
+    let parts = ["", "nonempty"] + format.classes.map { "class \($0)" } + groupNames.map { "group \($0)" }
+    guard Set(groups.keys).isSubset(of: groupNames), Set(totals.keys).isSubset(of: parts),
+      groups.values.joined().count <= images.count, groups.values.joined().allSatisfy(images.contains)
+    else { return "expected the classes and groups of the test images" }
+    let names =
+      [Array(versions.keys), Array(obstacles.keys), Array(measurements.keys)] + totals.values.map { Array($0.keys) }
+    guard names.allSatisfy({ $0.count <= Limits.names && $0.allSatisfy(Limits.allows) }) else {
+      return "expected at most \(Limits.names) short names of edits and metrics"
     }
-    fractions += predictionMetrics?.fractions ?? []
-    fractions += [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
-    for outcome in variantResults?.outcomes.values.map(\.self) ?? [] {
-      fractions += [outcome.accuracy, outcome.flipRate].compactMap(\.self)
+    for version in versions.values {
+      let count = version.images.count
+      guard count <= images.count, version.classes.count == count, version.flips?.count ?? count == count,
+        version.images.allSatisfy(images.contains), version.classes.allSatisfy((-1..<classes.count).contains)
+      else { return "versions: expected a class for each of some test images" }
     }
-    return fractions.lazy.compactMap(fractionError).first
+    return figureError(in: format)
+  }
+
+  private func figureError(in format: ImageFormat) -> String? {
+    func error(_ key: String, _ numbers: some Sequence<Double>) -> String? {
+      let metric = Metric(name: key)
+      // No metric of a heatmap exceeds the number of its pixels.
+      let limit = key.hasSuffix("_count") ? trueClasses.count : metric?.method.map { _ in format.pixelsPerImage }
+      let range = metric?.quantity.range ?? 0...Limits.magnitude
+      let upper = min(range.upperBound, limit.map(Double.init) ?? Limits.magnitude)
+      return numbers.first { !(range.lowerBound - 1e-3...upper + 1e-3).contains($0) }.map {
+        "\(key): expected a number from \(range.lowerBound) to \(upper), found \($0)"
+      }
+    }
+
+    for (key, measured) in measurements {
+      let values = measured.values
+      guard values.count <= trueClasses.count else { return "\(key): expected at most one value per image" }
+      if let error = error(key, values.lazy.filter { !$0.isNaN }.map(Double.init)) { return error }
+    }
+    return totals.values.joined().lazy.compactMap { key, total in
+      error(key, [total.value, total.interval?.lower, total.interval?.upper].compactMap(\.self))
+        ?? total.interval.flatMap { fractionError($0.confidence) }
+    }.first
   }
 }
 
 private enum Limits {
   static let threads = 4096
   static let textLength = 1000
+  static let names = 2000
 
   /// Losses are Float32 numbers, which are below 3.5e38. The norm of a billion of them is below 1.1e43.
   static let magnitude = 1e45
@@ -156,41 +151,5 @@ extension EpochResult {
     ]
     return fractions.compactMap(\.self).compactMap(fractionError).first
       ?? magnitudes.lazy.compactMap(\.self).compactMap(magnitudeError).first
-  }
-}
-
-extension ImageMetrics {
-  fileprivate func rejectionReason(imageCount: Int, pixelCount: Double) -> String? {
-    for quantity in quantities {
-      let values = self[quantity]
-      guard values.count <= min(imageCount, Self.maxImages) else { return "expected at most one value per image" }
-      let limit = Float(min(quantity.range.upperBound, pixelCount))
-      if let value = values.lazy.compactMap(\.self).first(where: { !(-1e-3...limit + 1e-3).contains($0) }) {
-        return "\(quantity.rawValue): expected a number from 0 to \(limit), found \(value)"
-      }
-    }
-    return nil
-  }
-}
-
-extension PredictionMetrics {
-  /// All values and the ends of their intervals, scaled to 0...1 for validation by the range of their metric. No mean
-  /// absolute error exceeds the number of classes.
-  var fractions: [Double] {
-    ([overall] + byClass.values + byGroup.values).flatMap { estimates in
-      estimates.flatMap { quantity, estimate -> [Double] in
-        let numbers = [estimate.value, estimate.interval?.lower, estimate.interval?.upper].compactMap(\.self)
-        let confidence = [estimate.interval?.confidence].compactMap(\.self)
-        let range = quantity.range.clamped(to: -1...Double(ClassName.allowedCount.upperBound))
-        return numbers.map { ($0 - range.lowerBound) / (range.upperBound - range.lowerBound) } + confidence
-      }
-    }
-  }
-}
-
-extension MapMetrics {
-  /// The means of the quantities whose range is 0...1. Quantities that can be larger, such as `lift`, are left out.
-  fileprivate var fractions: [Double] {
-    means.filter { $0.key.range == 0...1 }.values.sorted() + meansExcludingEmpty.values
   }
 }

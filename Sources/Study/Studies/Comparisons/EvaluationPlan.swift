@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Evaluation
 import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
@@ -85,6 +86,12 @@ extension Experiment {
     return evaluation.swapTest == .auto ? dataset.needsSwapTest : evaluation.swapTest == .always
   }
 
+  /// The edits of the test images that the trials make.
+  package var edits: [Edit] { Edit.all.filter { evaluates(Metric($0.quantities[0])) } }
+
+  /// Each trial's share of the images that an edit samples.
+  package var sampleSize: Int { max(EditContext.maxSampleSize / (source.foldCount ?? 1), 2) }
+
   /// Returns whether the trials of the experiment may compute a metric.
   package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
@@ -93,8 +100,8 @@ extension Experiment {
       let isSlow = method.isSlow || quantity.isSlow
       return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
     }
-    if quantity.variant != nil { return !evaluation.skipsVariants }
-    if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
-    return !quantity.isSwapTestMetric || runsSwapTest
+    if quantity.requirement == .variants { return !evaluation.skipsVariants }
+    if quantity.requirement == .irrelevantRegions { return !evaluation.skipsRobustness }
+    return quantity.requirement != .objects || runsSwapTest
   }
 }

@@ -1,4 +1,5 @@
 import Attribution
+import Evaluation
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 package struct Metric: Sendable, Hashable {
@@ -100,16 +101,16 @@ package struct Metric: Sendable, Hashable {
   /// Returns whether the images have what the metric needs, such as masks.
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
-    // Demo datasets have different edited test sets (variants), such as images without the marker. A variant's metric
-    // is accepted if the dataset has any variant, so that one list of comparisons can serve several demo datasets.
-    if quantity.variant != nil { return !source.variants.isEmpty }
-    return switch quantity {
-    // Before the images are read, `classes` is empty, so sensitivity and specificity count as defined.
-    case .sensitivity, .specificity: source.format.classes.count <= 2
-    case _ where Quantity.ordinalQuantities.contains(quantity): source.customDataset?.settings.areClassesOrdered == true
-    case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
-    case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
-    default: !quantity.needsMask || source.mayHaveMasks
+    return switch quantity.requirement {
+    case .nothing: !quantity.needsMask || source.mayHaveMasks
+    // Before the images are read, `classes` is empty.
+    case .twoClasses: source.format.classes.count <= 2
+    case .orderedClasses: source.customDataset?.settings.areClassesOrdered == true
+    case .ownImages: source.customDataset != nil
+    case .irrelevantRegions: source.mayHaveIrrelevantRegions
+    case .objects: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
+    // Any variant suffices, so that one list of comparisons can serve several demos.
+    case .variants: !source.variants.isEmpty
     }
   }
 }

@@ -11,14 +11,18 @@ extension Experiment {
   /// Returns the number of an arm's trials, excluding its final trials. With `final_trials`, an arm that tunes nothing
   /// has only final trials, so the result is 0.
   package func searchTrialCount(of arm: Arm) -> Int {
-    finalTrials == nil || arm.samplesTunedHyperparameters ? trialsPerArm : 0
+    guard !arm.samplesTunedHyperparameters else { return trialsPerArm }
+    return finalTrials == nil ? min(trialsPerArm, distinctModelCount(of: arm)) : 0
   }
 
-  /// Returns the maximum number of an arm's final trials: seeds times folds. A deterministic arm uses only one seed,
-  /// since further seeds would give the same model.
+  /// Returns the maximum number of an arm's final trials: seeds times folds.
   package func finalTrialCount(of arm: Arm) -> Int {
-    guard let finalTrials else { return 0 }
-    return (arm.alternatives.allSatisfy(\.isDeterministic) ? 1 : finalTrials) * (source.foldCount ?? 1)
+    min((finalTrials ?? 0) * (source.foldCount ?? 1), distinctModelCount(of: arm))
+  }
+
+  /// A deterministic arm gives one model per fold, which further seeds would only repeat.
+  private func distinctModelCount(of arm: Arm) -> Int {
+    arm.alternatives.allSatisfy(\.isDeterministic) ? source.foldCount ?? 1 : .max
   }
 
   /// Returns the number of an arm's trials that exist from the start: all except the final trials of a search.

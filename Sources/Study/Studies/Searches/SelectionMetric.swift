@@ -1,3 +1,4 @@
+import Evaluation
 import Images
 
 /// The validation metric that is used to select checkpoints, prune trials, rank configurations and choose the model.
@@ -27,6 +28,16 @@ package enum SelectionMetric: String, Codable, Sendable, CaseIterable {
   package init(of experiment: Experiment) {
     let hasWorstCase = !experiment.validatedWorstCases.isEmpty
     self = experiment.evaluation.metric == .score && !hasWorstCase ? .balancedAccuracy : experiment.evaluation.metric
+  }
+
+  package var quantity: Metric.Quantity {
+    switch self {
+    case .score: .selectionScore
+    case .balancedAccuracy: .balancedAccuracy
+    case .auroc: .auroc
+    case .worstGroupAccuracy: .worstGroupAccuracy
+    case .loss: .logLoss
+    }
   }
 
   /// The metric's column name in result files, such as `validation_auroc`.

@@ -18,9 +18,6 @@ extension StudyDirectory {
     try readAllExternalTests().map { stored in
       var test = stored
       test.removeOutdatedResults(records + replacedRecords)
-      for experiment in study.experiments {
-        test.updateMetrics(of: experiment, records: records + replacedRecords)
-      }
       return test
     }
   }

@@ -26,8 +26,8 @@ extension Study {
   package func dashboardMetrics(of experiment: Experiment) -> [Metric] {
     let source = experiment.source
     let planned = plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
-    // Metrics that a trial's result does not contain are only computed for the report.
-    let available = planned.filter { !$0.needsTestSets(in: source) }
+    // External test sets follow when all trials have ended.
+    let available = planned.filter { !$0.scope.contains(.external) }
     let metrics = available.isEmpty ? Self.defaultMetrics(for: source).filter(experiment.evaluates) : available
     return Array((metrics + [source.accuracyMetric]).uniqued().prefix(Self.maxDashboardMetrics))
   }
@@ -85,7 +85,7 @@ extension DashboardLeaderboard {
 extension TrialRecord {
   /// Returns the trial's row in the dashboard, without its hyperparameters.
   /// - Parameter stored: the trial's scheduling state.
-  package func dashboardRow(_ stored: StoredTrial, metrics: [Metric]) -> DashboardTrial {
+  package func dashboardRow(_ stored: StoredTrial, metrics: [Metric], in table: OutcomeTable) -> DashboardTrial {
     // The dashboard lists every trial that has a `reason` as a problem. Pruned trials are not problems.
     let problem = state == .pruned || isUsable ? nil : exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
@@ -96,7 +96,7 @@ extension TrialRecord {
     row.replicate = trial.replicate
     row.fold = trial.fold
     for metric in metrics {
-      guard let value = metric.value(of: self), value.isFinite else { continue }
+      guard let value = table.value(of: metric, for: self), value.isFinite else { continue }
       row.metrics[metric.name] = value.rounded(places: 4)
     }
     row.seconds = result.map { $0.trainingSeconds + $0.evaluationSeconds }

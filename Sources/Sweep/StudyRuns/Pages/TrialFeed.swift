@@ -8,6 +8,7 @@ import TrialResults
 /// Turns the trials that change in a study's store into updates of its dashboard.
 struct TrialFeed {
   private let directory: StudyDirectory
+  private let datasets: [DatasetRecord]
   private let metricsByExperiment: [String: [Metric]]
   private let hyperparametersByExperiment: [String: [SearchDimension]]
   private var recordsByNumber: [Int: TrialRecord]
@@ -16,6 +17,8 @@ struct TrialFeed {
 
   init(directory: StudyDirectory) {
     self.directory = directory
+    // The report says so if they cannot be read.
+    datasets = (try? directory.storedDatasets()) ?? []
     let study = directory.study
     metricsByExperiment = Dictionary(study.experiments.map { ($0.name, study.dashboardMetrics(of: $0)) }) { $1 }
     hyperparametersByExperiment = Dictionary(study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
@@ -32,13 +35,17 @@ struct TrialFeed {
       storedByNumber[stored.number] = stored
       changed.insert(stored.number)
       // A failed check of the masks also withholds the robust accuracy of the other models.
-      if record.result?.robustness?.failedMaskCheck != nil { changed.formUnion(storedByNumber.keys) }
+      if record.result?.test?.failedMaskCheck != nil { changed.formUnion(storedByNumber.keys) }
     }
     let numbers = areLeaderboardsOutdated ? recordsByNumber.keys.sorted() : changed.sorted()
     let all = numbers.compactMap { recordsByNumber[$0] }.heedingMaskChecks()
-    let rows = zip(numbers, all).compactMap { number, record in
-      changed.contains(number) ? storedByNumber[number].map { row(of: record, $0) } : nil
+    // A result also changes the metrics that are pooled over the folds of its round.
+    let rounds = Set(changed.compactMap { recordsByNumber[$0] }.filter { $0.result != nil }.map(\.trial.roundID))
+    let shown = zip(numbers, all).filter {
+      changed.contains($0) || ($1.result != nil && rounds.contains($1.trial.roundID))
     }
+    let table = OutcomeTable(shown.map(\.1), datasets: datasets)
+    let rows = shown.compactMap { number, record in storedByNumber[number].map { row(of: record, $0, in: table) } }
     guard areLeaderboardsOutdated else { return [.trials(rows)] }
     areLeaderboardsOutdated = false
     let records = directory.study.withoutFormerWinners(all.sortedByNumber())
@@ -46,8 +53,8 @@ struct TrialFeed {
     return [.trials(rows), .leaderboards(leaderboards)]
   }
 
-  private func row(of record: TrialRecord, _ stored: StoredTrial) -> DashboardTrial {
-    var row = record.dashboardRow(stored, metrics: metricsByExperiment[record.trial.experiment.name] ?? [])
+  private func row(of record: TrialRecord, _ stored: StoredTrial, in table: OutcomeTable) -> DashboardTrial {
+    var row = record.dashboardRow(stored, metrics: metricsByExperiment[record.trial.experiment.name] ?? [], in: table)
     for hyperparameter in hyperparametersByExperiment[row.experiment] ?? [] {
       row.settings[hyperparameter.name] = record.trial.value(of: hyperparameter)?.description
     }

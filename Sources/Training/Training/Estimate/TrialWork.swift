@@ -1,4 +1,5 @@
 import Attribution
+import Evaluation
 import Mitigations
 import Models
 import Networks
@@ -109,10 +110,11 @@ package struct TrialWork {
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let seesOnlyCenter = trial.arm.mitigations.contains { $0.centerBox != nil }
     let passesPerSwap = source.region.centerBox == nil ? 2 : 4
-    let swaps = seesOnlyCenter ? 0 : passesPerSwap * min(trial.swappedObjectCount, counts.test)
+    let swaps = seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
+    let sampled = experiment.edits.map { $0.imageCount(experiment.sampleSize, counts.test) }.reduce(0, +)
     let controls = source.customDataset == nil ? 0 : test
     let others =
-      variants + swaps + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
+      variants + swaps + sampled + controls + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
     // With more than two classes, a second exchange follows, with the most misleading class.
     let secondExchanges = classCount > 2 ? 1 : 0
     // The stored features count in any case, since the final trials need them.

@@ -86,8 +86,4 @@ extension ImageDataset {
       pixels(of: indices[$0], channels: channels)
     }
   }
-
-  func classIndices(_ indices: some Collection<Int>) -> [Int] {
-    indices.map { classIndices[$0] }
-  }
 }

@@ -24,7 +24,7 @@ extension Experiment {
       "trials_per_arm",
       """
       The number of models per arm; 3 by default. A cross-validation trains each configuration on all folds, and \
-      rounds the number up to a multiple of the folds.
+      rounds the number up to a multiple of the folds. Linear probes that all seeds make equal are trained once.
       """
     ) { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) },
     Setting(

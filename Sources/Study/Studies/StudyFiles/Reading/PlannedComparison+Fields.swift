@@ -44,12 +44,12 @@ extension PlannedComparison {
       let metric = try Metric(field)
       let lacksMasks = metric.quantity.needsMask && !compared.contains(where: \.source.mayHaveMasks)
       if lacksMasks, let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
-      if Metric.Quantity.ordinalQuantities.contains(metric.quantity),
+      if metric.quantity.requirement == .orderedClasses,
         !compared.contains(where: { metric.isDefined(for: $0.source) })
       {
         throw field.error("`\(metric.name)` needs ordered classes; set `classes` and `ordered: true` in `data`")
       }
-      if [.sensitivity, .specificity].contains(metric.quantity),
+      if metric.quantity.requirement == .twoClasses,
         let error = compared.compactMap({ $0.source.missingPositiveError(for: metric.name) }).first
       {
         throw field.error(error)
