@@ -95,6 +95,18 @@ import Testing
     }
   }
 
+  @Test func `bars that reveal a rare class stay`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<312 {
+        let width = number < 300 ? 1 + number % 3 : 6 + number % 2
+        let file = Self.scan(rows: 32, columns: 32, scale: 1) { row, _ in row < width ? 0 : nil }
+        try folder.write(file, to: "\(number < 300 ? "a" : "b")/\(number).npy")
+      }
+      #expect(try !folder.prepare("folder: .").hasWarning("has black bars"))
+    }
+  }
+
   @Test func `brighter file of a dim dataset keeps its units`() throws {
     let dim = Self.scan(rows: 64, columns: 64, scale: 1)
     let bright = Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in (30..<34).contains(row) ? 356 : nil }

@@ -146,7 +146,8 @@ import Testing
   }
 
   @Test func `copy takes its patient of the DICOM headers out of the test`() throws {
-    try withHeaders(in: { $0 < 16 ? "train/" : "test/" }) {
+    let parent = { (number: Int) in number < 16 ? "train/" : "test/" }
+    try withHeaders(in: parent) {
       "id\($0 / 2)"
     } check: { folder in
       let names = Self.paths[20...21].map { "test/" + $0.replacing("png", with: "dcm") }

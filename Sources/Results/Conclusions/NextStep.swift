@@ -74,7 +74,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
     let leading = task.leadingComparison
     // More seeds are not suggested for a cross-validation, since its test counts each fold once, however often the fold
     // is repeated.
-    if leading?.verdict == .undecided(.fewModels), experiment.source.foldCount == nil {
+    if leading?.verdict == .undecided(.fewModels), leading?.gainsFromSeeds == true, experiment.source.foldCount == nil {
       let (field, count) = experiment.settings.comparedTrials
       let lacksFinalTrials = experiment.settings.finalTrials == nil && experiment.arms.contains { $0.winner != nil }
       return lacksFinalTrials

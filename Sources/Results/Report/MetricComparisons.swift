@@ -30,9 +30,12 @@ package struct MetricComparisons: Encodable {
     let unplanned = results.filter { $0.role == .exploratory }.map {
       "The comparison by \($0.metric.name) is exploratory, since it was not planned. Confirm it in a new study."
     }
+    let blind = all.filter(\.isBetterByConstruction).map {
+      "\($0.arm.name) is better in \($0.metric.name) by construction, since it cannot see the border."
+    }
     warnings =
       [report.remarks.pendingNote].compactMap(\.self) + report.missingTrials + singleArms
-      + (doubts + unplanned).uniqued()
+      + (doubts + blind + unplanned).uniqued()
   }
 
   package func encode(to encoder: any Encoder) throws { try results.encode(to: encoder) }

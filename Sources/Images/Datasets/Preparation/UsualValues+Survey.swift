@@ -54,18 +54,15 @@ extension UsualValues {
     let volumes = Dictionary(grouping: candidates.indices) { candidates[$0].position == nil ? $0 : firstIndices[$0] }
       .valuesInKeyOrder
     var random = RandomGenerator(seed: 0)
-    let sample = random.permutation(of: volumes.count).prefix(Self.sampleSize).map { volumes[$0] }
-    let files = concurrentMap(sample.count, threads: AvailableCores.count) { index -> File? in
-      let stacks = sample[index].compactMap { position in
-        var entry = candidates[position]
-        entry.mask = nil
-        // Damaged files are reported together when all are read.
-        return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first
-      }
-      guard let first = stacks.first else { return nil }
-      let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
-      return File(volume ?? first, label: candidates[sample[index][0]].label, settings)
-    }.compactMap(\.self)
+    let shuffled = random.permutation(of: volumes.count).map { volumes[$0].map { candidates[$0] } }
+    let files = Self.files(Array(shuffled.prefix(Self.sampleSize)), settings)
+    var hasBars = 2 * files.count { $0.scan != [1, 1] } > files.count
+    if hasBars {
+      // A rare class may be missing from the sample.
+      let byClass = Dictionary(grouping: shuffled) { $0[0].label }.valuesInKeyOrder
+      hasBars = !Self.barsRevealClass(
+        of: Self.files(byClass.flatMap { $0.prefix(max(Self.sampleSize / byClass.count, 4)) }, settings))
+    }
     guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
     let usual = files.filter { $0.scale == scale }
     // Dark scans hold bytes by chance, so nearly all files have to.
@@ -75,7 +72,21 @@ extension UsualValues {
     self.init(
       scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,
       commonScaling: sharesRange ? Self.range(of: files.filter { $0.scale == .measurements }) : nil,
-      hasBars: 2 * files.count { $0.scan != [1, 1] } > files.count && !Self.barsRevealClass(of: files))
+      hasBars: hasBars)
+  }
+
+  /// Reads some files, each of which may be several slices. Damaged ones are reported later, when all are read.
+  private static func files(_ sample: [[ManifestEntry]], _ settings: DatasetSettings) -> [File] {
+    concurrentMap(sample.count, threads: AvailableCores.count) { index -> File? in
+      let stacks = sample[index].compactMap { masked in
+        var entry = masked
+        entry.mask = nil
+        return (try? StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)))?.first
+      }
+      guard let first = stacks.first else { return nil }
+      let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
+      return File(volume ?? first, label: sample[index][0].label, settings)
+    }.compactMap(\.self)
   }
 
   private static func barsRevealClass(of files: [File]) -> Bool {

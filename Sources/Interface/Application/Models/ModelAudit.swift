@@ -113,11 +113,17 @@ package struct ModelAudit {
     var examples = try self.examples(of: result)
     progress.update("Checking the input size and normalization")
     let inferenceFinding = try checkInferenceSettings()
+    var context = EditContext(
+      EditedImageClassifier(models: pipeline.models), images: images, predictedClasses: result.predictedClasses, seed: 1
+    )
+    context.willEvaluate = { progress.update("Classifying \($0)") }
     if region != .nowhere, region != .masks || !images.format.masksMarkIrrelevantRegion {
-      let swapped = try swapTest(of: region, progress: progress)
-        .run(EditedImageClassifier(models: pipeline.models), predictedClasses: result.predictedClasses)
-      result.add(swapped, of: .swap)
-      examples.append(swapped.examples)
+      context.swapTest = { try swapTest(of: region, progress: progress) }
+    }
+    for edit in Edit.all {
+      let edited = try edit.run(context)
+      result.add(edited, of: edit)
+      examples.append(edited.examples)
     }
     let audit = Audit(
       format: images.format, region: region, test: ModelTest(result, on: TestImages(images), format: images.format),

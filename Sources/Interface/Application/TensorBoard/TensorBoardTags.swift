@@ -21,10 +21,10 @@ extension EpochResult {
 
 extension TrialRecord {
   /// Returns the values of the metrics with their tags; empty if the model was not tested.
-  func tensorBoardMetrics(in table: OutcomeTable) -> [(tag: String, value: Double)] {
+  func tensorBoardMetrics(in table: OutcomeTable, withPooled: Bool) -> [(tag: String, value: Double)] {
     let source = trial.experiment.source
     let metrics = [Metric(.testLoss)] + Metric.all(regions: source.format.regionNames) + Metric.scoped
-    return metrics.compactMap { metric in
+    return metrics.filter { withPooled || !$0.isPooled(in: source) }.compactMap { metric in
       table.value(of: metric, for: self).map { (metric.tensorBoardTag(in: source), $0) }
     }
   }

@@ -52,19 +52,15 @@ package struct TensorBoardWriter {
     try self.url.makeDirectory(depth: url == nil ? 1 : 0)
   }
 
-  /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running. Results
-  /// wait for the other folds of their round, since some metrics are pooled over these.
+  /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.
   package func write(_ record: TrialRecord) throws {
-    let round = Array(rounds[record.trial.roundID, default: [:]].values)
-    let isWaiting = record.result?.test != nil && round.contains { $0.state == .pending }
     // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
     let attributes = try? FileManager.default.attributesOfItem(atPath: directory.weightsFile(of: record.trial).path)
     let time = attributes?[.modificationDate] as? Date ?? .now
     switch record.state {
     // A failed trial can be retried, so its run stays open: TensorBoard cannot reopen a finished one.
     case .pending, .failed, .cancelled, .unreadable: try writeEpochs(of: record, at: time)
-    case .done where isWaiting: try writeEpochs(of: record, at: time)
-    case .done, .diverged, .pruned: try writeResult(of: record, in: OutcomeTable(round, datasets: datasets), at: time)
+    case .done, .diverged, .pruned: try writeResult(of: record, at: time)
     }
   }
 
@@ -92,7 +88,7 @@ package struct TensorBoardWriter {
     try writer.add(record.epochs, from: time, to: time)
   }
 
-  private func writeResult(of record: TrialRecord, in table: OutcomeTable, at end: Date) throws {
+  private func writeResult(of record: TrialRecord, at end: Date) throws {
     guard let result = record.result else { return }
     let start = end - (result.trainingSeconds + result.evaluationSeconds)
     let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
@@ -101,17 +97,19 @@ package struct TensorBoardWriter {
     try writer.add(result.epochs, from: start, to: end)
     // Test metrics and heatmaps have the step of the last epoch.
     let step = result.epochs.count
-    let metrics = record.tensorBoardMetrics(in: table)
-    if let tag = metrics.first?.tag, writer.lastSteps[tag] == nil {
-      try writer.addScalars(metrics, step: step, wallTime: end)
-    }
+    // The run stays open until the metrics that are pooled over the folds are known.
+    let round = Array(rounds[record.trial.roundID, default: [:]].values)
+    let isWaiting = result.test != nil && round.contains { $0.state == .pending }
+    let metrics = record.tensorBoardMetrics(in: OutcomeTable(round, datasets: datasets), withPooled: !isWaiting)
+      .filter { writer.lastSteps[$0.tag] == nil }
+    if !metrics.isEmpty { try writer.addScalars(metrics, step: step, wallTime: end) }
     for map in heatmaps(of: record) {
       let tag = "heatmap/\(map.className)"
       guard writer.lastSteps[tag] == nil else { continue }
       try writer.addImage(
         tag, step: step, wallTime: end, png: map.png, width: map.format.width, height: map.format.height)
     }
-    try writer.finish(record.state == .diverged ? .failure : .success, wallTime: end)
+    if !isWaiting { try writer.finish(record.state == .diverged ? .failure : .success, wallTime: end) }
   }
 
   private func heatmaps(of record: TrialRecord) -> [ClassHeatmap] {

@@ -103,7 +103,7 @@ package struct ArmAnalysis: Sendable {
   /// Returns whether the models get the same pixels after the edit that a metric is about, so that it cannot mislead
   /// them.
   package func cannotSeeEdit(of metric: Metric) -> Bool {
-    !included.isEmpty && included.allSatisfy { table.test(of: $0)?.obstacle(to: metric) == .unseen }
+    metric.quantity.requirement == .objects && !included.isEmpty && included.allSatisfy(\.trial.arm.seesOnlyCenter)
   }
 
   /// The number of included models, of which equal ones count once.

@@ -94,9 +94,10 @@ package struct AuditReport {
   }
 
   private var metrics: [(quantity: Metric.Quantity, estimate: Estimate)] {
-    Metric.Quantity.predictionQuantities.compactMap { quantity in
-      audit.counted.estimate(of: quantity).map { (quantity, $0) }
-    }
+    // The swap test has a section of its own.
+    let edited = Edit.all.flatMap(\.quantities).filter { $0.requirement != .objects }
+    return Metric.Quantity.predictionQuantities.compactMap { own in audit.counted.estimate(of: own).map { (own, $0) } }
+      + edited.compactMap { own in ModelScores(audit.test.score(of: Metric(own))).mean().map { (own, $0) } }
   }
 
   /// Returns the title of a metric, with the class that it refers to in a binary task, as in "AUROC (malignant)".

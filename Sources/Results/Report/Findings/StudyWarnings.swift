@@ -69,7 +69,10 @@ extension Study {
   /// warning.
   package var statisticalPowerWarning: String? {
     guard subset == nil else { return nil }
-    let compared = experiments.filter { experiment in plannedComparisons.contains { $0.experiment == experiment.name } }
+    let compared = experiments.filter { experiment in
+      plannedComparisons.contains { $0.experiment == experiment.name }
+        && !experiment.alternatives.allSatisfy(\.isDeterministic)
+    }
     let custom = compared.filter { $0.source.customDataset != nil }
     if let experiment = custom.first(where: { $0.comparedTrials.count < 3 && $0.source.foldCount == nil }) {
       let trials = experiment.comparedTrials.count.counted("trial")

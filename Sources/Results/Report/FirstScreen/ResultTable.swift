@@ -136,12 +136,19 @@ extension TaskAnalysis {
       rows.append([experiment.source.label ?? experiment.name, positives.map(String.init) ?? "–"] + cells)
     }
     rows.append(["mean", ""] + columns.map { $1.quantity.unit.text(withInterval: estimate(of: $0, by: $1)) })
-    guard isFinished, !hasOneArm else { return rows }
-    let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
-    return rows + [
-      ["difference", ""] + means.map { $0?.differenceText.withoutUnit ?? "" },
-      ["verdict", ""] + means.map { $0?.verdictText ?? "" },
-    ]
+    if isFinished, !hasOneArm {
+      let means = armNames.map { arm in verdicts.first { $0.arm.name == arm } }
+      rows.append(["difference", ""] + means.map { $0?.differenceText.withoutUnit ?? "" })
+      rows.append(["verdict", ""] + means.map { $0?.verdictText ?? "" })
+    }
+    guard testSet.name != nil, ensemble != nil else { return rows }
+    let ensembles = experiments.map { label in
+      let members = label.members(of: label.chosenArm)
+      let estimate = members.isEmpty ? nil : testSet.arms[0].table.estimate(ofMeanOf: members, by: testSet.metric)
+      return testSet.metric.quantity.unit.text(estimate?.value)
+    }
+    let cells = ["predict’s ensemble"] + ensembles
+    return rows.enumerated().map { $1 + [cells.dropFirst($0).first ?? ""] }
   }
 
   /// Returns the verdicts in `labelRows` or `armRows`, by row and column.

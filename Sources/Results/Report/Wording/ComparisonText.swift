@@ -33,7 +33,7 @@ extension ArmComparison {
     case .unreliableMasks: "a failed check of the masks allows no verdict"
     case .emptyHeatmaps: "empty heatmaps explain the difference"
     case .fewModels where test?.modelVariance == nil || test?.difference.interval == nil:
-      "a verdict on the method needs more models"
+      gainsFromSeeds ? "a verdict on the method needs more models" : "equal linear probes allow no test over models"
     case .fewModels, .fewPatients:
       patientsForEquivalence.map { count in
         "the interval is within the margin, but equivalence needs \(count) \(arm.unitNoun)s of equal weight"

@@ -58,9 +58,7 @@ struct ResultsRow {
     add("accuracy", tests.own.outcomes.accuracy?.value)
     add("loss", tests.own.score(of: Metric(.testLoss))?.value)
     for quantity in [Quantity.auroc, .averagePrecision, .sensitivity, .specificity] {
-      let estimate = tests.againstRest.estimate(of: quantity)
-      add(quantity.rawValue, estimate?.value)
-      addInterval(of: estimate, quantity.rawValue)
+      add(tests.againstRest.estimate(of: quantity), as: quantity.rawValue)
     }
     add(maps, of: tests.own)
   }
@@ -82,6 +80,11 @@ struct ResultsRow {
     cells.insert(contentsOf: added, at: position)
   }
 
+  private mutating func add(_ estimate: Estimate?, as name: String) {
+    add(name, estimate?.value)
+    addInterval(of: estimate, name)
+  }
+
   private mutating func addInterval(of estimate: Estimate?, _ name: String) {
     add(name + "_lower", estimate?.interval?.lower)
     add(name + "_upper", estimate?.interval?.upper)
@@ -90,9 +93,7 @@ struct ResultsRow {
   private mutating func addEstimates(of test: ModelTest?, prefix: String) {
     for quantity in Quantity.predictionQuantities {
       let name = prefix + (quantity == .testAccuracy ? "accuracy" : Metric(quantity).columnName(in: source))
-      let estimate = test?.estimate(of: quantity)
-      add(name, estimate?.value)
-      addInterval(of: estimate, name)
+      add(test?.estimate(of: quantity), as: name)
     }
   }
 

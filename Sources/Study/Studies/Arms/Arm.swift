@@ -139,6 +139,8 @@ extension Arm {
   /// Whether all seeds give the same model, as for a linear probe whose mitigations need nothing but the logits.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !retrainsLastLayer }
 
+  package var seesOnlyCenter: Bool { mitigations.contains { $0.centerBox != nil } }
+
   /// The number of epochs of the learning-rate warm-up, rounded up.
   package var warmupEpochs: Int {
     // The epsilon absorbs floating-point error, which would otherwise add an epoch.

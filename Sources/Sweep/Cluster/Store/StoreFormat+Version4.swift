@@ -8,8 +8,7 @@ extension StoreFormat {
   static func migrateFromVersion4(_ database: Database) throws {
     let rows = try database.rows(
       """
-      SELECT number, instr(CAST(trial.payload AS TEXT), '"source":{"custom":') AS is_custom,
-        instr(CAST(trial.payload AS TEXT), '"centerBox":') AS has_center
+      SELECT number, instr(CAST(trial.payload AS TEXT), '"source":{"custom":') AS is_custom
       FROM result JOIN trial ON result.trial = number
       """)
     for row in rows {
@@ -17,7 +16,7 @@ extension StoreFormat {
       let payload: Data? = try database.value("SELECT payload FROM result WHERE trial = ?", [number])
       // The result of a model that was not tested needs no change.
       guard let old = try? JSONDecoder().decode(Version4Result.self, from: payload ?? Data()) else { continue }
-      let test = try Version5Test(old, isDemo: row["is_custom"] == 0, seesOnlyCenter: row["has_center"] != 0)
+      let test = try Version5Test(old, isDemo: row["is_custom"] == 0)
       try database.execute(
         """
         UPDATE result SET payload = CAST(json_set(json_remove(CAST(payload AS TEXT), '$.testByClass', '$.imageMetrics',
@@ -108,7 +107,7 @@ private struct Version5Test: Encodable {
   private var obstacles: [String: String] = [:]
   private var totals: [String: [String: Estimate]] = [:]
 
-  init(_ old: Version4Result, isDemo: Bool, seesOnlyCenter: Bool) {
+  init(_ old: Version4Result, isDemo: Bool) {
     trueClasses = old.trueClasses
     predictedClasses = old.predictions
     logits = old.logits
@@ -131,7 +130,7 @@ private struct Version5Test: Encodable {
     }
     add(old.swap?["tested"]?["swapped"], as: "swap")
     add(old.swap?["tested"]?["control"], as: "swap control")
-    obstacles["swap"] = old.swap?["skipped"]?["because"] ?? (old.swap != nil && seesOnlyCenter ? "unseen" : nil)
+    obstacles["swap"] = old.swap?["skipped"]?["because"]
   }
 
   /// The means stay totals, since the values of single images were rounded.

@@ -108,9 +108,9 @@ package struct TrialWork {
     let validation = exchangesRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
-    let seesOnlyCenter = trial.arm.mitigations.contains { $0.centerBox != nil }
     let passesPerSwap = source.region.centerBox == nil ? 2 : 4
-    let swaps = seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
+    let swaps =
+      trial.arm.seesOnlyCenter || !trial.runsSwapTest ? 0 : passesPerSwap * min(experiment.sampleSize, counts.test)
     let sampled = experiment.edits.map { $0.imageCount(experiment.sampleSize, counts.test) }.reduce(0, +)
     let controls = source.customDataset == nil ? 0 : test
     let others =
