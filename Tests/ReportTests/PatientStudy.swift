@@ -80,7 +80,6 @@ struct PatientStudy {
     dataset.settings.folds = shape.foldCount.map { shape.foldsAreSites ? .sites : .random($0) }
     let arms = shape.skills.indices.map { number in
       var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isLinearProbe)
-      if shape.isLinearProbe { arm.optimizer = .lbfgs }
       // A single arm with random rates would be a search, whose columns are those of its best model.
       if !shape.markEffects.isEmpty { arm.searchSpace = SearchSpace() }
       if shape.hasAdjustedArm, number == shape.skills.count - 1 {
@@ -95,6 +94,11 @@ struct PatientStudy {
     datasets = [DatasetRecord(experiment: "scans", folds: folds)]
     if !shape.markEffects.isEmpty { addColumn("Marks", isGroup: shape.hasAdjustedArm, value: Self.mark) }
     addRecords(folds)
+    // As in a stored study, equal probes have all of their trials.
+    for index in records.indices where shape.isLinearProbe {
+      records[index].trial.arm.optimizer = .lbfgs
+      study.experiments[0].arms[index / shape.trials].optimizer = .lbfgs
+    }
     for (index, skills) in shape.externalSkills.enumerated() {
       addExternalTest("hospital\(index)", skills)
     }

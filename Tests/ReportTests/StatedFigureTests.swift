@@ -61,11 +61,7 @@ import TrialResults
   }
 
   @Test func `equal linear probes of a stored study count once`() {
-    var study = PatientStudy(.init(trials: 3))
-    for index in study.records.indices {
-      study.records[index].trial.arm.optimizer = .lbfgs
-      study.records[index].trial.arm.mitigations = []
-    }
+    let study = PatientStudy(.init(trials: 3, isLinearProbe: true))
     #expect(study.report().firstScreen.table.caption.contains("with 1 model per arm."))
   }
 

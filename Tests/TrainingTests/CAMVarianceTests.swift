@@ -124,7 +124,7 @@ import Training
     ).trials()
     #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.arm.mitigatesOnlyLogits })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
-    #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
+    #expect(trials.count == (weight.hasPrefix("{") ? 5 : count))
     #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))
   }
 

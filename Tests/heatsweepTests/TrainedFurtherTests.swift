@@ -93,7 +93,8 @@ extension EndToEndTests {
       let data = "table: new/images.csv, split: {folds: 3}"
       _ = try text(of: "check", "second", start: "model: first.heatsweep", data: data)
       let run = try sandbox.run("run", "second.yaml", "--output", "output")
-      #expect(try run.waitForExit() == 1 && run.errors.contains("trained on patients with the names"), "\(run.errors)")
+      #expect(
+        try run.waitForExit() == 1 && run.errors.contains("learned from patients with the names"), "\(run.errors)")
     }
 
     @Test func `training images of a model are named among later test images`() throws {

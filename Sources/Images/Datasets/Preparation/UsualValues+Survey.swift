@@ -13,7 +13,7 @@ extension UsualValues {
   private struct File {
     let scale: Scale
     let bitDepth: BitDepth
-    let label: String
+    let classes: [String]
 
     /// The fractions of the rows and of the columns that lie within black bars.
     let scan: [Double]
@@ -26,8 +26,8 @@ extension UsualValues {
     /// The distance from the lowest values of the center to its upper quartile, which no small mark changes.
     var contrast = 0.0
 
-    init(_ stack: PixelStack, label: String, _ settings: DatasetSettings) {
-      self.label = label
+    init(_ stack: PixelStack, classes: [String], _ settings: DatasetSettings) {
+      self.classes = classes
       bitDepth = stack.storedDepth
       let part = settings.rules?.centerBox == nil ? PixelRectangle(stack.size) : stack.scan(settings)
       scan = [
@@ -59,7 +59,7 @@ extension UsualValues {
     var hasBars = 2 * files.count { $0.scan != [1, 1] } > files.count
     if hasBars {
       // A rare class may be missing from the sample.
-      let byClass = Dictionary(grouping: shuffled) { $0[0].label }.valuesInKeyOrder
+      let byClass = Dictionary(grouping: shuffled) { $0[0].classes.first ?? "" }.valuesInKeyOrder
       hasBars = !Self.barsRevealClass(
         of: Self.files(byClass.flatMap { $0.prefix(max(Self.sampleSize / byClass.count, 4)) }, settings))
     }
@@ -85,15 +85,17 @@ extension UsualValues {
       }
       guard let first = stacks.first else { return nil }
       let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
-      return File(volume ?? first, label: sample[index][0].label, settings)
+      return File(volume ?? first, classes: sample[index][0].classes, settings)
     }.compactMap(\.self)
   }
 
   private static func barsRevealClass(of files: [File]) -> Bool {
-    let labels = Set(files.map(\.label))
+    let labels = Set(files.flatMap(\.classes))
     return labels.contains { label in
       [0, 1].contains { axis in
-        let fractions = [true, false].map { isOwn in files.filter { ($0.label == label) == isOwn }.map(\.scan[axis]) }
+        let fractions = [true, false].map { isOwn in
+          files.filter { $0.classes.contains(label) == isOwn }.map(\.scan[axis])
+        }
         let p = (try? mannWhitney(fractions[0], fractions[1]).p) ?? 1
         return p * Double(labels.count) < significanceLevel
       }
@@ -121,4 +123,9 @@ extension UsualValues {
     let step = high > low ? (high - low).binade / 4 : 1
     return .range(low: (low / step).rounded(.down) * step, high: ((high / step).rounded(.down) + 1) * step)
   }
+}
+
+extension ManifestEntry {
+  /// The class of the image or, in a dataset with several labels, those that it has.
+  fileprivate var classes: [String] { labels.present.isEmpty ? [label] : labels.present }
 }

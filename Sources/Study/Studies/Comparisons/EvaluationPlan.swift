@@ -20,8 +20,8 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// insertion metrics. With 0, these methods and metrics are skipped.
   package var slowMethodImages: Int
 
-  /// Whether to skip the robustness tests, which replace, remove or add the region that masks mark as irrelevant. The
-  /// robustness tests take longer than all other tests together.
+  /// Whether to skip the robustness tests, which zoom, and which replace, remove or add the region that masks mark as
+  /// irrelevant. They take longer than all other tests together.
   package var skipsRobustness = false
 
   /// Whether to skip the counterfactual test sets (variants) of a built-in dataset, such as images without the
@@ -101,7 +101,7 @@ extension Experiment {
       return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
     }
     if quantity.requirement == .variants { return !evaluation.skipsVariants }
-    if quantity.requirement == .irrelevantRegions { return !evaluation.skipsRobustness }
+    if [.irrelevantRegions, .ownImages].contains(quantity.requirement) { return !evaluation.skipsRobustness }
     return quantity.requirement != .objects || runsSwapTest
   }
 }
