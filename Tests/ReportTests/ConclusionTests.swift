@@ -57,6 +57,7 @@ import TrialResults
   @Test func `photographs without objects get no all-clear`() {
     var study = photographs([[1, 0.5], [1, 1]])
     for index in study.records.indices where study.records[index].trial.fold != 0 {
+      study.records[index].result?.test?.versions = [:]
       study.records[index].result?.test?.obstacles["swap"] = .noObjects
     }
     let report = study.report()

@@ -174,7 +174,7 @@ import Testing
       try report.write(to: directory)
       try report.write(to: directory)
       let names = try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
-      #expect(names == ["classes.csv", "curves.csv", "figures", "report.html", "results.csv", "summary.json"])
+      #expect(names == ["curves.csv", "figures", "images.csv", "report.html", "results.csv", "summary.json"])
       let summary = try Data(contentsOf: directory.appendingPathComponent("summary.json"))
       #expect(try summary == report.summaryJSON())
       let csv = try String(contentsOf: directory.appendingPathComponent("results.csv"), encoding: .utf8)
@@ -212,7 +212,7 @@ import Testing
       #expect(summary.lastPathComponent == "summary.json")
       #expect(
         try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted() == [
-          "classes.csv", "curves.csv", "results.csv", "summary.json",
+          "curves.csv", "images.csv", "results.csv", "summary.json",
         ])
       #expect(try report.write(to: directory).lastPathComponent == "report.html")
     }

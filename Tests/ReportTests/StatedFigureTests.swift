@@ -37,7 +37,7 @@ import TrialResults
     let column = try #require(table.rows[0].firstIndex(of: "specificity") ?? table.rows[0].indices.last)
     #expect(
       table.rows.dropFirst().map { [$0[0], $0[column]] } == [
-        ["arm0", "80.0\u{A0}%"], ["* ensemble of arm0", "100.0\u{A0}%"],
+        ["arm0", "80.0\u{A0}%"], ["* ensemble of arm0", "100\u{A0}%"],
       ])
     study.external = []
     #expect(
@@ -48,7 +48,7 @@ import TrialResults
     var study = PatientStudy(.init(skills: [2], trials: 1, patientCount: 40, slicesPerPatient: 2))
     study.records[0].result?.test?.operatingPoint = OperatingPoint(threshold: 0.73)
     let report = study.report()
-    #expect(try report.html().contains(">0.50<") && !report.html().contains(">0.73<"))
+    #expect(try report.html().contains(">0.5<") && !report.html().contains(">0.73<"))
     let table = ResultsTable(report.analysis.records, in: report.table)
     let row = Dictionary(uniqueKeysWithValues: zip(table.header, table.rows[0]))
     #expect(row["threshold"] == "0.73" && row["patient_threshold"] == "0.5")
@@ -76,10 +76,11 @@ import TrialResults
     #expect(study.report().nextStep == .useOwnImages)
   }
 
-  @Test(arguments: [(40, true), (200, false)])
+  @Test(arguments: [(120, true), (200, false)])
   func `undecided verdict within the margin has its reason`(patientCount: Int, isUndecided: Bool) {
     let report = PatientStudy(.init(skills: [20, 20], patientCount: patientCount, hasMasks: false)).report()
     #expect(report.verdicts == [isUndecided ? .undecided(.fewPatients) : .equivalent])
-    #expect(report.firstScreen.table.caption.contains("within the margin, but equivalence needs 60") == isUndecided)
+    let reason = "within the margin, but equivalence needs 100 patients, and this metric rests on 60"
+    #expect(report.firstScreen.table.caption.contains(reason) == isUndecided)
   }
 }

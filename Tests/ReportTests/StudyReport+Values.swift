@@ -81,8 +81,13 @@ extension StudyReport {
     let rows = firstScreen.table.rows
     check(Set(rows[0]).count == rows[0].count, "no metric is shown twice")
     guard !task.hasLabels else { return }
-    check(rows.dropFirst(2).map { $0[3] } == verdicts.map(\.word), "the table has the verdicts")
+    check(
+      rows.prefix(1 + task.armNames.count).dropFirst(2).map { $0[3] } == verdicts.map(\.word),
+      "the table has the verdicts")
     let marked = rows.filter { $0[0].hasPrefix("* ") }.map { String($0[0].dropFirst(2)) }
-    check(marked == [choice?.arm].compactMap(\.self), "the chosen arm is marked")
+    let isEnsemble = task.testSet.name != nil && choice?.trials.count ?? 0 > 1
+    check(
+      marked == [choice?.arm].compactMap(\.self).map { isEnsemble ? "ensemble of \($0)" : $0 },
+      "the chosen arm is marked")
   }
 }

@@ -42,6 +42,9 @@ struct ModelTable: Encodable {
 
   private let positiveClass: String
 
+  /// What the thresholds apply to.
+  private let classified: String
+
   private enum CodingKeys: CodingKey { case experiment, arm, trials, threshold, testSets }
 
   /// Returns `nil` if the chosen arm has no trained model.
@@ -52,6 +55,8 @@ struct ModelTable: Encodable {
     self.experiment = experiment.name
     arm = chosen.name
     positiveClass = experiment.source.lacksPositiveClass ? experiment.source.positiveClassName.inQuotes : "positive"
+    let hasPatients = experiment.testSets.contains { $0.accuracy.scope.contains(.patients) }
+    classified = hasPatients ? "an image or, for metrics per patient, a patient" : "an image"
     trials = members.map(\.trial.id)
     let points = members.compactMap { $0.result?.test?.operatingPoint }
     threshold =
@@ -99,8 +104,7 @@ struct ModelTable: Encodable {
       caption: """
         The model that predict uses, with 95\u{A0}% confidence intervals. It is an ensemble if it has several members. \
         The internal results are those of the single members, each at its own threshold, on images that they had not \
-        seen. The threshold is the probability above which an image or, for metrics per patient, a patient is \
-        classified as \(positiveClass).
+        seen. The threshold is the probability above which \(classified) is classified as \(positiveClass).
         """,
       columns: [.text("arm"), .text("test set"), .number("threshold")] + shown.map { .number($0.title) },
       rows: testSets.map { row in

@@ -36,7 +36,10 @@ extension ArmComparison {
       gainsFromSeeds ? "a verdict on the method needs more models" : "equal linear probes allow no test over models"
     case .fewModels, .fewPatients:
       patientsForEquivalence.map { count in
-        "the interval is within the margin, but equivalence needs \(count) \(arm.unitNoun)s of equal weight"
+        """
+        the interval is within the margin, but equivalence needs \(count) \(arm.unitNoun)s, and this metric rests on \
+        \(Int((test?.effectiveCount ?? 0).rounded()))
+        """
       }
         ?? (test?.p ?? 1 < significanceLevel
           ? "the difference is not significant after the correction for multiple comparisons" : nil)
