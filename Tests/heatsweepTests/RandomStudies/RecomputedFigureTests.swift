@@ -47,7 +47,7 @@ private let python = Python.withModules("pandas", "sklearn")
     for name, *cells in rows:
         for title, cell in zip(titles[1:], cells):
             shown = re.match(r"(?:[*≤]\s*)?([\d.]+)\s%(?! to)", cell)
-            if not shown or name == "mean":
+            if not shown or name == "mean" or name.startswith("* ensemble") or title.endswith("ensemble"):
                 continue
             if titles[0] == "arm":
                 place = summary["arms"][0]["experiment"], name.removeprefix("* ")
