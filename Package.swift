@@ -116,7 +116,7 @@ let training = group(
       name: "Masking",
       dependencies: [
         "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "PixelProcessing", "Randomness", "Studies", "Training",
+        "Networks", "PixelProcessing", "Randomness", "Statistics", "Studies", "Training",
       ]),
   ])
 
@@ -147,9 +147,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "DatasetSources", "Datasets",
-        "Documents", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism",
-        "Processes",
-        "PyTorch",
+        "Documents", "Evaluation", "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism",
+        "Processes", "PyTorch",
         "Report", "SQLite", "Search", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
       ]),
   ])
@@ -168,7 +167,8 @@ let results = group(
     .target(
       name: "Conclusions",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Evaluation", "Images", "Models", "Search", "Statistics", "Studies",
+        "Mitigations", "Attribution", "Datasets", "Documents", "Evaluation", "Images", "Models", "Search", "Statistics",
+        "Studies",
         "TrialResults",
       ]),
     .target(

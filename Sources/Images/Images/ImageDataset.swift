@@ -380,6 +380,48 @@ package struct ImageDataset: Sendable {
     return subset
   }
 
+  /// Returns the images with masks that mark artifacts instead of their own.
+  /// - Parameter region: returns whether each pixel of an image is in an artifact, or `nil` if none is.
+  func withArtifacts(isKnown: [Bool], region: (Int) -> [Bool]?) -> ImageDataset {
+    var marked = self
+    marked.masks = Data(count: format.pixelsPerImage)
+    marked.metadata.maskPositions = (0..<count).map { image in
+      guard let pixels = region(image) else { return 0 }
+      marked.masks.append(contentsOf: pixels.map { $0 ? 255 : 0 })
+      return marked.masks.count - pixels.count
+    }
+    marked.metadata.hasMask = isKnown
+    marked.format.segments = [
+      Segment(value: 0, name: "rest", region: .inside), Segment(value: 255, name: "artifact", region: nil),
+    ]
+    marked.format.hasSoftMasks = false
+    marked.format.backgroundClass = nil
+    return marked
+  }
+
+  /// The number of each image among the training, validation and test images of its dataset's file. It stays the same
+  /// in every selection from them. Other images are numbered in their order.
+  package var positions: [Int] { metadata.positions ?? Array(0..<count) }
+
+  /// The `patientIndices` or, if all images are independent, their `positions`.
+  package var patients: [Int] { patientIndices.isEmpty ? positions : patientIndices }
+
+  /// Returns the mean of some images in 8 bits.
+  package func meanBytes(of indices: [Int]) -> [UInt8] {
+    var sums = [Int](repeating: 0, count: format.valuesPerImage)
+    for image in indices {
+      for (index, value) in bytes(of: image).enumerated() { sums[index] += Int(value) }
+    }
+    return sums.map { UInt8($0 / max(indices.count, 1)) }
+  }
+
+  /// Returns the images with their `positions` counted from a number.
+  package func numbered(from first: Int) -> ImageDataset {
+    var images = self
+    images.metadata.positions = Array(first..<first + count)
+    return images
+  }
+
   /// Returns the only image of a dataset with other contents.
   /// - Parameters:
   ///   - pixels: height x width x channels, from -1 (black) to 1 (white).

@@ -36,6 +36,9 @@ package struct SplitMetadata: Codable, Sendable {
   /// The hashes by which each image's patient is recognized in another dataset; `nil` like `hashes`.
   package var patientHashes: [[UInt64]]?
 
+  /// See `ImageDataset.positions`; `nil` in a file.
+  package var positions: [Int]?
+
   /// The digest of the images; `nil` until it is computed.
   package var digest: String?
 
@@ -52,7 +55,7 @@ package struct SplitMetadata: Codable, Sendable {
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
     viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil, hashes: [[UInt64]]? = nil,
-    patientHashes: [[UInt64]]? = nil
+    patientHashes: [[UInt64]]? = nil, positions: [Int]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -68,6 +71,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.uses = uses
     self.hashes = hashes
     self.patientHashes = patientHashes
+    self.positions = positions
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -82,7 +86,7 @@ package struct SplitMetadata: Codable, Sendable {
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
       viewNames: viewNames.map(selected), uses: uses.map(selected),
       isForValidation: isForValidation.map(selected), hashes: hashes.map(selected),
-      patientHashes: patientHashes.map(selected))
+      patientHashes: patientHashes.map(selected), positions: positions.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -95,7 +99,8 @@ package struct SplitMetadata: Codable, Sendable {
       viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) },
       isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) },
       hashes: hashes.map { $0 + (other.hashes ?? []) },
-      patientHashes: patientHashes.map { $0 + (other.patientHashes ?? []) })
+      patientHashes: patientHashes.map { $0 + (other.patientHashes ?? []) },
+      positions: positions.map { $0 + (other.positions ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.

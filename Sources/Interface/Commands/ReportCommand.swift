@@ -21,11 +21,16 @@ struct ReportCommand: ParsableCommand {
   @Option(help: .value("format", "html (report.html), or json (summary.json; also updates an existing report.html)."))
   var format: StudyReport.Format = .html
 
+  @Option(
+    parsing: .upToNextOption, help: .value("file", "The test images whose heatmaps the report shows."),
+    completion: .file())
+  var images: [String] = []
+
   func run() throws {
     try KubernetesStudy(directory: results.url).finalizeIfEnded()
     try KubernetesJobs(directory: results.url).fetchSnapshot()
     let study = try StudyDirectory.readShowingProgress(at: results.url)
-    let (_, file) = try study.writeReportShowingProgress(format: format)
+    let (_, file) = try study.writeReportShowingProgress(format: format, images: images)
     writeOutput(file.path)
   }
 }

@@ -33,6 +33,7 @@ struct RunCommand: ParsableCommand {
       the number of workers.
 
       Examples: heatsweep run photos --patients none
+                heatsweep run photos --patients none --ignore 1,3
                 heatsweep run study.yaml --hosts hosts.yaml --web 8080
                 heatsweep run study.yaml --slurm 20 -- --partition=gpu --gpus=1
                 heatsweep run study.yaml --kubernetes 20 --image REGISTRY/heatsweep:TAG

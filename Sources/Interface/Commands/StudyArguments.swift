@@ -4,6 +4,8 @@ import Cluster
 import DatasetSources
 import Documents
 import Foundation
+import Images
+import Mitigations
 import Networks
 import Studies
 
@@ -24,12 +26,13 @@ struct StudyArgument: ParsableArguments {
     output: String?
   ) throws {
     let datasets = launch.options.cache.makeDatasetStore()
-    let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
+    let wholeFile = try source.loadOrCreateFile(draft: folder.options, output: output, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let studyRun = try source.load(file, output: output, datasets: datasets)
     try source.requireNewTestImages(in: studyRun, draft: folder.options)
     let session = try StudySession(
-      studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
+      studyRun: source.resolvingConcepts(of: studyRun, file: file, launch: launch), launch: launch,
+      allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
 }
@@ -63,7 +66,29 @@ struct FolderOptions: ParsableArguments {
     transform: { try PatientRule($0) })
   var patients: PatientRule?
 
+  @Option(
+    help: .value(
+      "list",
+      """
+      Add an arm that ignores these shortcuts: numbers of the report's concepts, 'framing' or 'border', such as 1,3.
+      """))
+  var ignore: [String] = []
+
+  private var named: [String] {
+    ignore.flatMap { $0.components(separatedBy: ",") }.map { $0.trimmingCharacters(in: .whitespaces) }
+  }
+
+  /// The names besides `border`, which has an arm of its own.
+  private var paired: [String] { named.filter { $0 != "border" } }
+
   func validate() throws {
+    if !paired.isEmpty, Ignored(paired) == nil {
+      throw ValidationError(
+        """
+        --ignore: expected numbers from 1 to \(Concept.numbers.upperBound), framing or border, found \
+        '\(ignore.joined(separator: ","))'
+        """)
+    }
     if let pattern = patients?.patterns.first, !pattern.fields.contains(FieldName.patient) {
       throw ValidationError("--patients: expected a pattern with {patient}, or 'none', found '\(pattern.text)'")
     }
@@ -79,7 +104,11 @@ struct FolderOptions: ParsableArguments {
   }
 
   var options: StudyDraft.Options {
-    StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
+    var options = StudyDraft.Options(
+      model: model, epochs: epochs, counterexamples: counterexamples, patients: patients ?? .unstated)
+    options.ignored = [Ignored(paired)].compactMap(\.self)
+    options.ignoresBorder = named.count > paired.count
+    return options
   }
 }
 

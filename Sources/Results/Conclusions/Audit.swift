@@ -17,11 +17,13 @@ package struct Audit: Sendable {
 
     case missedClasses([MissedClass])
 
+    case follows(Following)
+
     /// The result of the swap test.
     case background(Drop)
 
-    /// The accuracy of a model that has no `guessing` finding. `obstacle` is the reason why the swap test has no
-    /// result, or `nil` if it has a result.
+    /// The accuracy of a model that has no `guessing` finding. `obstacle` is the reason why no test for
+    /// shortcuts has a result, or `nil` if one has.
     case accuracy(Estimate, obstacle: Edit.Obstacle?)
   }
 
@@ -35,17 +37,21 @@ package struct Audit: Sendable {
   package let byPatient: ModelTest?
 
   package let examples: TrialExamples
+
+  /// The concepts of the test images; `nil` if they could not be looked for.
+  package let concepts: ConceptRecord?
   private let inference: InferenceSettingsCheck.Finding?
 
   package init(
     format: ImageFormat, region: RegionSource, test: ModelTest, examples: TrialExamples,
-    inference: InferenceSettingsCheck.Finding?
+    concepts: ConceptRecord? = nil, inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
     self.region = region
     self.test = test
     byPatient = test.result.patientDecisions == nil ? nil : test.byPatient
     self.examples = examples
+    self.concepts = concepts
     self.inference = inference
   }
 
@@ -76,20 +82,33 @@ package struct Audit: Sendable {
     return backgroundGap?.isFromSpreadEvidence(in: [test], swapped: mean(of: .swapAccuracy), chance: chance) == true
   }
 
+  package var conceptTests: ConceptTest.All {
+    let unzoomed = test.subset(test.outcomes(for: Metric(.framingAccuracy))?.images ?? [])
+    return ConceptTest.All(
+      scores: { ModelScores(test.score(of: Metric($0))) },
+      unzoomed: ModelScores(unzoomed.score(of: Metric(.balancedAccuracy))),
+      chance: 1 / Double(testedClassCount))
+  }
+
+  package var following: Following? { Following(conceptTests, of: concepts?.concepts.all ?? []) }
+
   /// The findings, the most important first. There is at least one.
   package var findings: [Finding] {
     let accuracy = accuracy
     let chance = 1 / Double(testedClassCount)
     let start = [inference.map(Finding.inference)].compactMap(\.self)
     let missed = MissedClass.all(in: MeanConfusion(counted.outcomes), classes: format.classes)
-    let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
+    let failures =
+      (missed.isEmpty ? [] : [Finding.missedClasses(missed)]) + [following.map(Finding.follows)].compactMap(\.self)
     let scores = ModelScores(counted.score(of: Metric(.balancedAccuracy)))
     // The swap test says nothing about a model that cannot classify the original images.
     guard testedClassCount == 1 || scores.isAboveChance(chance) else {
-      return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
+      return start + (following?.isMisled == true ? [] : [.guessing(accuracy: accuracy, chance: chance)]) + failures
     }
     guard let gap = backgroundGap else {
-      return start + failures + [.accuracy(accuracy, obstacle: test.obstacle(to: .swapAccuracy) ?? .notRun)]
+      return start + failures + [
+        .accuracy(accuracy, obstacle: concepts == nil ? test.obstacle(to: .swapAccuracy) ?? .notRun : nil)
+      ]
     }
     let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
     return start + failures + (gap.size > Drop.tolerance && !hasSpreadEvidence ? both : both.reversed())

@@ -15,6 +15,8 @@ package enum Finding: Encodable, Sendable, Equatable {
   case chance(metric: Metric, value: Double, chance: Double, isBelow: Bool)
 
   case shortcut(shortcut: Shortcut)
+
+  case follows(following: Following)
   case generalizationGap(gap: GeneralizationGap)
 
   /// Some properties of the images predict the class, with too few exceptions to test whether the models rely on those
@@ -27,11 +29,11 @@ package enum Finding: Encodable, Sendable, Equatable {
   /// The result of a single arm, which is reported if no two arms can be compared.
   case result(arm: String, metric: Metric, estimate: Estimate)
 
-  /// The name of the experiment or label that a `shortcut`, `generalizationGap` or `confounded` finding is about; `nil`
-  /// for other findings.
+  /// The name of the experiment or label that the finding is about; `nil` if it is about all.
   package var experiment: String? {
     switch self {
     case .shortcut(let shortcut): shortcut.experiment
+    case .follows(let following): following.experiment
     case .generalizationGap(let gap): gap.experiment
     case .confounded(let experiment, _): experiment
     case .incomplete, .noModels, .chance, .comparison, .result: nil

@@ -73,13 +73,15 @@ package struct ModelChoice: Codable, Sendable, Equatable {
 extension ExperimentAnalysis {
   /// The arm that is used if the study shows nothing; `nil` if no arm has a model.
   ///
-  /// If the user has marked regions, it is the first arm that `isAlwaysRecommended`. Otherwise, a mitigation rests on a
-  /// guess of what matters, and it is the reference. If neither has a model, it is the best arm in validation.
+  /// If the user has named shortcuts, it is the last arm that ignores some. If the user has marked regions, it is the
+  /// first arm that `isAlwaysRecommended`. Otherwise, a mitigation rests on a guess of what matters, and it is the
+  /// reference. If none of these has a model, it is the best arm in validation.
   fileprivate var defaultArm: ArmAnalysis? {
     // A stored study predicts what it did, unless that is shown to be worse.
     let prefersMitigation = source.hasMasks || source.customDataset?.settings.predatesVersion5 == true
     let recommended = arms.first { prefersMitigation && $0.settings.isAlwaysRecommended && !members(of: $0).isEmpty }
-    return bestArm(inListOf: recommended ?? mainReference)
+    let ignoring = arms.last { $0.settings.ignored != nil && !members(of: $0).isEmpty }
+    return bestArm(inListOf: ignoring ?? recommended ?? mainReference)
       ?? leaderboard.ranking.best { _ in true }.flatMap { arms[named: $0.arm.name] }
   }
 

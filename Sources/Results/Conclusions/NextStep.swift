@@ -18,6 +18,9 @@ package enum NextStep: Encodable, Sendable, Equatable {
   /// Train an arm with a mitigation that keeps the model from relying on an image region.
   case addMitigation
 
+  /// Train an arm that ignores the concepts which are artifacts. The names are an example.
+  case ignore([String])
+
   /// Mark what the classes are about, since the center may contain shortcuts as well.
   case makeMasks
 
@@ -47,6 +50,7 @@ package enum NextStep: Encodable, Sendable, Equatable {
         $0.name == shortcut.experiment && shortcut.arms.contains($0.chosenArm.name)
       }
       self = (isChosenAffected ? Self.step(against: shortcut, in: task) : nil) ?? Self.usualStep(in: task)
+    case .follows(let following): self = following.isNamed ? Self.usualStep(in: task) : .ignore(following.suggestion)
     case .generalizationGap(let gap):
       self = gap.testSet == nil ? .checkImages : task.betterArm.map(NextStep.predict) ?? .addCounterexamples
     case .comparison, .result: self = Self.usualStep(in: task)

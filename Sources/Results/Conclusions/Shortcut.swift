@@ -59,3 +59,11 @@ package struct Shortcut: Encodable, Sendable, Equatable {
   /// The name of the column; `nil` for a region.
   package var column: String? { if case .column(let name, _, _) = evidence { name } else { nil } }
 }
+
+extension ExperimentAnalysis {
+  /// Returns whether a shortcut is a property of the images, or their border although no arm is trained without it.
+  func isVague(_ shortcut: Shortcut) -> Bool {
+    columns.contains { $0.column.name == shortcut.column && $0.column.kind == .property && shortcut.metric == nil }
+      || (shortcut.isBorder(in: source) && !settings.alternatives.contains(where: \.seesOnlyCenter))
+  }
+}

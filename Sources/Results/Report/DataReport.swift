@@ -99,12 +99,14 @@ extension DataReport.Item {
 
   /// The number of images whose mean shows where the objects are.
   private static let maxAveragedCount = 200
+  private static let maxAveragedClassCount = 11
 
   /// The maximum number of pairs of duplicates that are shown, which take up to 100 MB.
   private static let maxDuplicateCount = 500
 
   fileprivate func sections(id: String) throws -> [Section] {
     var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
+    blocks += [try meanFigure(id: id)].blocks
     if let figure = try centerFigure(id: id) { blocks.append(.figure(figure)) }
     blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
     if let figure = try duplicateFigure(id: id) { blocks.append(.figure(figure)) }
@@ -136,6 +138,35 @@ extension DataReport.Item {
       columns: [.text("split")] + numberTitles.map { .number($0) }, rows: rows)
   }
 
+  /// Returns the mean training image of the first classes, and where these differ.
+  private func meanFigure(id: String) throws -> Figure? {
+    let images = sets.training
+    let format = images.format
+    let members = format.classes.indices.prefix(Self.maxAveragedClassCount).map { own in
+      Array((0..<images.count).lazy.filter { images.classIndices[$0] == own }.prefix(Self.maxAveragedCount))
+    }.filter { !$0.isEmpty }
+    guard members.count > 1 else { return nil }
+    let means = members.map(images.meanBytes)
+    let differences = ImageRenderer.ranges(of: means, channels: format.channels)
+    let largest = "difference, up to \(NumberText.percent(Double(differences.max() ?? 0) / 255))"
+    let names = members.map { images.className(of: $0[0]) }
+    let items =
+      try zip(means, names).map { try ImageGrid.Item($0, format, label: $1, description: "mean of \($1)") }
+      + [ImageGrid.Item(means[0].map { _ in 0 }, format, map: differences, label: largest, description: largest)]
+    return Figure(
+      name: "\(id)-means", title: "Mean images",
+      caption: """
+        The mean of up to \(Self.maxAveragedCount) training images of each class, and the largest difference between \
+        the means. A difference outside of what is being classified can be a shortcut.
+        """,
+      panels: [
+        ImageGrid(title: "mean images", format: format, items: items, columns: min(items.count, 6), imageWidth: 168)
+          .panel,
+        .colorBar,
+      ],
+      data: DataTable(columns: ["class", "images"], rows: zip(names, members).map { [$0, "\($1.count)"] }))
+  }
+
   /// Returns the box of the center on the mean training image and on some examples; `nil` for other regions.
   private func centerFigure(id: String) throws -> Figure? {
     guard let box = source.region.centerBox, source.label == source.labelSet?.labels.first else { return nil }
@@ -145,13 +176,9 @@ extension DataReport.Item {
     func spread(_ count: Int) -> [Int] { (0..<count).map { $0 * images.count / count }.uniqued() }
 
     let averaged = spread(Self.maxAveragedCount)
-    var sums = images.bytes(of: 0).map { _ in 0 }
-    for image in averaged {
-      for (index, value) in images.bytes(of: image).enumerated() { sums[index] += Int(value) }
-    }
     let examples = spread(5)
     let shown =
-      [("mean image", sums.map { UInt8($0 / averaged.count) })]
+      [("mean image", images.meanBytes(of: averaged))]
       + examples.map { (images.className(of: $0), images.bytes(of: $0)) }
     let (rows, columns) = box.pixels(height: format.height, width: format.width)
     let items = try shown.map { label, pixels in

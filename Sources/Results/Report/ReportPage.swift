@@ -49,7 +49,8 @@ struct ReportPage {
     return Document(
       title: screen.finding[0], lead: screen.finding.dropFirst().joined(separator: " "), overline: overline,
       subtitle: study.question.map { "Question: \($0)" } ?? "",
-      sections: Array(try [screen.sections, findings(), evidence, notes, figures, methods].joined()))
+      sections: Array(
+        try [screen.sections(with: report.paths), findings(), evidence, notes, figures, methods].joined()))
   }
 
   private func examples(of experiment: ExperimentAnalysis) -> ModelExamples {
@@ -74,6 +75,7 @@ struct ReportPage {
     let front = ParetoFront(experiment: main)
     let tradeOff = front.sweepsWeight ? front.figure : nil
     return [
+      try ConceptSection(analysis: analysis, main: main, hasPictures: illustrated.contains(main.name)).section(),
       Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: heatmaps.blocks),
       Section(id: "property", title: "Possible shortcut", style: .finding, blocks: [property].blocks),
       Section(id: "swap", title: "Swap test", blocks: [swap].blocks),

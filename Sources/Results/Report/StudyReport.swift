@@ -39,6 +39,7 @@ package struct StudyReport: Sendable {
   let examples: ModelExamples
   package let table: OutcomeTable
   let remarks: Remarks
+  package var paths = StudyPaths()
   let reproducibility: ReproducibilitySection
 
   /// A digest of the results from which the report was made, used to check whether `summary.json` is up to date.
@@ -102,7 +103,8 @@ package struct StudyReport: Sendable {
     analysis = Analysis(
       study: study, records: records, table: table, titles: ArmLabel.titles)
     self.warnings = Warning.all(in: analysis, of: study, besides: warnings)
-    firstScreen = FirstScreen(of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study)
+    firstScreen = FirstScreen(
+      of: analysis.tasks[0], analysis.conclusions[0], warnings: self.warnings, in: study, text: studyText)
     self.replacedRecords = replacedRecords
     self.examples = examples
     let dataWarnings = datasets.warnings.map {
@@ -125,12 +127,12 @@ package struct StudyReport: Sendable {
     return others + [ReplicationSection(published: study.published, analysis: analysis).summary].compactMap(\.self)
   }
 
-  /// Returns the lines that are printed when a study ends: the rankings of searches, the findings of further
+  /// The lines that are printed when a study ends: the rankings of searches, the findings of further
   /// experiments, and the `FirstScreen`. The first screen comes last so that it stays visible in the terminal.
-  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
+  package var summary: [String] {
     guard !isInterim else { return TerminalText.lines([finding]) }
     let start = rankings.map(\.lines) + [TerminalText.lines(otherFindings)]
-    return TerminalText.joined(start + [firstScreen.lines(directory: directory, studyFile: studyFile)])
+    return TerminalText.joined(start + [firstScreen.lines(with: paths)])
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures

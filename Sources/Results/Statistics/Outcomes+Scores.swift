@@ -12,7 +12,12 @@ extension Outcomes {
 
   /// The mean accuracy over at least two classes, so that a rare class counts as much as a frequent one.
   package var balancedAccuracy: LinearizedMetric? {
-    testedClassCount > 1 ? LinearizedMetric(meanOf: hits, strata: trueClasses) : nil
+    testedClassCount > 1 ? meanClassAccuracy : nil
+  }
+
+  /// The same for any number of classes.
+  package var meanClassAccuracy: LinearizedMetric? {
+    LinearizedMetric(meanOf: hits, strata: trueClasses)
   }
 
   /// The fraction of the rows of the positive class in which it is predicted.

@@ -1,5 +1,5 @@
 /// Positive and negative observations in descending order of a score that should be higher for positive ones.
-struct ScoreRanking {
+package struct ScoreRanking {
   /// A group of observations that have the same score.
   private struct Tie {
     var positiveCount = 0.0
@@ -22,7 +22,7 @@ struct ScoreRanking {
   private let negativeCount: Double
 
   /// Returns `nil` unless there are both positive and negative observations. The scores must be finite.
-  init?(scores: [Double], isPositive: [Bool]) {
+  package init?(scores: [Double], isPositive: [Bool]) {
     self.isPositive = isPositive
     positiveCount = Double(isPositive.count { $0 })
     negativeCount = Double(isPositive.count) - positiveCount
@@ -49,7 +49,7 @@ struct ScoreRanking {
 
   /// The area under the receiver operating characteristic curve: the probability that a positive observation has a
   /// higher score than a negative one, ties counting one half.
-  var auroc: LinearizedMetric {
+  package var auroc: LinearizedMetric {
     /// The fraction of negative observations with a lower score, per tie.
     let lowerNegativeFractions = ties.map {
       (negativeCount - $0.higherNegativeCount - $0.negativeCount / 2) / negativeCount

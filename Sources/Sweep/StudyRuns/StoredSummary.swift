@@ -33,11 +33,11 @@ struct StoredSummary: Decodable {
     self = summary
   }
 
-  /// Returns a digest of all inputs of the analysis: the version, the store's revision, datasets and external tests.
+  /// Returns a digest of all inputs of the analysis: the version, the store's revision, and the files beside it.
   static func digest(of header: StoreHeader, in directory: URL) -> String {
     var hash = BLAKE2b()
     hash.update("\(CurrentExecutable.version) \(header.revision)")
-    for entry in [OutputEntry.datasets, .externalTests] {
+    for entry in [OutputEntry.datasets, .concepts, .laterEdits, .externalTests] {
       let data = try? Data(contentsOf: entry.url(in: directory))
       hash.update("\n\(data?.count ?? -1)\n")
       data?.withUnsafeBytes { hash.update($0) }

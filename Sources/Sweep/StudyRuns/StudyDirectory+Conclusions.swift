@@ -25,14 +25,15 @@ extension StudyDirectory {
   }
 
   /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
+  /// - Parameter chosen: the result of `heatmaps(ofFiles:datasets:)`, which replaces the first heatmaps.
   /// - Returns: the report, its path, and warnings about missing figures or comparisons.
   package func writeReport(
-    format: StudyReport.Format = .html
+    format: StudyReport.Format = .html, chosen: [(TrialRecord, TrialExamples)] = []
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
     let hasPage = FileManager.default.fileExists(atPath: OutputEntry.report.url(in: url).path)
     // Beside the new summary, an outdated page would pass for current.
     if format == .json, hasPage, currentSummary == nil { _ = try writeReport(format: .html) }
-    let (report, warnings) = format == .html ? illustratedReport() : (report(), [])
+    let (report, warnings) = format == .html ? illustratedReport(chosen: chosen) : (report(), [])
     return (report, try report.write(to: url, format: format), report.missingTrials + warnings)
   }
 
@@ -88,10 +89,13 @@ extension StudyDirectory {
   }
 
   /// Returns the report with its example images, and warnings about those that are missing.
-  private func illustratedReport() -> (report: StudyReport, warnings: [String]) {
+  private func illustratedReport(chosen: [(TrialRecord, TrialExamples)] = []) -> (
+    report: StudyReport, warnings: [String]
+  ) {
     let inputs = readAnalysisInputs()
-    let examples = ModelExamples(
+    var examples = ModelExamples(
       records: records, study: study, models: OutputEntry.models.url(in: url), externalTests: inputs.externalTests)
+    for (record, own) in chosen { examples.addChosen(own, of: record) }
     return (makeReport(from: inputs, examples: examples), examples.warnings)
   }
 
@@ -126,10 +130,20 @@ extension StudyDirectory {
 
   private func makeReport(from inputs: AnalysisInputs, examples: ModelExamples) -> StudyReport {
     let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
-    return StudyReport(
+    var report = StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       replacedRecords: replacedRecords, examples: examples, datasets: inputs.datasets,
       externalTests: inputs.externalTests, warnings: inputs.warnings,
       versions: .current, hosts: stored.hosts, expectsMoreResults: isRunning, resultsDigest: inputs.digest)
+    report.paths = StudyPaths(in: url)
+    return report
+  }
+}
+
+extension StudyPaths {
+  /// Creates the paths of an output directory and of the study file that was last run in it.
+  init(in directory: URL) {
+    let file = try? String(contentsOf: OutputEntry.studyFilePath.url(in: directory), encoding: .utf8)
+    self.init(directory: directory.relativePath, studyFile: file.map(URL.currentDirectory().abbreviating))
   }
 }

@@ -15,6 +15,7 @@ extension StudyDirectory {
     FieldDefinition(
       .images,
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
+    FieldDefinition(.conceptTable, "A row per image, with 1 for each [concept](concepts.md) that it has, and else 0."),
     FieldDefinition(.summary, "The conclusions and all statistics."),
     FieldDefinition(.figures, "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
@@ -26,6 +27,9 @@ extension StudyDirectory {
     FieldDefinition(.logs, "The messages of the study, each worker and each trial. `heatsweep logs` prints them."),
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
+    FieldDefinition(.concepts, "The concepts, their pictures, and their regions in each image."),
+    FieldDefinition(.laterEdits, "The predictions on edited images that models have made after their trials."),
+    FieldDefinition(.studyFilePath, "The path of the study file, for the commands that are suggested."),
     FieldDefinition(.splits, "The split or fold of each of your own images, for `split: {table: FILE}`."),
     FieldDefinition(.inputs, "The study files, tables and images of a study that was written in [Python](python.md)."),
     FieldDefinition("tracking-id", "The name by which Python finds the study's runs in MLflow and W&B."),
@@ -57,7 +61,7 @@ extension StudyDirectory {
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
   private static let filesBeforeDatabase: [String] =
-    [OutputEntry.lock, .logs, .inputs, .endpoint, .hostLaunchRecord].map(\.rawValue)
+    [OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .endpoint, .hostLaunchRecord].map(\.rawValue)
     + BatchSystem.allCases.map(\.folderName)
     + [StudyStore.activeHostsFileName, WebServerState.tokenName, "keys"]
 

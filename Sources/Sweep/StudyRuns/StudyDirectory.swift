@@ -37,8 +37,9 @@ package struct StudyDirectory: Sendable {
     // The trials are not derived from the study, since the sampler may have changed after they were planned.
     let planned = try stored.decodedTrials()
     let trials = study == unrelocated ? planned : parallelMap(planned.count) { relocation.relocated(planned[$0]) }
+    let edits = LaterEdits(in: url)
     allRecords = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
-      TrialRecord(trials[number], storedTrials[number], in: study)
+      edits.applied(to: TrialRecord(trials[number], storedTrials[number], in: study))
     }
     records = study.markingComparedTrials(study.withoutFormerWinners(allRecords).heedingMaskChecks())
     let leftOut = stored.allTrials.dropFirst(trials.count).compactMap { [stored, study] row -> TrialRecord? in
@@ -115,7 +116,13 @@ package struct StudyDirectory: Sendable {
     guard datasets.allSatisfy({ $0.isValid(in: study) }) else {
       throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
     }
-    return datasets
+    let concepts = try study.storedConcepts(in: url)
+    return datasets.map { stored in
+      guard let record = concepts.first(where: { $0.experiment == stored.experiment }) else { return stored }
+      var dataset = stored
+      dataset.add(record, named: study.experiments.first { $0.name == stored.experiment }?.ignored?.numbers ?? [])
+      return dataset
+    }
   }
 
   /// Returns the path of a trial's weights. The file exists once the trial is trained.

@@ -43,7 +43,7 @@ package struct StudyOverview: WatchedStatus {
       lines += summary.contents.rankings.flatMap(\.lines)
       if status.hasVerdict {
         lines += TerminalText.lines(summary.contents.otherFindings)
-        lines += [""] + screen.lines(directory: directory, studyFile: nil) + [""]
+        lines += [""] + screen.lines(with: StudyPaths(in: URL(filePath: directory))) + [""]
       } else {
         lines += TerminalText.lines(
           summary.contents.choices.map { "predict and export currently use \($0.trials.shortList(maxCount: 3))" })

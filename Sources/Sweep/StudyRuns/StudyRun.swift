@@ -100,9 +100,14 @@ package struct StudyRun: Sendable {
     trials = try stored.plannedTrials()
   }
 
-  /// Stores the metadata of custom datasets, which reports need, in the existing output directory.
+  /// Stores the path of the study file and the metadata of custom datasets, which reports need, in the existing output
+  /// directory.
   /// - Returns: the records that this call has written.
   package func writeDatasetMetadata() throws -> [DatasetRecord] {
+    if let file {
+      let absolute = URL(filePath: file).standardizedFileURL.path
+      try DurableFile.write(Data(absolute.utf8), to: OutputEntry.studyFilePath.url(in: directory).path)
+    }
     let path = OutputEntry.datasets.url(in: directory).path
     let records: [DatasetRecord]
     do {

@@ -15,7 +15,7 @@ package struct PatchFeatures: Sendable {
   package static let weightsRepository = "facebook/dinov2-small"
 
   /// The side of a DINOv2 patch in pixels.
-  private static let patchSize = 14
+  static let patchSize = 14
 
   /// The range of patches along a side: fewer give no usable outline, and the cost of attention grows quadratically.
   private static let patchCounts = 4...36
@@ -72,6 +72,17 @@ package struct PatchFeatures: Sendable {
   /// Returns the images at some positions, whose features are not computed again.
   func batch(at positions: [Int]) -> ImageBatch {
     ImageBatch(positions.map(sets.image(at:)), stored: Selection(features: features, positions: positions))
+  }
+
+  /// Returns the last features of the patches of each of some images: cells x channels. Their mean in the image is
+  /// subtracted, since attention tells every patch of a mark that lies elsewhere.
+  func patches(at positions: [Int]) throws -> [Tensor] {
+    guard let layer = network.localizerInputIndex else { preconditionFailure("the network ends with a localizer") }
+    let output = try batch(at: positions).output(of: layer, in: network)
+    let maps = output - output.mean(axes: [1, 2], keepingAxes: true)
+    return positions.indices.map {
+      maps.sliced($0..<$0 + 1, axis: 0).reshaped([maps.shape[1] * maps.shape[2], maps.shape[3]])
+    }
   }
 
   private struct Selection: StoredOutputs {

@@ -11,14 +11,17 @@ struct GroupAdjustment: Mitigation {
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of
   /// the classes, and so suit any class weights. An image without a group is not counted, and has the offsets 0.
   func logitOffsets(of images: ImageDataset) -> [[Float]]? {
-    guard let groups = images.format.groups else { return nil }
+    images.format.groups.map { _ in Self.offsets(of: images, inGroups: (0..<images.count).map(images.group)) }
+  }
+
+  static func offsets(of images: ImageDataset, inGroups groupOfImages: [Int?]) -> [[Float]] {
+    let groups = 0...(groupOfImages.compactMap(\.self).max() ?? 0)
     var counts = images.format.classes.map { _ in groups.map { _ in 0.0 } }
-    let groupOfImages = (0..<images.count).map(images.group)
     for case (let classIndex, let group?) in zip(images.classIndices, groupOfImages) {
       counts[classIndex][group] += 1
     }
     let totals = counts.map { $0.reduce(0, +) }
-    let byGroup = groups.indices.map { group -> [Float] in
+    let byGroup = groups.map { group -> [Float] in
       // A class without images has no frequency, and gets the mean of the others.
       let frequencies = zip(counts, totals).map { $1 > 0 ? $0[group] / $1 : nil }
       let known = frequencies.compactMap(\.self)
@@ -34,7 +37,8 @@ extension [MitigationSettings] {
   /// Returns what is added to the logits of held-out images in the calibration, images x classes; empty for nothing.
   /// Without these offsets, the threshold of a model that ignores the groups would favor the frequent subgroups.
   package func calibrationOffsets(of images: ImageDataset) -> [[Float]] {
-    usesGroups(of: images.format) ? GroupAdjustment().logitOffsets(of: images) ?? [] : []
+    let ofGroups = usesGroups(of: images.format) ? [MitigationSettings(.groupAdjustment)] : []
+    return (ofGroups + filter { $0.ignored != nil }).logitOffsets(of: images)
   }
 }
 

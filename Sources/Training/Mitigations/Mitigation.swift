@@ -33,10 +33,14 @@ package protocol Mitigation: Sendable {
   /// if `MitigationKind.input` is `.changedImages`.
   func changedPixels(of image: BatchImage) -> [Float]?
 
+  /// Returns the edited copy that an image of a batch is paired with, or `nil` for none. Called on several threads, and
+  /// only for `MitigationEffect.pairsImages`.
+  func pairedPixels(of image: BatchImage) -> [Float]?
+
   /// Returns the term that is added to the loss of each batch, or `nil` for none. Called once per training.
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss?
 
-  /// Returns the same term for a linear probe, or `nil` for none; see `MitigationEffect.penalizesVariance`.
+  /// Returns the same term for a linear probe, or `nil` for none; see `MitigationKind.isQuadratic`.
   /// - Parameters:
   ///   - images: the training images, which `masks` belong to.
   ///   - seed: the seed for samples of them, which all trials of an experiment share.
@@ -76,6 +80,10 @@ extension Mitigation {
   package func willBeginTraining(_ model: inout some UntrainedModel) throws {}
 
   package func changedPixels(of image: BatchImage) -> [Float]? {
+    nil
+  }
+
+  package func pairedPixels(of image: BatchImage) -> [Float]? {
     nil
   }
 

@@ -15,7 +15,8 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [
-      .variance, .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
+      .logitPairing, .variance, .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange,
+      .lastLayerRetraining,
       .groupAdjustment, .groupDRO,
     ]
 
@@ -90,6 +91,10 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   package var addsLossTerm: Bool { input == .targetLayers || input == .allLayers }
 
+  /// Whether the loss is quadratic in the weights of a linear head, so that a linear probe gets it as a
+  /// `Mitigation.probePenalty`.
+  package var isQuadratic: Bool { !effects.isDisjoint(with: [.penalizesVariance, .pairsImages]) }
+
   package var usesActivationMaps: Bool { fields.contains(.method) }
 
   /// Whether the maps of the loss explain the contrasts between all classes, instead of a target class.
@@ -110,8 +115,10 @@ package enum MitigationEffect: Sendable {
   /// The loss changes the gradients with respect to the pixels.
   case penalizesInputGradients
 
-  /// The loss is a variance over the cells of several images. That is quadratic in the weights of a linear head, so
-  /// that a linear probe gets it as a `Mitigation.probePenalty`.
+  /// The loss compares images with their `Mitigation.pairedPixels`.
+  case pairsImages
+
+  /// The loss is a variance over the cells of several images.
   case penalizesVariance
 
   /// The mitigation has only `Mitigation.logitOffsets`, and so changes neither images nor features.

@@ -47,6 +47,7 @@ package struct MitigationMasks: Sendable {
   // suits all models of a cross-validation.
   private let imagesWithMaskByFold: [Int: [Int]]
   private let imagesWithIrrelevantRegion: [Int: [Int]]
+  private let imagesWithoutIrrelevantRegion: [Int: [Int]]
   private let allImages: [Int: [Int]]
 
   /// The values that are computed per image, keyed by all other inputs that they depend on. All trials of an experiment
@@ -71,12 +72,13 @@ package struct MitigationMasks: Sendable {
   /// - Parameters:
   ///   - fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
   ///   - predicted: the predicted regions of the dataset.
+  ///   - concepts: those whose regions take the place of the masks; `nil` for none.
   package init(
     _ kind: MaskKind, ofTrainingImagesIn sets: ImageSets, fraction: Double, negatives: NegativeMask,
-    predicted: PredictedRegions?, seed: UInt64,
+    predicted: PredictedRegions?, concepts: Concepts? = nil, seed: UInt64,
     cache: Cache
   ) {
-    let images = sets.training
+    let images = concepts?.marking(sets.training) ?? sets.training
     let positions = sets.positions(of: .training)
     self.kind = kind
     self.images = images
@@ -86,7 +88,7 @@ package struct MitigationMasks: Sendable {
     shuffledSources = Self.shuffledSources(of: images, seed: self.seed)
     let maps = predicted.map { regions in positions.map { regions[$0] } } ?? []
     predictedMaps = maps
-    regionDigest = "\(predicted?.digest ?? "") \(negatives)"
+    regionDigest = "\(predicted?.digest ?? "") \(negatives) \(concepts?.all.map(\.number) ?? [])"
 
     func isPredicted(_ image: Int) -> Bool {
       !maps.isEmpty && maps[image] != nil
@@ -94,7 +96,9 @@ package struct MitigationMasks: Sendable {
 
     // The masks are sampled from the whole dataset, so that all folds and the localizer use the same ones.
     let isSampled = sets.usedMasks(fraction: fraction, seed: seed)
-    let isMasked = positions.indices.map { (images.hasMask[$0] && isSampled[positions[$0]]) || isPredicted($0) }
+    let isMasked = positions.indices.map {
+      (images.hasMask[$0] && (concepts != nil || isSampled[positions[$0]])) || isPredicted($0)
+    }
     let maskDonors = negatives == .borrowed ? images.randomMaskDonors(seed: self.seed) : [:]
     let hasAny = isMasked.contains(true)
     let isUsed = isMasked.indices.map { image in
@@ -109,6 +113,8 @@ package struct MitigationMasks: Sendable {
     imagesWithIrrelevantRegion = imagesWithMaskByFold.mapValues { members in
       members.filter { isPredicted($0) || images.hasIrrelevantPixels($0) }
     }
+    let marked = Set(imagesWithIrrelevantRegion.values.joined())
+    imagesWithoutIrrelevantRegion = Dictionary(grouping: isUsed.indices.filter { !marked.contains($0) }, by: fold)
     allImages = Dictionary(grouping: isUsed.indices, by: fold)
   }
 
@@ -181,6 +187,13 @@ package struct MitigationMasks: Sendable {
   func randomImageWithIrrelevantRegion(like image: Int, _ random: inout RandomGenerator) -> Int? {
     let candidates = imagesWithIrrelevantRegion[images.fold(of: image)] ?? []
     return candidates.isEmpty ? nil : candidates[random.uniform(below: candidates.count)]
+  }
+
+  /// A random image of the same fold without an irrelevant region or, if all have one, any other.
+  func randomImageWithoutArtifact(like image: Int, _ random: inout RandomGenerator) -> Int? {
+    let candidates = imagesWithoutIrrelevantRegion[images.fold(of: image)] ?? []
+    return candidates.isEmpty
+      ? randomImage(otherThan: image, &random) : candidates[random.uniform(below: candidates.count)]
   }
 
   /// The squared distance between an image and its copy with another irrelevant region, averaged over images.

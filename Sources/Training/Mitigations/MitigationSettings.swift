@@ -23,6 +23,9 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
   package var fill: RegionFill?
 
+  /// The concepts whose regions take the place of the masks, and the framing; `nil` for the masks of the dataset.
+  package var ignored: Ignored?
+
   /// The fraction of the masks that are used, 0...1.
   package var maskFraction = 1.0
 
@@ -63,7 +66,8 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
 
   /// The annotation that the dataset must have; `nil` for none. Noise can only replace a region that is known.
   package var requirement: MitigationRequirement? {
-    fill == .noise ? .masks : centerBox == nil ? type.requirement : nil
+    guard ignored == nil else { return nil }
+    return fill == .noise ? .masks : centerBox == nil ? type.requirement : nil
   }
 
   /// The input that the hooks need in a training step. Only the activations of the arm's own target layers are stored.
@@ -71,7 +75,7 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
 
   /// Whether the mitigation uses the masks of a batch, so that it gets predicted regions for images without one.
   package var takesPredictedRegions: Bool {
-    !type.predictsRegions && mask != .whole && (requirement == .masks || fill != nil)
+    !type.predictsRegions && ignored == nil && mask != .whole && (requirement == .masks || fill != nil)
   }
 
   /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
@@ -86,14 +90,14 @@ package enum MitigationField: String, Sendable, CaseIterable {
   case method
   case targetLayers = "target_layers"
   case targetClass = "target_class"
-  case fill, mask, weight
+  case ignore, fill, mask, weight
   case maskFraction = "mask_fraction"
   case delayEpochs = "delay_epochs"
   case scale
   case stepSize = "step_size"
 
   /// The fields of every mitigation that uses the masks of each batch.
-  static let forMasks: Set<Self> = [.mask, .maskFraction, .weight, .delayEpochs]
+  static let forMasks: Set<Self> = [.ignore, .mask, .maskFraction, .weight, .delayEpochs]
 
   /// Returns the fields of a loss, which may use class activation maps: of a class, or of the contrast of all classes.
   static func forLoss(usingMaps: Bool, ofContrast: Bool) -> Set<Self> {

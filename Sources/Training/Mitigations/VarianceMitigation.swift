@@ -8,9 +8,6 @@ import Networks
 /// On frozen layers, the map of a class with the weights w is w · x at a cell x. Its variance over the background is
 /// wᵀ S w, where S is the covariance of these cells, so that L-BFGS can still fit the head.
 struct VarianceMitigation: Mitigation {
-  /// The penalty of a linear probe is a square matrix with a row for each input.
-  private static let maxProbeInputs = 8192
-
   let settings: MitigationSettings
 
   private var loss: VarianceLoss { VarianceLoss(method: settings.activationMap, layers: settings.targetLayers) }
@@ -24,11 +21,10 @@ struct VarianceMitigation: Mitigation {
         with region pooling, `variance` uses the pooled map and region; remove `method`, `target_layers` and `mask`
         """
     }
-    guard arm.isLinearProbe, arm.model?.network.headInputShape.count ?? 0 > Self.maxProbeInputs else { return nil }
-    return """
-      a linear probe (`optimizer: lbfgs`) with `variance` takes at most \(Self.maxProbeInputs) inputs; set \
-      `optimizer: adamw` for all arms
-      """
+    guard arm.isLinearProbe, arm.model?.network.headInputShape.count ?? 0 > QuadraticPenalty.maxInputs else {
+      return nil
+    }
+    return QuadraticPenalty.tooManyInputs(for: MitigationKind.variance.name)
   }
 
   func problem(in network: Network, withMasks makeMasks: () -> MitigationMasks) -> String? {

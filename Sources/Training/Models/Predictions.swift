@@ -54,6 +54,9 @@ package struct BatchedImages {
 
   package let isCancelled: () -> Bool
 
+  /// Returns what gives the stored outputs for a range of some edited copies; `nil` if nothing stores them.
+  package var outputsOfEdited: (([ImageDataset]) -> (Range<Int>) -> any StoredOutputs)?
+
   package init(
     _ images: ImageDataset, isCancelled: @escaping () -> Bool = { false },
     stored: @escaping ([Int]) -> (any StoredOutputs)? = { _ in nil }

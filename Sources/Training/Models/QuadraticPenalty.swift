@@ -4,7 +4,18 @@ import Kernels
 /// A penalty on the kernel of a linear head that keeps its training convex: the sum of wᵀ M w over the classes, where w
 /// are the weights of a class. It is a ridge penalty with another matrix than the identity (Tikhonov regularization).
 package struct QuadraticPenalty {
+  /// The largest number of inputs, since the matrix has a row and a column for each.
+  package static let maxInputs = 8192
+
   private let matrix: Tensor
+
+  /// Returns the error message for a mitigation on a head with more inputs.
+  package static func tooManyInputs(for name: String) -> String {
+    """
+    a linear probe (`optimizer: lbfgs`) with `\(name)` takes at most \(maxInputs) inputs; set `optimizer: adamw` for \
+    all arms
+    """
+  }
 
   /// - Parameter matrix: M, channels x channels, symmetric and positive semidefinite.
   package init(matrix: Tensor) {

@@ -29,9 +29,12 @@ extension [TrainedModel] {
       guard let method = request.method.method as? any ModelAgnosticMethod else { return means.removeFirst() }
       let images = try batch.images()
       let upsampling = BilinearUpsampling(method.mapGeometry(in: self[0].firstNetwork.network))
+      // A cell of the map may reach beyond the center, to which the models may be limited.
+      let seen = allSatisfy { $0.centerBox == self[0].centerBox } ? self[0].centerBox?.mask(in: images[0].format) : nil
       return try request.classes.enumerated().map { index, classIndex in
         willExplain(index)
-        return UpsampledMap(try map(by: method, of: images[index], class: classIndex), upsampling: upsampling)
+        return UpsampledMap(try map(by: method, of: images[index], class: classIndex), upsampling: upsampling)?
+          .changing { pixels in seen.map { zip(pixels, $0).map { $1 ? $0 : 0 } } ?? pixels }
       }
     }
   }

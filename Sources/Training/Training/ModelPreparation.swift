@@ -77,9 +77,11 @@ struct ModelPreparation {
   func probePenalties(with parameters: Parameters) throws -> [QuadraticPenalty] {
     let seed = trial.imageSeed
     guard trial.arm.isLinearProbe else { return [] }
-    return try trial.arm.mitigations.filter { $0.type.effects.contains(.penalizesVariance) }.compactMap {
+    var training = features.batches(.training, of: trialImages.sets, after: steps)
+    training.outputsOfEdited = { [features, trialImages] in features.outputs(ofEdited: $0, from: trialImages.sets) }
+    return try trial.arm.mitigations.filter(\.type.isQuadratic).compactMap {
       try $0.implementation.probePenalty(
-        for: branch(with: parameters).network, images: features.batches(.training, of: trialImages.sets, after: steps),
+        for: branch(with: parameters).network, images: training,
         masks: trialImages.masks(for: $0, seed: seed), seed: seed)
     }
   }

@@ -121,11 +121,15 @@ struct TrainingStep {
       of: network, parameters, layers: objective.layers, needsInputGradients: objective.needsInputGradients,
       training: mode)
     let model = TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode)
-    let batches = batch.mitigations.filter { $0.applied.lossTerm != nil }.map { _, masks in
+    let batches = batch.mitigations.filter { $0.applied.lossTerm != nil }.map { applied, masks in
       var trainingBatch = TrainingBatch(
         outputs, classes: batch.classes, hasMask: masks.hasMask, model: model, seed: mode.seed,
         outside: masks.penalties)
       trainingBatch.regionFractions = masks.regionFractions
+      // Images and copies share a pass. Apart, batch normalization would remove what all copies have in common.
+      if applied.settings.type.effects.contains(.pairsImages) {
+        trainingBatch.pairedLogits = batch.pairs.map { network($0, parameters, training: mode).logits }
+      }
       return trainingBatch
     }
     return ForwardPass(objective: objective, outputs: outputs, batches: batches)

@@ -149,17 +149,7 @@ package struct TrialTrainer {
     var result = try tester.run(test, validation: features.batches(.validation, of: images.sets))
     guard let unedited = result.test else { return result }
     var examples = try tester.examples(of: unedited, test, localizer: preparation.predictedRegions?.localizer)
-    var context = EditContext(
-      tester.classifier, images: test.images, predictedClasses: unedited.predictedClasses, seed: trial.imageSeed)
-    context.sampleSize = trial.experiment.sampleSize
-    context.donors = validator.donors
-    context.willEvaluate = tester.willEvaluate
-    context.swapTest = {
-      guard trial.runsSwapTest else { return nil }
-      features.progress.reportEvaluation(
-        on: "test images with swapped \(trial.experiment.source.region.backgroundNoun)s")
-      return try swapTest(on: test, donors: validator.donors.training, preparation)
-    }
+    let context = editContext(for: model, unedited, features, validator.shared, validator.donors) { preparation }
     for edit in trial.experiment.edits {
       let edited = try edit.run(context)
       result.test?.add(edited, of: edit)
@@ -170,6 +160,44 @@ package struct TrialTrainer {
     }
     try examples.write(to: stagingDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
+  }
+
+  /// Returns what a stored model of the trial does on some edits that need no validation images.
+  package func run(_ edits: [Edit], on model: TrainedModel, unedited: TestResult, concepts: Concepts?) throws
+    -> [EditResult]
+  {
+    featureCache.beginTrial()
+    let reporter = ProgressReporter(delegate: delegate, sharesFeatures: trial.arm.isPretrained)
+    let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
+    let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
+    let donors = RegionDonors(features.batches(.training, of: images.sets), selection: .all)
+    var context = editContext(for: model, unedited, features, shared, donors) {
+      var plain = trial
+      plain.arm.mitigations = []
+      return try ModelPreparation(plain, images: images, pretrained: weights, features: features)
+    }
+    context.concepts = concepts
+    return try edits.map { try $0.run(context) }
+  }
+
+  private func editContext(
+    for model: TrainedModel, _ unedited: TestResult, _ features: StoredFeatures, _ shared: SharedEvaluation?,
+    _ donors: RegionDonors, preparation: @escaping () throws -> ModelPreparation
+  ) -> EditContext {
+    let test = features.batches(.test, of: images.sets)
+    var context = EditContext(
+      EditedImageClassifier(models: [model], isCancelled: delegate.isCancelled, shared: shared), images: test.images,
+      predictedClasses: unedited.predictedClasses, seed: trial.imageSeed)
+    context.sampleSize = trial.experiment.sampleSize
+    context.donors = donors
+    context.willEvaluate = features.progress.reportEvaluation
+    context.swapTest = {
+      guard trial.runsSwapTest else { return nil }
+      features.progress.reportEvaluation(
+        on: "test images with swapped \(trial.experiment.source.region.backgroundNoun)s")
+      return try swapTest(on: test, donors: donors.training, preparation())
+    }
+    return context
   }
 
   /// Returns the swap test on the regions that all arms with the same pretrained network have.
@@ -199,7 +227,7 @@ package struct TrialTrainer {
 
 extension Trial {
   /// Whether the experiment runs the swap test, and this model's network can find its regions.
-  var runsSwapTest: Bool {
+  package var runsSwapTest: Bool {
     let region = experiment.source.region
     return experiment.evaluates(.swapAccuracy)
       && (region != .attention || arm.canPredictRegions(with: baseNetwork, from: region))

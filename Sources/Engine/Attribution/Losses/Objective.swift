@@ -97,6 +97,10 @@ package struct TrainingBatch {
   /// columns x (1 + regions). `nil` unless the trainer sets it.
   package var regionFractions: ((MapGeometry) -> Tensor)?
 
+  /// The logits of some images of the batch, followed by those of their edited copies. `nil` unless the trainer sets
+  /// it.
+  package var pairedLogits: Tensor?
+
   private let optionalModel: Model?
 
   /// - Parameter model: the network that computed the outputs; may be `nil` if the loss makes no further passes.

@@ -10,6 +10,9 @@ package struct Quantity: Sendable, Hashable {
     /// The user's own images, and not those of a demo.
     case ownImages
 
+    /// The concepts of such images.
+    case concepts
+
     /// Masks that leave, or mark, a region that is irrelevant for the class.
     case irrelevantRegions
 

@@ -56,7 +56,11 @@ package struct PreparedDataset: Sendable {
     self.index = index
     self.digests = digests
     label = part.label
-    let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: file, metadata: $0) }
+    var sets: [ImageDataset] = []
+    for split in metadata.splits {
+      let first = sets.map(\.count).reduce(0, +)
+      sets.append(ImageDataset(format: metadata.format, file: file, metadata: split).numbered(from: first))
+    }
     self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3], digests: digests)
     summary = metadata.summary
     storedSummary = metadata.summary

@@ -138,8 +138,18 @@ struct GeometricTransform {
   }
 }
 
+extension ImageFormat {
+  /// The factors by which images are zoomed in and out, to test and to train against their framing.
+  package static let zooms = [8.0 / 7, 7.0 / 8]
+
+  /// Returns the pixels of an image, enlarged about its center by a factor. Beyond its edges, it is black.
+  package func zoom(_ pixels: [Float], by zoom: Double) -> [Float] {
+    GeometricTransform(zoom: zoom, height: height, width: width).transformedPixels(pixels)
+  }
+}
+
 extension ImageDataset {
-  /// Returns an image as a dataset of its own, enlarged about its center by a factor. Beyond its edges, it is black.
+  /// Returns an image as a dataset of its own, after `ImageFormat.zoom`.
   package func image(_ index: Int, zoomedBy zoom: Double) -> ImageDataset {
     let transform = GeometricTransform(zoom: zoom, height: format.height, width: format.width)
     return subset([index]).replacingImage(

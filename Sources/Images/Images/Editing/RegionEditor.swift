@@ -67,7 +67,7 @@ package struct RegionEditor {
   }
 
   /// Replaces a region of an image by the same region of another image.
-  private func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
+  package func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
     for pixel in region.indices where region[pixel] {
       for value in pixel * channels..<(pixel + 1) * channels {
         pixels[value] = source[value]

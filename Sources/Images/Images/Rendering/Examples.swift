@@ -34,8 +34,11 @@ package struct ExampleMap: Sendable, Equatable {
   /// all arms.
   package var rank: Rank?
 
-  /// The wrong prediction with its probability, such as `dog 98 %`, if the image is an example of an error.
-  package var error: String?
+  /// The predicted class with its probability, such as `dog 98 %`.
+  package var prediction = ""
+
+  /// Whether the image is an example of an error.
+  package var isError = false
 
   package init(
     experiment: String, arm: String, trialID: String, className: String, format: ImageFormat, pixels: [UInt8],

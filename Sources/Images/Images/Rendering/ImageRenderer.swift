@@ -24,6 +24,16 @@ package enum ImageRenderer {
     return try PNGWriter.encode(samples, width: format.width * scale, height: format.height * scale, as: .rgb)
   }
 
+  /// Returns for each pixel the largest difference between some images, in any channel.
+  package static func ranges(of images: [[UInt8]], channels: Int) -> [Float] {
+    var ranges = [Float](repeating: 0, count: images[0].count / channels)
+    for index in images[0].indices {
+      let values = images.lazy.map { Float($0[index]) }
+      ranges[index / channels] = max(ranges[index / channels], (values.max() ?? 0) - (values.min() ?? 0))
+    }
+    return ranges
+  }
+
   private static func samples(
     of heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
   ) throws -> [UInt8] {

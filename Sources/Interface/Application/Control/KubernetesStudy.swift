@@ -31,10 +31,10 @@ package struct KubernetesStudy {
   /// Runs the pending external tests and writes the report, if all trials are finished.
   func finishIfComplete() throws {
     guard try StudyDirectory.status(of: directory).isComplete else { return }
-    let datasets = try CacheSettings.lastUsed(in: directory).makeDatasetStore()
+    let cache = try CacheSettings.lastUsed(in: directory)
     try withLocks {
       let results = try StudyDirectory.readShowingProgress(at: directory)
-      results.finish(datasets: datasets)
+        .finished(datasets: cache.makeDatasetStore(), cache: cache)
       try results.writeReportShowingProgress()
     }
   }

@@ -2,6 +2,7 @@ import Downloads
 import Files
 import Foundation
 import Logging
+import Masking
 import Networks
 import Studies
 import Terminal
@@ -24,13 +25,19 @@ package enum WeightsDownload {
     }
   }
 
+  static func fetchConceptNetwork() throws {
+    try fetchMissing([PatchFeatures.weightsRepository], alternative: "The search for concepts needs them")
+  }
+
   private static func exists(_ path: String, relativeTo directory: URL) -> Bool {
     FileManager.default.fileExists(atPath: directory.appending(path: path).path)
   }
 
   /// Downloads the named weights unless they are stored already. Names that are not repository IDs are ignored.
-  /// - Parameter asTransformer: see `HubWeights.fetch`.
-  static func fetchMissing(_ names: [String], asTransformer: Bool = false) throws {
+  /// - Parameters:
+  ///   - asTransformer: see `HubWeights.fetch`.
+  ///   - alternative: a sentence on how to do without them; `nil` for weights that are to be trained.
+  static func fetchMissing(_ names: [String], asTransformer: Bool = false, alternative: String? = nil) throws {
     for name in Set(names).sorted() {
       guard let weights = HubWeights(repository: name) else { continue }
       if weights.isDownloaded {
@@ -45,11 +52,15 @@ package enum WeightsDownload {
         throw HeatsweepError("\(error)")
       } catch {
         let setting = asTransformer ? "model: compact" : "weights: none"
+        let alternative =
+          alternative ?? """
+            To train without them, from random weights, add '--model compact' for a folder of images, or set \
+            `\(setting)` in the study
+            """
         throw HeatsweepError(
           """
           \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the folder \
-          whose path it prints, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
-          random weights, add '--model compact' for a folder of images, or set `\(setting)` in the study
+          whose path it prints, and run 'heatsweep fetch \(name) --from FOLDER' here. \(alternative)
           """)
       }
     }

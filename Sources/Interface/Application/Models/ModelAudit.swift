@@ -14,6 +14,7 @@ import Report
 import Statistics
 import Studies
 import Terminal
+import Training
 import TrialResults
 
 /// Tests a model file, which may be a third-party ONNX network, on an external test set.
@@ -64,7 +65,7 @@ package struct ModelAudit {
     return URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
   }
 
-  /// Classifies the images, runs the background swap test, and returns the report and its summary for a terminal.
+  /// Classifies the images, tests the model for shortcuts, and returns the report and its summary for a terminal.
   /// - Parameters:
   ///   - stated: `nil` for the masks if there are any, and otherwise the center.
   ///   - command: the command line that repeats the tests, for the report.
@@ -120,15 +121,33 @@ package struct ModelAudit {
     if region != .nowhere, region != .masks || !images.format.masksMarkIrrelevantRegion {
       context.swapTest = { try swapTest(of: region, progress: progress) }
     }
+    let concepts = findConcepts(progress: progress)
+    context.concepts = (concepts?.concepts).map { $0.selecting($0.all.filter(\.isAssociated).map(\.number)) }
+    var dataset = DatasetRecord(experiment: "", folds: [TestImages(images)])
+    if let concepts { dataset.add(concepts, named: []) }
     for edit in Edit.all {
       let edited = try edit.run(context)
       result.add(edited, of: edit)
       examples.append(edited.examples)
     }
     let audit = Audit(
-      format: images.format, region: region, test: ModelTest(result, on: TestImages(images), format: images.format),
-      examples: examples, inference: inferenceFinding)
+      format: images.format, region: region, test: ModelTest(result, on: dataset.folds[0], format: images.format),
+      examples: examples, concepts: concepts, inference: inferenceFinding)
     return (audit, decisions.oodLevels)
+  }
+
+  /// Returns the concepts of the test images; `nil`, with a warning, if DINOv2 is not available.
+  private func findConcepts(progress: ProgressLine) -> ConceptRecord? {
+    do {
+      try WeightsDownload.fetchConceptNetwork()
+      return try ConceptFinder([ExaminedImages(testSet: images, seed: 1)], seed: 1, cache: FeatureCache(directory: nil))
+      {
+        progress.update("Looking for concepts: \($0)")
+      }.records(origins: [""])[0]
+    } catch {
+      Logger.console.warning("the report has no concepts: \(error)")
+      return nil
+    }
   }
 
   /// Returns the examples with their HiResCAM heatmaps and, if that can miss a mark, with maps by occlusion.

@@ -11,13 +11,14 @@ import ZeroMQ
 extension StudySession {
   /// Evaluates the models on the pending external test sets, which may take long, then writes and logs the report.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
-    let results = try StudyDirectory.readShowingProgress(at: directory)
     // The machine of the coordinator need not have a GPU, even if the workers must.
     let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
-    results.finish(datasets: studyRun.datasets, device: request, makeEvaluator: launch.makeEvaluator)
+    let results = try StudyDirectory.readShowingProgress(at: directory)
+      .finished(
+        datasets: studyRun.datasets, cache: launch.options.cache, device: request, makeEvaluator: launch.makeEvaluator)
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
-    let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
+    let summary = report.summary
     Logger.console.log(level: .info, lines: [""] + summary + [""])
     Logger.console.info("report: \(file.path)")
     let html = try String(contentsOf: file, encoding: .utf8)
@@ -26,14 +27,45 @@ extension StudySession {
 }
 
 extension StudyDirectory {
-  /// Computes what the last report needs besides the trials: the pending external tests, and the maps by occlusion.
+  /// Computes what the last report needs besides the trials: the concepts, the later edits, the pending external tests,
+  /// and the maps by occlusion. Returns the directory with these.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
-  func finish(
-    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(),
+  func finished(
+    datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest = DeviceRequest(),
     makeEvaluator: () -> DistributedEvaluator? = { nil }
-  ) {
+  ) throws -> StudyDirectory {
+    let results = testConcepts(datasets: datasets, cache: cache, device: device) ? try StudyDirectory(url) : self
     runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator)
-    completeHeatmaps(datasets: datasets, device: device)
+    results.completeHeatmaps(datasets: datasets, device: device)
+    return results
+  }
+
+  /// Finds the concepts, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
+  /// - Returns: whether there were such edits.
+  private func testConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) -> Bool {
+    guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else {
+      return false
+    }
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    let features = cache.makeFeatureCache { progress.print("warning: \($0)") }
+    do {
+      try study.findConcepts(in: url, datasets: datasets, features: features, device: device)
+    } catch {
+      Logger.console.warning("the report has no concepts: \(error)")
+    }
+    guard let pending = try? pendingEdits(), !pending.isEmpty else { return false }
+    do {
+      Threads.setCount(AvailableCores.count)
+      try device.infer {
+        try run(pending, datasets: datasets, features: features) {
+          progress.update("Testing on edited images: model \($0 + 1) of \(pending.count)")
+        }
+      }
+    } catch {
+      Logger.console.warning("some tests on edited images are missing: \(error)")
+    }
+    return true
   }
 
   /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.

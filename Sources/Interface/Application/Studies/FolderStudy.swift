@@ -33,7 +33,7 @@ struct FolderStudy {
 
   /// Returns the file of an earlier command if the user has edited it. Otherwise, writes it.
   /// - Throws: `DatasetError` with an overview of the folder if the user has to describe it in the file.
-  func loadOrCreateFile(datasets: DatasetStore) throws -> StudyFile {
+  func loadOrCreateFile(output: String?, datasets: DatasetStore) throws -> StudyFile {
     let (name, checksum) = findFile()
     let path = "\(name).yaml"
     if checksum?.isEdited == true { return try editedFile(at: path) }
@@ -51,6 +51,8 @@ struct FolderStudy {
       Logger.console.notice(
         "the folders are the classes, and \(quoted(table)) is not read; to use it, describe the dataset in \(path)")
     }
+    let stored = StudyRun.storedStudy(in: URL(filePath: output ?? StudyDirectory.defaultName(study: name)))
+    let options = options.keepingArms(of: stored)
     let draft: StudyDraft
     do {
       draft = try ProgressLine.showing("Looking at some images") {
@@ -74,6 +76,7 @@ struct FolderStudy {
   }
 
   private func editedFile(at path: String) throws -> StudyFile {
+    try options.requireNothingIgnored(in: path)
     let file = try StudyFile(path: path)
     Logger.console.info("study file: \(path)")
     if let pseudoMasks, !pseudoMasks.isUsed(by: file) {

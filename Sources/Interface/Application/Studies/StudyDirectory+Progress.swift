@@ -1,5 +1,7 @@
 import Foundation
+import Kernels
 import Logging
+import Processes
 import Report
 import StudyRuns
 import Terminal
@@ -11,10 +13,17 @@ extension StudyDirectory {
   }
 
   /// Writes the report while showing a progress line, since that may take minutes, and logs its warnings.
+  /// - Parameter images: the files of the test images whose heatmaps it shows; empty for the first of each class.
   @discardableResult
-  package func writeReportShowingProgress(format: StudyReport.Format = .html) throws -> (report: StudyReport, file: URL)
-  {
-    let (report, file, warnings) = try ProgressLine.showing("Writing the report") { try writeReport(format: format) }
+  package func writeReportShowingProgress(format: StudyReport.Format = .html, images: [String] = []) throws -> (
+    report: StudyReport, file: URL
+  ) {
+    if !images.isEmpty { Threads.setCount(AvailableCores.count) }
+    let chosen =
+      images.isEmpty ? [] : try heatmaps(ofFiles: images, datasets: CacheSettings.lastUsed(in: url).makeDatasetStore())
+    let (report, file, warnings) = try ProgressLine.showing("Writing the report") {
+      try writeReport(format: format, chosen: chosen)
+    }
     Logger.console.log(level: .warning, lines: warnings)
     return (report, file)
   }
@@ -22,7 +31,7 @@ extension StudyDirectory {
   /// Writes the report, and prints its summary and its path.
   package func printReport() throws {
     let (report, file) = try writeReportShowingProgress()
-    writeOutput(report.summary(directory: url.relativePath).joined(separator: "\n"))
+    writeOutput(report.summary.joined(separator: "\n"))
     writeOutput("\nreport: \(file.path)")
   }
 }

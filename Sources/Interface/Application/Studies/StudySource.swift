@@ -1,3 +1,4 @@
+import Cluster
 import DatasetSources
 import Datasets
 import Documents
@@ -54,9 +55,11 @@ package struct StudySource {
   /// Returns the study file, which is written first if the path is a folder of images.
   /// - Parameters:
   ///   - usesPseudoMasks: whether the study of a folder uses the masks that `heatsweep masks` has predicted.
+  ///   - output: the output directory, whose arms the study of a folder keeps; `nil` for the default one.
   ///   - datasets: the store for the images of a folder, which are loaded to check them for shortcuts.
   package func loadOrCreateFile(
-    draft options: StudyDraft.Options = StudyDraft.Options(), usesPseudoMasks: Bool = true, datasets: DatasetStore
+    draft options: StudyDraft.Options = StudyDraft.Options(), usesPseudoMasks: Bool = true, output: String? = nil,
+    datasets: DatasetStore
   ) throws -> StudyFile {
     guard isFolderOfImages else {
       if FileManager.default.fileExists(atPath: path) { try rejectMistakes(options: options) }
@@ -64,12 +67,13 @@ package struct StudySource {
     }
     let masks = usesPseudoMasks ? try PseudoMaskManifest.latest(for: url, in: .currentDirectory()) : nil
     return try FolderStudy(folder: url, options: options, pseudoMasks: masks, skipsDamagedFiles: skipsDamagedFiles)
-      .loadOrCreateFile(datasets: datasets)
+      .loadOrCreateFile(output: output, datasets: datasets)
   }
 
   /// Throws an error with advice if the path is obviously no study file, or if options for folders are set.
   private func rejectMistakes(options: StudyDraft.Options) throws {
     if let adviceForWrongPath { throw HeatsweepError("\(path): \(adviceForWrongPath)") }
+    try options.requireNothingIgnored(in: path)
     guard options == StudyDraft.Options() else {
       throw HeatsweepError(
         "--model, --epochs, --patients and --counterexamples are for folders of images; set these fields in \(path)")
@@ -101,6 +105,25 @@ package struct StudySource {
       with: datasets, skippingDamagedFiles: skipsDamagedFiles, continuing: StudyRun.storedStudy(in: directory))
     try validateExternalTestSets(of: study, datasets: datasets)
     return try StudyRun(study, file: file, directory: directory, datasets: datasets)
+  }
+
+  /// Returns a run with the concepts that its arms name, which are found first if its output directory lacks them.
+  package func resolvingConcepts(of run: StudyRun, file: StudyFile, launch: LaunchConfiguration) throws -> StudyRun {
+    guard run.study.namesConcepts else { return run }
+    try OutputDirectory(run.directory).check()
+    try StudyDirectory.checkForUnrelatedFiles(in: run.directory)
+    // The concepts of other images must not replace those of a stored study.
+    func origins(_ study: Study) -> Set<String> {
+      Set(study.experiments.map { "\($0.name) \(study.originOfConcepts(in: $0))" })
+    }
+    if let stored = StudyRun.storedStudy(in: run.directory), !origins(stored).isSubset(of: origins(run.study)) {
+      try run.requireOnlyGrowth()
+    }
+    let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
+    let records = try run.study.findConcepts(
+      in: run.directory, datasets: run.datasets, features: features, device: DeviceRequest(python: launch.python))
+    let study = try run.study.resolvingConcepts(records, datasets: run.datasets)
+    return try StudyRun(study, file: file, directory: run.directory, datasets: run.datasets)
   }
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.

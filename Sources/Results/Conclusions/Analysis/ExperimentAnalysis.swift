@@ -27,7 +27,7 @@ package struct ExperimentAnalysis: Sendable {
   package private(set) var columns: [ColumnAnalysis] = []
   package private(set) var shortcuts: [Shortcut] = []
 
-  /// The metrics that measure resistance to a shortcut which the reference relies on, or which masks mark.
+  /// The metrics that measure resistance to a shortcut which the reference relies on, or which the user has marked.
   private(set) var shortcutMetrics: [Metric] = []
 
   /// The names of the columns that merely restate the labels, and are therefore not tested as shortcuts. Such a column
@@ -61,7 +61,9 @@ package struct ExperimentAnalysis: Sendable {
     // The reference alone decides what the verdicts are about, since the choice of an arm follows from them.
     if isFinished { findShortcuts(in: study) }
     let isMarked = source.customDataset == nil || source.format.masksMarkIrrelevantRegion
-    shortcutMetrics = (shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])).filter(arms.haveValues)
+    shortcutMetrics =
+      settings.metricsOfIgnored(in: arms)
+      + (shortcuts.compactMap(\.metric) + (isMarked ? [.robustAccuracy] : [])).filter(arms.haveValues)
     testSets = makeTestSets(named: stated)
     comparisons = testSets.flatMap { comparisons(on: $0, planned: planned, areDefaults: study.comparisons.isEmpty) }
   }
@@ -128,14 +130,17 @@ package struct ExperimentAnalysis: Sendable {
   }
 
   /// Returns the arms with their `scoreMetrics` set. The worst case of the score is the lowest of the worst-group
-  /// accuracy, the robust accuracy and the swap test's accuracy, as far as any arm has them. An arm that lacks a metric
-  /// which another arm has gets no score, since ignoring the missing metric would favor that arm.
+  /// accuracy, the robust and the swap accuracy, and those of what is ignored by name, as far as any arm has them. An
+  /// arm that lacks a metric which another arm has gets no score, since ignoring the missing metric would favor that
+  /// arm.
   /// - Parameter stated: the metrics in the field `comparisons`.
   private static func scoring(_ arms: [ArmAnalysis], stated: [Metric], in experiment: Experiment) -> [ArmAnalysis] {
     let source = experiment.source
     let others =
       source.customDataset == nil ? source.misleadingVariants.map(Quantity.accuracy(on:)) : [.worstGroupAccuracy]
-    let worstCases = ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter(arms.haveValues)
+    let worstCases =
+      ([.robustAccuracy, .swapAccuracy] + others).map { Metric($0) }.filter(arms.haveValues)
+      + experiment.metricsOfIgnored(in: arms)
     let set = TestSet(arms)
     // A lack of masks does not harm the swap test, which finds the missing ones. Wrong masks do.
     let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.test?.failedMaskCheck).contains {

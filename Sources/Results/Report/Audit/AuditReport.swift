@@ -69,10 +69,16 @@ package struct AuditReport {
     let confusion = MeanConfusion(audit.counted.outcomes).table(
       classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
     let (purpose, command) = nextStep
+    let pictures = try audit.concepts.flatMap {
+      try ConceptFigure(record: $0, illustrated: $0, format: audit.format, className: className(at:))
+        .figure(followed: audit.following?.concepts ?? []).map(introduced)
+    }
+    let tests = ConceptFigure.table(of: audit.concepts?.concepts.all ?? [], tests: [(model, audit.conceptTests)])
     let sections = [
+      Section(id: "concepts", title: "Concepts", blocks: [pictures].blocks + [.table(tests)]),
       Section(id: "confusion", title: "Confusion matrix", blocks: [.table(confusion), .table(metricTable)]),
-      Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.error != nil })),
-      Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { $0.error == nil })),
+      Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.isError })),
+      Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { !$0.isError })),
       Section(id: "swap", title: "Swap test", blocks: try swapBlocks()),
       Section(id: "notes", title: "Notes", blocks: [.list(notes)]),
       Section(
@@ -134,17 +140,14 @@ package struct AuditReport {
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     guard maps.contains(where: { !$0.isEmpty || $0.showsOcclusion }) else { return [] }
-    let panels = try maps.map { example in
-      let predicted = className(at: audit.test.result.predictedClasses[example.image])
-      return try ImageGrid(heatmapOf: example, title: className(example.className), label: predicted).panel
-    }
+    let panels = try maps.map { try ImageGrid(heatmapOf: $0, title: className($0.className)).panel }
     let figure = Figure(
       name: "maps", title: "Heatmaps",
       caption: """
         the first images of each class, each beside the HiResCAM heatmap of the predicted class. Yellow: the parts \
         that the prediction depends on most.\(maps.occlusionSuffix)
         """,
-      panels: panels,
+      panels: panels + [.colorBar],
       data: DataTable(columns: ["image", "class"], rows: maps.map { ["\($0.image)", $0.className] }))
     return [.figure(introduced(figure))]
   }
@@ -192,6 +195,11 @@ package struct AuditReport {
         "train with some images from this source, ten or more per class",
         "heatsweep run FOLDER --counterexamples IMAGES"
       )
+    case .follows:
+      (
+        "look at the pictures in the report and, if they show an artifact, study the model’s training images",
+        "heatsweep run FOLDER"
+      )
     case .background: ("train on the model’s training images, with a mitigation", "heatsweep run FOLDER")
     case .accuracy: ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
     }
@@ -225,6 +233,7 @@ package struct AuditReport {
       return ["The model is \(degree) than guessing: balanced accuracy is \(value), and chance is \(limit)."]
     case .missedClasses(let classes):
       return ["The model \(classes.clause(place: "in \(testSet.inQuotes)", className: className))."]
+    case .follows(let following): return following.sentences(about: "The model")
     case .background where audit.hasSpreadEvidence: return [BorderText.spreadEvidence(usedBy: "The model")]
     case .background(let gap):
       let claim = gap.isLarge ? "relies" : gap.isUndecided ? "may rely" : "is not shown to rely"

@@ -8,10 +8,7 @@ struct ErrorFigure {
   /// Returns the figure; `nil` without errors.
   func figure() throws -> Figure? {
     guard !errors.isEmpty else { return nil }
-    let panels = try errors.map { example in
-      let prediction = example.error ?? ""
-      return try ImageGrid(heatmapOf: example, title: className(example.className), label: prediction).panel
-    }
+    let panels = try errors.map { try ImageGrid(heatmapOf: $0, title: className($0.className)).panel }
     return Figure(
       name: "errors", title: "Errors with the highest probability",
       caption: """
@@ -19,8 +16,8 @@ struct ErrorFigure {
         is the predicted class with its probability. Look for wrong labels among them. Yellow: the parts of the image \
         that the prediction depends on most.\(errors.occlusionSuffix)
         """,
-      panels: panels,
+      panels: panels + [.colorBar],
       data: DataTable(
-        columns: ["trial_id", "class", "predicted"], rows: errors.map { [$0.trialID, $0.className, $0.error ?? ""] }))
+        columns: ["trial_id", "class", "predicted"], rows: errors.map { [$0.trialID, $0.className, $0.prediction] }))
   }
 }

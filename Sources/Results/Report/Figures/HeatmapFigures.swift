@@ -13,6 +13,9 @@ struct HeatmapFigures {
   /// The examples: one image per class, the same in all arms.
   private let examples: [ExampleMap]
 
+  /// The images that the user has chosen instead; empty for none.
+  private let chosen: [ExampleMap]
+
   /// The best, the median and the worst heatmap of each model.
   private let rankedExamples: [ExampleMap]
 
@@ -28,9 +31,10 @@ struct HeatmapFigures {
     regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
     self.experiment = experiment
     images = saved.images
-    errorExamples = saved.maps.filter { $0.error != nil }
-    rankedExamples = saved.maps.filter { $0.error == nil && $0.rank != nil }
-    examples = saved.maps.filter { $0.error == nil && $0.rank == nil }
+    chosen = saved.chosen
+    errorExamples = saved.maps.filter { $0.isError }
+    rankedExamples = saved.maps.filter { !$0.isError && $0.rank != nil }
+    examples = saved.maps.filter { !$0.isError && $0.rank == nil }
   }
 
   /// Returns the class name of an example for a label.
@@ -42,7 +46,8 @@ struct HeatmapFigures {
   /// arm's is left out.
   private var examplesByArm: [(arm: ArmAnalysis, maps: [ExampleMap])] {
     let byArm = experiment.arms.map { arm in
-      (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(TrialExamples.minCommonCount)))
+      let own = (chosen.isEmpty ? examples : chosen).filter { $0.arm == arm.name }
+      return (arm: arm, maps: chosen.isEmpty ? Array(own.prefix(TrialExamples.minCommonCount)) : own)
     }
     guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return [] }
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
@@ -61,25 +66,23 @@ struct HeatmapFigures {
     let width = (1110 / Double(rowLength == 2 ? 4 : min(rowLength, 7))).rounded(.down) - 20
     let panels = try first.enumerated().flatMap { index, image in
       let mask = hasRegions ? RegionMap.likeliestRegion(in: regions[index].heatmap).map { $0 ? 255 : 0 } : image.mask
-      func panel(_ title: String, map: [Float]?, label: String) throws -> Panel {
-        let item = try ImageGrid.Item(
+      func panel(_ title: String, map: [Float]?, label: String, note: String = "") throws -> Panel {
+        var item = try ImageGrid.Item(
           image.pixels, format, mask: mask, map: map, label: label, description: "test image \(image.image)")
+        item.note = note
         return ImageGrid(title: title, format: format, items: [item], columns: 1, imageWidth: width).panel
       }
       let heatmaps = try shown.flatMap { arm, maps in
         let example = maps[index]
         let percentage = example.fractionInside.map { NumberText.percent($0) }
-        guard hasOcclusion, let map = example.occlusionMap else {
-          let label = percentage.map { "\($0) \(source.targetLocation)" } ?? (example.isEmpty ? "empty" : "")
-          return [try panel(arm.name, map: example.map, label: label)]
+        let note = percentage.map { "\($0) \(source.targetLocation)" } ?? (example.isEmpty ? "empty" : nil)
+        let occlusion = hasOcclusion ? [(example.occlusionMap, example.occlusionLabel)] : []
+        let label = [hasOcclusion ? "HiResCAM" : nil, hasOcclusion ? percentage ?? note : note].compactMap(\.self)
+        return try ([(example.map, label.joined(separator: ": "))] + occlusion).map { map, label in
+          try panel(arm.name, map: map, label: "predicted \(example.prediction)", note: label)
         }
-        let note = percentage ?? (example.isEmpty ? "empty" : nil)
-        return try [
-          panel(arm.name, map: example.map, label: "HiResCAM" + (note.map { ": \($0)" } ?? "")),
-          panel(arm.name, map: map, label: example.occlusionLabel),
-        ]
       }
-      return try [panel(className(of: image), map: nil, label: "")] + heatmaps
+      return try [panel(className(of: image), map: nil, label: "true class")] + heatmaps
     }
     let model = source.foldCount == nil ? "its median model" : "the model that is tested on these images"
     let pseudoMasks =
@@ -88,17 +91,19 @@ struct HeatmapFigures {
       8080.
       """
     let sentences = [
-      "the first test images of each class\(source.hasMasks ? " that have a mask" : "").",
+      chosen.isEmpty
+        ? "the first test images of each class\(source.hasMasks ? " that have a mask" : "")."
+        : "the test images that were chosen.",
       "Each arm shows the HiResCAM heatmap of \(model), for the class that this model predicts.",
       hasOcclusion ? ExampleMap.occlusionNote : nil,
       hasOcclusion && source.hasMasks ? "A percentage is the fraction of HiResCAM \(source.targetLocation)." : nil,
-      "Yellow is highest. Click to enlarge.",
+      "Click to enlarge.",
       source.hasMasks ? "Outline: \(source.description.outlinedRegion)." : hasRegions ? pseudoMasks : nil,
       shown.map(\.arm).poolingNote,
     ]
     return Figure(
       of: experiment, "maps", title: "Heatmaps", caption: sentences.compactMap(\.self).joined(separator: " "),
-      panels: panels,
+      panels: panels + [.colorBar],
       rowLength: rowLength, data: Self.data(shown.flatMap(\.maps)))
   }
 
@@ -129,7 +134,7 @@ struct HeatmapFigures {
         test images with the highest, the median and the lowest fraction of the HiResCAM heatmap \
         \(experiment.source.targetLocation), for one model of each arm.
         """,
-      panels: armPanels, data: Self.data(rankedExamples))
+      panels: armPanels.isEmpty ? [] : armPanels + [.colorBar], data: Self.data(rankedExamples))
   }
 
   /// Example images of each class (Figures 2 to 5).
@@ -172,9 +177,12 @@ struct HeatmapFigures {
 
   private static func data(_ examples: [ExampleMap]) -> DataTable {
     DataTable(
-      columns: ["arm", "trial_id", "image", "rank", "class", "fraction_inside"],
+      columns: ["arm", "trial_id", "image", "rank", "class", "fraction_inside", "predicted"],
       rows: examples.map {
-        [$0.arm, $0.trialID, "\($0.image)", $0.rank?.rawValue ?? "", $0.className, DataTable.number($0.fractionInside)]
+        [
+          $0.arm, $0.trialID, "\($0.image)", $0.rank?.rawValue ?? "", $0.className, DataTable.number($0.fractionInside),
+          $0.prediction,
+        ]
       })
   }
 }

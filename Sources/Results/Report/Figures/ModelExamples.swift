@@ -13,6 +13,9 @@ package struct ModelExamples: Sendable {
   /// Heatmaps of a model of each arm.
   package private(set) var maps: [ExampleMap] = []
 
+  /// Heatmaps of each arm for the test images that the user has chosen.
+  package private(set) var chosen: [ExampleMap] = []
+
   /// Examples of predicted regions from one model per arm, for the arms that predict regions.
   package private(set) var regions: [SavedExample] = []
 
@@ -47,7 +50,7 @@ package struct ModelExamples: Sendable {
           it for a trial, run: heatsweep run DIRECTORY --retry ID
           """)
       }
-      let shown = chosen.map { read($0, in: models).filter { $0.error == nil } }
+      let shown = chosen.map { read($0, in: models).filter { !$0.isError } }
       images += (shown.first ?? []).filter { $0.rank == nil }
       maps += shown.joined()
       for record in chosen {
@@ -73,12 +76,17 @@ package struct ModelExamples: Sendable {
     }
   }
 
+  package mutating func addChosen(_ examples: TrialExamples, of record: TrialRecord) {
+    chosen += record.maps(in: examples)
+  }
+
   /// Returns the examples of one experiment.
   /// - Parameter hasGallery: whether to keep the best, median and worst heatmaps, which alone have a rank.
   func only(_ experiment: String, hasGallery: Bool) -> ModelExamples {
     var own = ModelExamples(
       images: images.filter { $0.experiment == experiment },
       maps: maps.filter { $0.experiment == experiment && (hasGallery || $0.rank == nil) })
+    own.chosen = chosen.filter { $0.experiment == experiment }
     own.regions = regions.filter { $0.experiment == experiment }
     own.swaps = swaps.filter { $0.experiment == experiment }
     own.slices = slices.filter { $0.experiment == experiment }
@@ -89,8 +97,8 @@ package struct ModelExamples: Sendable {
   /// have in common, and of the misclassified images.
   package func mapsForOcclusion(in experiment: String) -> [ExampleMap] {
     let unranked = maps.filter { $0.experiment == experiment && $0.rank == nil }
-    let common = Dictionary(grouping: unranked.filter { $0.error == nil }, by: \.trialID)
-    return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.error != nil }
+    let common = Dictionary(grouping: unranked.filter { !$0.isError }, by: \.trialID)
+    return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.isError }
   }
 
   /// Returns each arm's median model within a single fold, so that all arms show the same images. It uses the first of
@@ -108,7 +116,7 @@ package struct ModelExamples: Sendable {
   /// - Parameter records: models that were tested on different images.
   private mutating func errors(of records: [TrialRecord], in models: URL) -> [ExampleMap] {
     let errors = records.flatMap { record in
-      let maps = read(record, in: models).filter { $0.error != nil }
+      let maps = read(record, in: models).filter { $0.isError }
       return zip(maps, record.result?.test?.mostConfidentErrors ?? []).map { (map: $0, logOdds: $1.logOdds) }
     }
     return errors.sorted { $0.logOdds > $1.logOdds }.prefix(TrialExamples.maxErrorCount).map(\.map)
@@ -137,9 +145,13 @@ extension TrialRecord {
   }
 
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
+    result?.test == nil ? [] : maps(in: try TrialExamples(contentsOf: examplesFile(in: models), of: trial))
+  }
+
+  fileprivate func maps(in examples: TrialExamples) -> [ExampleMap] {
     guard let result = result?.test else { return [] }
     let source = trial.experiment.source
-    return try TrialExamples(contentsOf: examplesFile(in: models), of: trial).maps(
+    return examples.maps(
       of: result, format: source.format, origin: (trial.experiment.name, trial.arm.name, trial.id),
       className: source.className(at:))
   }
@@ -162,11 +174,10 @@ extension TrialExamples {
       map.image = example.image
       map.hasMask = example.hasMask
       map.occlusionMap = examples.first { $0.role == .occlusion && $0.image == example.image }?.heatmap
-      if example.role == .error {
-        let probabilities = result.logits?.probabilities(of: example.image) ?? []
-        let probability = probabilities.dropFirst(result.predictedClasses[example.image]).first.map { Double($0) }
-        map.error = "\(className(result.predictedClasses[example.image])) \(NumberText.percent(probability))"
-      }
+      let predicted = result.predictedClasses[example.image]
+      let probability = result.logits?.probabilities(of: example.image).dropFirst(predicted).first
+      map.prediction = className(predicted) + (probability.map { " \(NumberText.percent(Double($0)))" } ?? "")
+      map.isError = example.role == .error
       return map
     }
   }
@@ -185,7 +196,7 @@ package struct ClassHeatmap: Sendable {
   /// Returns one heatmap per class, for the classes that occur among the trial's saved examples.
   /// - Parameter models: the directory with a folder for each trained trial.
   package static func all(of record: TrialRecord, in models: URL) throws -> [ClassHeatmap] {
-    let common = try record.examples(in: models).filter { $0.rank == nil && $0.error == nil }
+    let common = try record.examples(in: models).filter { $0.rank == nil && !$0.isError }
     return try common.uniqued(by: \.className).map { example in
       ClassHeatmap(
         className: example.className, fractionInside: example.fractionInside, format: example.format,

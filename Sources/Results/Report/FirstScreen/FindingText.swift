@@ -6,13 +6,13 @@ import TrialResults
 
 /// The sentences that describe a `Finding`. These methods only format findings; they make no decisions.
 extension TaskAnalysis {
-  /// Returns the sentences for the leading finding. If a further finding is that an arm is better than its reference, a
-  /// sentence about that follows.
+  /// Returns the sentences for the leading finding. If a further finding is that an arm is better than its reference,
+  /// or compares an arm that ignores what the user has named, a sentence about that follows.
   func sentences(about conclusion: Conclusion) -> [String] {
     let leading = conclusion.findings[0]
     let remedies = conclusion.findings.dropFirst().filter {
       if case .comparison(let difference) = $0 {
-        difference.verdict == .better && !conclusion.isAtChance
+        (difference.verdict == .better || experiments[0].settings.ignored != nil) && !conclusion.isAtChance
       } else {
         false
       }
@@ -44,6 +44,9 @@ extension TaskAnalysis {
         + (finding.needsMoreTestImages ? ["The test set is too small to rule out luck."] : [])
     case .shortcut(let shortcut):
       return sentences(about: shortcut)
+    case .follows(let following):
+      let all = following.sentences(about: subject([following.arm]))
+      return [claim(all[0], about: following.experiment)] + all.dropFirst()
     case .generalizationGap(let gap):
       let (place, origin) =
         gap.testSet.map { ($0.inQuotes, "the study’s own test images") } ?? ("the test images", "the validation images")

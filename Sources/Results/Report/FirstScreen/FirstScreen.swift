@@ -20,14 +20,14 @@ package struct FirstScreen: Codable, Sendable, Equatable {
   package let nextStep: String
   private let command: String
 
-  init(of task: TaskAnalysis, _ conclusion: Conclusion, warnings all: [Warning], in study: Study) {
+  init(of task: TaskAnalysis, _ conclusion: Conclusion, warnings all: [Warning], in study: Study, text: String) {
     finding = task.sentences(about: conclusion)
     table = ResultTable(of: task, finding: conclusion.findings[0], in: study)
     let restCount = all.count - Self.maxWarningCount
     warnings =
       all.prefix(Self.maxWarningCount).map(\.text)
       + (restCount > 0 ? ["The report has \(restCount.counted("more warning"))."] : [])
-    let step = conclusion.nextStep.text(for: task, in: study)
+    let step = conclusion.nextStep.text(for: task, in: study, folderCommand: StudyFileChecksum.command(writing: text))
     nextStep = "Next, \(step.purpose):"
     command = step.command
   }
@@ -35,30 +35,26 @@ package struct FirstScreen: Codable, Sendable, Equatable {
   /// The finding as one text.
   package var text: String { finding.joined(separator: " ") }
 
-  /// Returns the command of the next step, with `DIRECTORY` and `STUDY` replaced by the paths that are given.
-  package func command(directory: String? = nil, studyFile: String? = nil) -> String {
-    let paths = ["DIRECTORY": directory, "STUDY": studyFile].compactMapValues { $0?.shellWord }
-    return command.split(separator: " ").map { paths[String($0)] ?? String($0) }.joined(separator: " ")
-  }
+  package func command(with paths: StudyPaths) -> String { paths.filling(command) }
 
   /// Returns the screen for a terminal. Only the command can make a line longer than 100 characters, since it has to be
   /// copied whole.
-  package func lines(directory: String?, studyFile: String?) -> [String] {
+  package func lines(with paths: StudyPaths) -> [String] {
     let labeled = warnings.enumerated().map { ($0 < Self.maxWarningCount ? "warning: " : "") + $1 }
     return TerminalText.joined([
       TerminalText.lines([text], indentation: ""), table.lines, TerminalText.lines(labeled),
-      TerminalText.lines(ofStep: nextStep, command: command(directory: directory, studyFile: studyFile)),
+      TerminalText.lines(ofStep: nextStep, command: command(with: paths)),
     ])
   }
 
-  /// The parts of the report that follow its title, which is the finding.
-  var sections: [Section] {
+  /// Returns the parts of the report that follow its title, which is the finding.
+  func sections(with paths: StudyPaths) -> [Section] {
     [
       Section(id: "verdict", title: "Verdict", style: .finding, blocks: [.table(table.table)]),
       Section(id: "warnings", title: "Warnings", style: .warning, blocks: [.list(warnings)]),
       Section(
         id: "next", title: "Next step", style: .finding,
-        blocks: [.paragraph(RichText(markingCodeIn: nextStep) + " " + .code(command))]),
+        blocks: [.paragraph(RichText(markingCodeIn: nextStep) + " " + .code(command(with: paths)))]),
     ]
   }
 }

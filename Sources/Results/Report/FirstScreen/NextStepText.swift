@@ -4,7 +4,8 @@ import Studies
 
 extension NextStep {
   /// Returns the purpose of the step as a phrase, and its command.
-  func text(for task: TaskAnalysis, in study: Study) -> (purpose: String, command: String) {
+  /// - Parameter folderCommand: the command that writes the study file; `nil` if the file is the user's.
+  func text(for task: TaskAnalysis, in study: Study, folderCommand: String?) -> (purpose: String, command: String) {
     let run = "heatsweep run STUDY --output DIRECTORY"
     let runAgain = "heatsweep run STUDY --output NEW_DIRECTORY"
     switch self {
@@ -21,6 +22,17 @@ extension NextStep {
         isGroup ? run : runAgain
       )
     case .addMitigation: return ("add an arm with `mitigation: recommended`", run)
+    case .ignore(let names):
+      let purpose = "look at the pictures in the report, and name what should not decide the class"
+      guard let folderCommand else {
+        return ("\(purpose) in a new arm, as in `mitigation: {ignore: [\(names.joined(separator: ", "))]}`", run)
+      }
+      let options = [
+        study.subset?.trialsPerArm.map { "--trials \($0)" }, study.subset?.imagesPerSplit.map { "--images \($0)" },
+        task.source.customDataset?.settings.skipsDamagedFiles == true ? "--skip-damaged" : nil,
+        "--output DIRECTORY --ignore \(names.joined(separator: ","))",
+      ]
+      return ("\(purpose), for example", ([folderCommand] + options).compactMap(\.self).joined(separator: " "))
     case .makeMasks:
       return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
     case .addCounterexamples:

@@ -8,7 +8,12 @@ extension TaskAnalysis {
     let experiment = experiments[0]
     let arms = experiments.flatMap(\.arms)
     guard source.customDataset != nil, !arms.allSatisfy(\.included.isEmpty) else { return nil }
-    guard arms.allSatisfy({ Reliance(of: $0) == nil }) else {
+    let hasReliance = arms.contains { Reliance(of: $0) != nil }
+    guard experiment.concepts == nil else {
+      return hasReliance || !experiments.flatMap(\.followings).isEmpty
+        ? nil : "No concept is shown to mislead the model, but some shortcuts have no place in the image."
+    }
+    guard !hasReliance else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
     let reason =
@@ -24,6 +29,6 @@ extension TaskAnalysis {
         source.region == .attention
           ? "`region: attention` needs a pretrained transformer" : "the swap test has no result"
       }
-    return "No test for shortcuts in the images could run, since \(reason)."
+    return "No test for shortcuts in the images could run, since no concepts were looked for, and \(reason)."
   }
 }

@@ -145,6 +145,14 @@ struct Reference: Sendable {
     the other. Annals of Mathematical Statistics 18, 50–60.
     """)
 
+  static let concepts = [
+    "Ghorbani, A., Wexler, J., Zou, J., Kim, B. (2019). Towards automatic concept-based explanations. NeurIPS.",
+    """
+    Kuhn, L., Sadiya, S., Schlötterer, J., Buettner, F., Seifert, C., Roig, G. (2025). Efficient unsupervised shortcut \
+    learning detection and mitigation in transformers. ICCV.
+    """,
+  ].map { Reference("concepts as clusters of patches", isVariant: true, $0) }
+
   static let holm = Reference(
     "Holm’s correction",
     """

@@ -40,7 +40,8 @@ struct ReferenceSection {
       quantity.reference.map { Reference("the metric `\(quantity.rawValue)`", isVariant: quantity.origin != nil, $0) }
     }
     let hasDetector = externalTests.flatMap(\.predictions.values).contains { !$0.oodLevels.isEmpty }
-    return ofQuantities + (hasDetector ? [.outOfDistribution] : [])
+    let hasConcepts = analysis.experiments.contains { $0.concepts != nil }
+    return ofQuantities + (hasConcepts ? Reference.concepts : []) + (hasDetector ? [.outOfDistribution] : [])
   }
 
   private var statisticalReferences: [Reference] {

@@ -9,6 +9,10 @@ struct ImageGrid {
     var outline: String
 
     let label: String
+
+    /// A second line below the image; empty for none.
+    var note = ""
+
     var description: String
 
     /// - Parameters:
@@ -49,7 +53,7 @@ struct ImageGrid {
 
   var panel: Panel {
     let cellWidth = imageWidth + Self.gap
-    let cellHeight = imageHeight + Self.labelHeight + Self.gap
+    let cellHeight = imageHeight + Self.labelHeight * (items.allSatisfy(\.note.isEmpty) ? 1 : 2) + Self.gap
     let rows = (items.count + columns - 1) / columns
     let plot = Plot(width: Double(columns) * cellWidth, height: Self.titleHeight + Double(rows) * cellHeight)
     var panel = plot.panel(title: title, description: items.map(\.description).joined(separator: "; ") + ".") {
@@ -73,14 +77,17 @@ struct ImageGrid {
       // Without a frame, a white marker in a corner would look like a part of the page.
       svgShape("rect", ["x": x, "y": y, "width": imageWidth, "height": imageHeight], ["class": "image"])
       Plot.text(item.label, width: imageWidth + 8, x: x, y: y + imageHeight + 14, anchor: "start", style: "label")
+      if !item.note.isEmpty {
+        Plot.text(item.note, width: imageWidth + 8, x: x, y: y + imageHeight + 30, anchor: "start", style: "label")
+      }
     }
   }
 }
 
 extension ImageGrid {
   /// Creates the panel of an image beside its heatmap.
-  /// - Parameter label: the prediction that the heatmap explains.
-  init(heatmapOf example: ExampleMap, title: String, label: String) throws {
+  init(heatmapOf example: ExampleMap, title: String) throws {
+    let label = example.prediction
     var items = try [
       Item(example.pixels, example.format, label: "original", description: title),
       Item(example.pixels, example.format, map: example.map, label: label, description: "predicted: \(label)"),
@@ -91,5 +98,22 @@ extension ImageGrid {
     }
     self.init(title: title, format: example.format, items: items, columns: items.count)
     if columns == 3 { imageWidth = Self.imageWidthForThreeColumns }
+  }
+}
+
+extension Panel {
+  /// The legend of heatmaps, each of which is scaled to its own maximum.
+  static var colorBar: Panel {
+    let steps = 32
+    return Plot(width: 180, height: 62).panel(
+      title: "heatmap", description: "From 0 in black to the maximum in yellow."
+    ) {
+      for step in 0..<steps {
+        let color = ColorMap.color(Float(step) / Float(steps - 1))
+        svgShape("rect", ["x": 10 + 5 * Double(step), "y": 28, "width": 5.5, "height": 12], ["fill": color.css])
+      }
+      Plot.text("0", x: 10, y: 54, anchor: "start", style: "label")
+      Plot.text("its maximum", x: 170, y: 54, anchor: "end", style: "label")
+    }
   }
 }

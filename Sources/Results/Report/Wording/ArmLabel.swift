@@ -26,6 +26,7 @@ enum ArmLabel {
     var details: [String] = []
     if term.method != .hirescam { details.append(term.method.title) }
     if let fill = term.fill, Set(sameType.map(\.fill)).count > 1 { details.append(fill.title) }
+    if let ignored = term.ignored { details.append("ignores \(ignored.names.joined(separator: ", "))") }
     if term.mask != .inside { details.append(term.mask.title) }
     if term.maskFraction < 1 { details.append("\(NumberText.shortPercent(term.maskFraction)) of the masks") }
     if term.delayEpochs > 0 { details.append("from epoch \(term.delayEpochs + 1)") }

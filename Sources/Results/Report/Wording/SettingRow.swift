@@ -53,6 +53,7 @@ struct SettingRow: Sendable {
     SettingRow("target layers", fields: ["target_layers"]) { $0.targetLayersTitle },
     SettingRow("target class", fields: ["target_class"]) { $0.targetClassTitle },
     SettingRow("replacement", fields: ["fill"]) { $0.fill?.title },
+    SettingRow("ignores", fields: ["ignore"]) { $0.ignored?.names.joined(separator: ", ") },
     SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
     // `delayEpochs` is the number of epochs before the loss is added; the report counts epochs from 1.
     SettingRow("mitigation starts in epoch", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
@@ -195,7 +196,7 @@ extension MitigationSettings {
   }
 
   fileprivate var maskTitle: String? {
-    guard requirement != .groups else { return nil }
+    guard requirement != .groups, ignored == nil || mask != .inside else { return nil }
     return mask.title + (maskFraction < 1 ? ", for \(NumberText.shortPercent(maskFraction)) of the images" : "")
   }
 

@@ -44,7 +44,12 @@ package struct ModelTest: Sendable {
   /// Returns the outcomes that a metric is a function of; `nil` if its edit has not run. The scope is not applied.
   package func outcomes(for metric: Metric) -> Outcomes? {
     if let version = metric.quantity.version {
-      return part == "" ? result.versions[version]?.outcomes(among: outcomes) : nil
+      guard part == "" else { return nil }
+      if let rows = images.selections[version] { return outcomes.subset(rows) }
+      // The pasted images of the named concepts count together.
+      let names = [version] + images.namedConcepts.map { "\(version) \($0)" }
+      let parts = names.compactMap { result.versions[$0]?.outcomes(among: outcomes) }
+      return parts.count > 1 ? Outcomes(pooling: parts) : parts.first
     }
     let values = result.measurements[metric.key]?.values ?? []
     return values.count == result.trueClasses.count ? outcomes.measuring(values) : outcomes

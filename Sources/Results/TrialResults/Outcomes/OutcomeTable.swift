@@ -14,7 +14,7 @@ package struct OutcomeTable: Sendable {
     var isPerPatient = false
   }
 
-  /// A minimum over classes or groups that is computed from the outcomes of all folds.
+  /// A metric that is computed from the outcomes of all folds.
   private struct Pooled {
     let value: Double
     let imageCount: Int
@@ -60,7 +60,7 @@ package struct OutcomeTable: Sendable {
       }
     }
     for round in Dictionary(grouping: tested, by: \.round).values {
-      for quantity in Quantity.minima { pool(round, by: quantity) }
+      for quantity in Quantity.pooled { pool(round, by: quantity) }
     }
   }
 
@@ -82,8 +82,10 @@ package struct OutcomeTable: Sendable {
 
   private mutating func pool(_ round: [TrialRecord], by quantity: Quantity) {
     guard Metric(quantity).isPooled(in: round[0].trial.experiment.source) else { return }
-    let folds = round.compactMap { record in test(of: record).map { (trial: record.trial.number, $0.outcomes) } }
-      .filter(\.1.arePatientsKnown)
+    let folds = round.compactMap { record in
+      test(of: record)?.outcomes(for: Metric(quantity)).map { (trial: record.trial.number, $0) }
+    }
+    .filter(\.1.arePatientsKnown)
     guard !folds.isEmpty, let score = quantity.score(of: Outcomes(pooling: folds.map(\.1))) else { return }
     var start = 0
     for (trial, outcomes) in folds {
@@ -190,6 +192,15 @@ package struct OutcomeTable: Sendable {
     return scores
   }
 
+  /// Returns a metric of each round of some models, from the outcomes of all its folds.
+  package func pooledScores(of records: [TrialRecord], by quantity: Quantity) -> ModelScores {
+    let rounds = Dictionary(grouping: records, by: \.trial.round).compactMapValues { round in
+      let folds = round.compactMap { test(of: $0)?.outcomes(for: Metric(quantity)) }
+      return folds.isEmpty ? nil : Outcomes(pooling: folds)
+    }
+    return ModelScores(rounds: rounds, by: quantity, isCrossValidated: records.first?.trial.fold != nil)
+  }
+
   /// Returns an external metric of the ensemble of some models, with its interval over the patients.
   package func estimate(ofMeanOf records: [TrialRecord], by metric: Metric) -> Estimate? {
     var scores = ModelScores(tests(ofMeanOf: records, scope: metric.scope).score(of: metric.quantity, by: nil))
@@ -211,7 +222,7 @@ extension Metric {
   /// images is found in that way even if there is only one.
   package func isPooled(in source: ImageSource) -> Bool {
     source.foldCount != nil
-      ? Quantity.minima.contains(quantity) : quantity == .worstGroupAccuracy && source.customDataset != nil
+      ? Quantity.pooled.contains(quantity) : quantity == .worstGroupAccuracy && source.customDataset != nil
   }
 }
 
@@ -224,4 +235,9 @@ extension TrialRecord {
 extension Trial {
   /// A value that is equal for the trials of an arm that together test each fold once.
   package var roundID: [String] { [experiment.name, arm.name, "\(round)"] }
+}
+
+extension Quantity {
+  /// The quantities of which a single fold may have too few images.
+  fileprivate static let pooled = all.filter { minima.contains($0) || $0.requirement == .concepts }
 }

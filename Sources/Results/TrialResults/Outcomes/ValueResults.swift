@@ -37,8 +37,15 @@ package struct ValueResults: Sendable {
 
   /// Returns the mean over the models, with its interval over the patients; `nil` if the quantity is undefined.
   package func estimate(of quantity: Quantity) -> Estimate? {
-    let scores = rounds.compactMapValues { quantity.score(of: $0)?.clustered(by: $0.patients) }
-    // The folds were pooled above, so they are passed as a single fold.
-    return ModelScores(byReplicate: scores, foldCount: isCrossValidated ? 1 : nil, observationCount: count).mean()
+    ModelScores(rounds: rounds, by: quantity, isCrossValidated: isCrossValidated).mean()
+  }
+}
+
+extension ModelScores {
+  /// - Parameter rounds: the outcomes by `Trial.round`. Their folds are pooled, and so count as a single one.
+  init(rounds: [Int: Outcomes], by quantity: Quantity, isCrossValidated: Bool) {
+    self.init(
+      byReplicate: rounds.compactMapValues { quantity.score(of: $0)?.clustered(by: $0.patients) },
+      foldCount: isCrossValidated ? 1 : nil, observationCount: rounds.values.map(\.count).max() ?? 0)
   }
 }

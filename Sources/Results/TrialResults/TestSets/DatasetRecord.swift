@@ -1,4 +1,6 @@
+import Attribution
 import Datasets
+import Evaluation
 import Images
 import Studies
 
@@ -25,11 +27,33 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
   /// The test images of each fold of a cross-validation, or of the only split.
   package var folds: [TestImages]
 
+  /// The concepts, which are stored apart; `nil` if they were not looked for.
+  package private(set) var concepts: ConceptRecord?
+
   package init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
     self.experiment = experiment
     self.grouping = grouping
     self.warnings = warnings
     self.folds = folds
+  }
+
+  /// Adds the concepts, and the test images in which they mislead.
+  /// - Parameter named: the numbers of those that the user has named.
+  package mutating func add(_ record: ConceptRecord, named: [Int]) {
+    concepts = record
+    for number in record.concepts.all.map(\.number) + (named.isEmpty ? [] : [Int?.none]) {
+      guard let (misleading, agreeing) = record.contrast(of: number.map { [$0] } ?? named) else { continue }
+      for (quantity, rows) in [(Quantity.misleading(number), misleading), (.agreeing(number), agreeing ?? [])] {
+        for (fold, rows) in zip(folds.indices, rows) where rows.allSatisfy(folds[fold].files.indices.contains) {
+          folds[fold].selections[quantity.version ?? ""] = rows
+        }
+      }
+    }
+    for fold in folds.indices { folds[fold].namedConcepts = named }
+  }
+
+  private enum CodingKeys: CodingKey {
+    case experiment, grouping, warnings, setupWarnings, unusableFiles, screening, folds
   }
 
   /// Returns whether the arrays of a stored record have consistent sizes, and match the number of classes of the
@@ -54,6 +78,16 @@ package struct TestImages: Codable, Sendable, Equatable {
 
   /// Each image's value in each metadata column of `DatasetRecord.screening`; empty for external test sets.
   package var columns: [ImageColumn] = []
+
+  /// The unedited images on which the metrics of concepts are measured, by `Quantity.version`.
+  var selections: [String: [Int]] = [:]
+
+  /// The numbers of the concepts that the user has named.
+  var namedConcepts: [Int] = []
+
+  private enum CodingKeys: CodingKey {
+    case files, groups, patients, patientNames, columns
+  }
 
   package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
     self.patientNames = patientNames
@@ -93,10 +127,6 @@ extension Study {
       let screening = prepared.summary.screening.reported
       let columns = prepared.columns.filter { column in screening.columns.contains { $0.name == column.name } }
       let setsByFold = (0..<foldCount).map { prepared.sets.fold($0, of: foldCount) }
-
-      func used(_ images: ImageDataset) -> ImageDataset {
-        images.subset(0..<min(images.count, subset?.imagesPerSplit ?? .max))
-      }
 
       let folds = setsByFold.map { sets in
         let test = used(sets.test)

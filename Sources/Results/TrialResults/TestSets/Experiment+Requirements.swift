@@ -15,7 +15,8 @@ extension Experiment {
   ) {
     let used = folds.map(\.withoutUnselectedSlices)
     let counts = SampleCounts(used)
-    let ofMethods = alternatives.flatMap(\.mitigations).map(\.type).uniqued().flatMap { kind in
+    let ofMethods = alternatives.flatMap(\.mitigations).filter { $0.ignored == nil }.map(\.type).uniqued().flatMap {
+      kind in
       kind.sampleRequirements(hasMasks: !source.format.segments.isEmpty).map { ("`\(kind.name)`", $0) }
     }
     let ofMasks = used.flatMap { maskWarnings(on: $0, seed: seed) }.uniqued()
@@ -76,7 +77,7 @@ extension Experiment {
     let cache = MitigationMasks.Cache()
     // The regions that a localizer predicts are unknown before it is trained.
     return alternatives.filter { !$0.usesPredictedRegion }.flatMap { arm in
-      arm.mitigations.filter { $0.type.addsLossTerm && $0.maskFraction > 0 }.compactMap {
+      arm.mitigations.filter { $0.type.addsLossTerm && $0.maskFraction > 0 && $0.ignored == nil }.compactMap {
         mitigation -> DatasetWarning? in
         guard let network = try? arm.backbone(for: source.format) else { return nil }
         let problem = mitigation.implementation.problem(in: network) {

@@ -102,6 +102,11 @@ package struct TrialExamples: Sendable, Equatable {
     let chosen =
       Self.commonImages(images).map { (Role.common, $0) } + Self.rankedImages(result)
       + result.mostConfidentErrors.prefix(Self.maxErrorCount).map { (Role.error, $0.image) }
+    try self.init(chosen, in: images, heatmaps: heatmaps)
+  }
+
+  /// Creates the examples of some test images.
+  package init(_ chosen: [(Role, Int)], in images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
     let emptyMap = [Float](repeating: 0, count: images.format.pixelsPerImage)
     examples = zip(chosen, try heatmaps(chosen.map(\.1))).map { choice, heatmap in
       let (role, image) = choice

@@ -7,6 +7,9 @@ extension Arm {
     mitigations.contains { $0.type.effects.contains(effect) }
   }
 
+  /// What the arm is trained to ignore by name; `nil` for nothing.
+  package var ignored: Ignored? { mitigations.compactMap(\.ignored).first }
+
   /// The mitigations that predict the relevant region of an image, to pool over it or to crop to it.
   var regionPredictors: [MitigationSettings] { mitigations.filter { $0.type.predictsRegions && $0.centerBox == nil } }
 

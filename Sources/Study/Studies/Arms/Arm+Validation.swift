@@ -94,6 +94,11 @@ extension Arm {
   private func missingDataError(of mitigation: MitigationSettings, in experiment: Experiment) -> String? {
     let source = experiment.source
     let name = mitigation.type.name
+    if mitigation.ignored != nil {
+      guard experiment.findsConcepts else { return "`ignore` needs the concepts of `data`; remove `concepts: false`" }
+      let cropping = mitigations.first { $0.type.effects.contains(.cropsToRegion) }
+      return cropping.map { "`ignore` needs whole images, which `\($0.type.name)` crops; give each an arm of its own" }
+    }
     switch mitigation.requirement {
     case .masks:
       if experiment.learnsRegionsFromAttention(self) { return nil }

@@ -6,7 +6,7 @@ extension ArmSetting {
   /// `flip: [horizontal, vertical]` gives one arm, whereas `epochs: [1, 2]` gives two. A grid over such a field must be
   /// written as `{grid: [...]}`.
   static let listFieldNames: Set<String> = [
-    "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers", "start_from",
+    "ignore", "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers", "start_from",
   ]
 
   /// Returns the names of the settings to drop from one point of a grid or choice, because they conflict with a swept

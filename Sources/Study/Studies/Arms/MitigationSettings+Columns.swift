@@ -10,6 +10,7 @@ extension MitigationSettings {
     column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
     column("target_class") { $0.targetClass.rawValue },
+    column("ignore") { $0.ignored?.names.joined(separator: " ") },
     column("mask") { $0.mask.rawValue },
     column("scale") { $0.type.fields.contains(.scale) ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },

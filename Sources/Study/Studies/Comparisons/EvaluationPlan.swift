@@ -1,6 +1,7 @@
 import Attribution
 import Documents
 import Evaluation
+import Mitigations
 import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
@@ -20,13 +21,16 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// insertion metrics. With 0, these methods and metrics are skipped.
   package var slowMethodImages: Int
 
-  /// Whether to skip the robustness tests, which zoom, and which replace, remove or add the region that masks mark as
+  /// Whether to skip the robustness tests, which replace, remove or add the region that masks mark as
   /// irrelevant. They take longer than all other tests together.
   package var skipsRobustness = false
 
   /// Whether to skip the counterfactual test sets (variants) of a built-in dataset, such as images without the
   /// shortcut.
   package var skipsVariants = false
+
+  /// `true` to look for no concepts, and not to test the framing. Otherwise `nil`, as before version 5.
+  package var skipsConcepts: Bool?
 
   package var swapTest = SwapPolicy.auto
 
@@ -49,11 +53,12 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: [
-      "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity", "metric",
+      "methods", "slow_method_images", "concepts", "robustness", "swap_test", "variants", "sensitivity", "metric",
     ])
     methods = try fields["methods"].map(Self.methods(in:)) ?? Self.activationMaps.methods
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false
+    skipsConcepts = try fields["concepts"]?.bool() == false ? true : nil
     swapTest = try fields["swap_test"]?.choice(SwapPolicy.self) ?? .auto
     skipsVariants = try fields["variants"]?.bool() == false
     metric = try fields["metric"]?.choice(SelectionMetric.self) ?? .score
@@ -86,7 +91,12 @@ extension Experiment {
     return evaluation.swapTest == .auto ? dataset.needsSwapTest : evaluation.swapTest == .always
   }
 
-  /// The edits of the test images that the trials make.
+  package var findsConcepts: Bool { source.customDataset != nil && evaluation.skipsConcepts != true }
+
+  /// What the user has named as a shortcut, in the last arm that names any.
+  package var ignored: Ignored? { arms.compactMap(\.ignored).last }
+
+  /// The edits of the test images that the models take.
   package var edits: [Edit] { Edit.all.filter { evaluates(Metric($0.quantities[0])) } }
 
   /// Each trial's share of the images that an edit samples.
@@ -101,7 +111,9 @@ extension Experiment {
       return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
     }
     if quantity.requirement == .variants { return !evaluation.skipsVariants }
-    if [.irrelevantRegions, .ownImages].contains(quantity.requirement) { return !evaluation.skipsRobustness }
+    if quantity.requirement == .irrelevantRegions { return !evaluation.skipsRobustness }
+    if quantity.requirement == .ownImages { return findsConcepts }
+    if quantity.requirement == .concepts { return findsConcepts && ignored?.numbers.isEmpty == false }
     return quantity.requirement != .objects || runsSwapTest
   }
 }

@@ -106,7 +106,7 @@ package struct Metric: Sendable, Hashable {
     // Before the images are read, `classes` is empty.
     case .twoClasses: source.format.classes.count <= 2
     case .orderedClasses: source.customDataset?.settings.areClassesOrdered == true
-    case .ownImages: source.customDataset != nil
+    case .ownImages, .concepts: source.customDataset != nil
     case .irrelevantRegions: source.mayHaveIrrelevantRegions
     case .objects: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
     // Any variant suffices, so that one list of comparisons can serve several demos.

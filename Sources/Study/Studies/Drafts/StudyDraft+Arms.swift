@@ -1,10 +1,11 @@
 import Documents
+import Files
 import Mitigations
 
 /// The arms of a generated study file. Arms that are slow or unlikely to help are written as comments.
 extension StudyDraft {
   func armEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
-    [.item(["name": "baseline"])] + mitigatedArms(after: check)
+    [.item(["name": "baseline"])] + mitigatedArms(after: check) + options.ignoringArms
   }
 
   /// The name of the arm with group logit adjustment.
@@ -52,11 +53,9 @@ extension StudyDraft {
       .disabled(arm(.backgroundExchange)),
     ]
     guard hasMasks else {
-      return [
-        .comment("Sees only the center of each image:"),
-        .item(["name": "center", "mitigation": "recommended"]),
-        .comment("With `region: attention`, use this arm instead. It classifies the object that the network finds:"),
-        .disabled(pooled),
+      let center = options.ignoresBorder ? [.comment("Sees only the center of each image:"), Options.centerArm] : []
+      return center + [
+        .comment("With `region: attention`, this arm classifies the object that the network finds:"), .disabled(pooled),
       ]
     }
     return [arm(recommended)] + (locatesObjects ? [pooled] + exchange : [])
@@ -64,5 +63,38 @@ extension StudyDraft {
 
   private func arm(_ mitigation: MitigationKind) -> YAMLEntry {
     .item(["name": .text(mitigation.name), "mitigation": .text(mitigation.name)])
+  }
+}
+
+extension StudyDraft.Options {
+  private static let centerName = "center"
+
+  fileprivate static var centerArm: YAMLEntry { .item(["name": .text(centerName), "mitigation": "recommended"]) }
+
+  fileprivate var ignoringArms: [YAMLEntry] {
+    ignored.map { ignored in
+      let names =
+        ignored.numbers.map { YAMLValue.number($0) } + (ignored.hasFraming ? [.text(Ignored.framingName)] : [])
+      let name = (["ignore"] + ignored.names).joined(separator: "_")
+      return .item(["name": .text(name), "mitigation": ["ignore": .list(names)]])
+    }
+  }
+
+  /// Returns the options with the arms that earlier ones have added to a study, since it can only grow.
+  package func keepingArms(of stored: Study?) -> Self {
+    let arms = stored?.experiments.first?.arms ?? []
+    var options = self
+    options.ignored = (arms.compactMap { $0.ignored.flatMap { Ignored($0.names) } } + ignored).uniqued(by: \.names)
+    options.ignoresBorder = ignoresBorder || arms.contains { $0.name == Self.centerName && $0.seesOnlyCenter }
+    return options
+  }
+
+  /// Throws if the options add an arm, which heatsweep does not write into a user's own study file.
+  package func requireNothingIgnored(in path: String) throws {
+    let arms = (ignoresBorder ? [Self.centerArm] : []) + ignoringArms
+    guard !arms.isEmpty else { return }
+    let lines = arms.yaml.split(separator: "\n").map { "`\($0)`" }.list("and")
+    let setting = ignoresBorder ? ", and remove any `swap_test: never`" : ""
+    throw HeatsweepError("--ignore: \(path) is your own study file; add \(lines) to its `arms` instead\(setting)")
   }
 }

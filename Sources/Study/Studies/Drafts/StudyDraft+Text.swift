@@ -91,6 +91,9 @@ extension StudyDraft {
       fields.append(.field("swap_test", "always", comment: "tests whether models rely on what is outside the masks"))
       fields.append(.field("robustness", .boolean(false), comment: "set `true` to report `robust_accuracy`"))
     }
+    if !hasMasks, !options.ignoresBorder {
+      fields.append(.field("swap_test", "never", comment: "`auto` tests whether models rely on the border"))
+    }
     return fields.isEmpty ? [] : [.field("evaluation", .block(fields))]
   }
 
@@ -115,8 +118,8 @@ extension StudyDraft {
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
     let hint = """
-      Without masks, models are tested for their reliance on the border. `heatsweep check` shows it, and how to move it.
-      For another region, rename the arm `center`, and remove the `#` before one of these lines:
+      If you know what should decide the class, add an arm with `mitigation: recommended`, set `swap_test: auto`, and
+      remove the `#` before one of these lines:
       """
     return [.comment(hint)] + examples.map(YAMLEntry.disabled)
   }

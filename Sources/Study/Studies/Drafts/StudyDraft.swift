@@ -4,6 +4,7 @@ import Documents
 import Files
 import Foundation
 import Images
+import Mitigations
 import Networks
 
 /// The study that heatsweep proposes for a folder of images. The study trains a few models within minutes.
@@ -22,6 +23,11 @@ package struct StudyDraft: Sendable {
     package var counterexamples: String?
 
     package var patients: PatientRule
+
+    /// What each of some arms ignores, and whether one sees only the center. These are not part of the `command`, so
+    /// that its study grows by them.
+    package var ignored: [Ignored] = []
+    package var ignoresBorder = false
 
     package init(
       model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil, patients: PatientRule = .unstated
@@ -92,6 +98,9 @@ package struct StudyDraft: Sendable {
     self.options = options
     self.architecture = architecture
     self.pseudoMasks = pseudoMasks
+    if options.ignoresBorder, hasMasks {
+      throw HeatsweepError("--ignore border: \(folder.relativePath) has masks, which say what to ignore; omit `border`")
+    }
     // The numbers of channels and classes are arbitrary, since they do not affect the kind of head.
     // An error is ignored here, and reported when the generated study file is parsed.
     let network = try? architecture.network(

@@ -19,6 +19,13 @@ package struct StudyFileChecksum {
     isEdited = match.contents != Self.digest(text.replacingCharacters(in: match.range, with: ""))
   }
 
+  /// Returns the command that writes a study file, with any subset; `nil` if the user has written or edited the file.
+  package static func command(writing text: String) -> String? {
+    let whole = text.components(separatedBy: "\n# \(StudySubset.comment)")[0]
+    guard let command = whole.firstMatch(of: /Written by `(heatsweep run .*)` for \d/)?.1 else { return nil }
+    return Self(in: whole, command: String(command))?.isEdited == false ? String(command) : nil
+  }
+
   /// Returns the text of a study file, followed by its checksum line.
   static func appended(to text: String, command: String) -> String {
     let body = text + "\n"

@@ -3,8 +3,9 @@ import Documents
 
 /// The rule for edits of a study file: a study can only grow.
 ///
-/// An edit may add trials, final trials, arms and experiments, and may change `max_time`. The studies are compared as
-/// they were resolved, so that spelling out a default or moving a file is no change, but replacing an image is one.
+/// An edit may add trials, final trials, arms, experiments, the swap test and concepts, and may change `max_time`. The
+/// studies are compared as they were resolved, so that spelling out a default or moving a file is no change, but
+/// replacing an image is one.
 package struct StudyGrowth {
   /// A field that has changed in a way that the rule forbids.
   package struct Violation {
@@ -94,7 +95,9 @@ package struct StudyGrowth {
     var evaluation = new.evaluation
     evaluation.swapTest = old.evaluation.swapTest
     evaluation.validatesSwaps = old.evaluation.validatesSwaps
-    require("evaluation", old.evaluation == evaluation && old.runsSwapTest == new.runsSwapTest)
+    // Stored models take the new tests when the run ends.
+    if new.findsConcepts { evaluation.skipsConcepts = old.evaluation.skipsConcepts }
+    require("evaluation", old.evaluation == evaluation && (new.runsSwapTest || !old.runsSwapTest))
     requireAll(old.arms.map(new.nameOfSuccessor), in: new.arms.map(\.name), of: "arms")
   }
 

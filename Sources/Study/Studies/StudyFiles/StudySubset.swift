@@ -2,6 +2,9 @@ import Documents
 
 /// Limits that reduce a study to the first trials of each arm and the first images of each split. `nil` means no limit.
 package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
+  /// The comment before the field that options append to a study file.
+  static let comment = "A subset of the study."
+
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
 
@@ -71,7 +74,7 @@ extension StudyFile {
     let limits = [("trials_per_arm", trials), ("images_per_split", images)].compactMap { name, limit in
       limit.map { (name: name, value: YAMLValue.number($0)) }
     }
-    let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
+    let entries: [YAMLEntry] = [.emptyLine, .comment(StudySubset.comment), .field("subset", .mapping(limits))]
     // Appending text, instead of writing the study again, preserves the user's comments and line numbers.
     let extended = text + entries.yaml
     // Appending a field gives invalid YAML if the file is in flow style (`{...}`), or has a document end marker.

@@ -42,9 +42,8 @@ extension Arm {
   ///
   /// The value is `allLayers` if the mitigations need different inputs, or need edited images only after a delay.
   var mitigationInput: MitigationInput {
-    // For a linear probe, the variance loss needs no input per step: it is quadratic in the weights, and its matrix is
-    // computed once before fitting.
-    let perStepMitigations = mitigations.filter { !(isLinearProbe && $0.type.effects.contains(.penalizesVariance)) }
+    // For a linear probe, a quadratic loss needs no input per step, since its matrix is computed once.
+    let perStepMitigations = mitigations.filter { !(isLinearProbe && $0.type.isQuadratic) }
     let inputs = Set(perStepMitigations.map(\.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
     let startsLater = mitigations.contains { $0.delayEpochs != 0 }

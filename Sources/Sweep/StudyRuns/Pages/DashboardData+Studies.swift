@@ -132,7 +132,7 @@ extension DashboardConclusion {
     self.init(
       finding: screen.finding.first ?? "", sentences: Array(screen.finding.dropFirst()),
       table: DashboardTable(screen.table), warnings: screen.warnings,
-      nextStep: "\(screen.nextStep) `\(screen.command(directory: directory.path))`",
+      nextStep: "\(screen.nextStep) `\(screen.command(with: StudyPaths(in: directory.absoluteURL)))`",
       report: html)
   }
 }

@@ -13,6 +13,7 @@ package struct Edit: Sendable {
     .swap,
     .variants,
     .framing,
+    .paste,
   ]
 
   /// The metrics of the edit. It runs if an experiment evaluates the first, whose version also names the edit.
@@ -47,6 +48,9 @@ package struct EditContext {
 
   /// The training images that lend their irrelevant regions; `nil` if they are unknown.
   package var donors: RegionDonors?
+
+  /// The concepts to paste; `nil` in a trial, since they are found when all trials have ended.
+  package var concepts: Concepts?
 
   /// Finds the objects. Returns `nil` if nothing can.
   package var swapTest: () throws -> SwapTest? = { nil }

@@ -6,7 +6,7 @@ import Randomness
 extension Edit {
   /// Zooms in and out by a seventh. A model fails if the classes were framed differently, as by two cameras.
   package static let framing = Edit(
-    quantities: [.framingAccuracy, .framingFlipRate], imageCount: { min(max($0 / 2, 2), $1) * zooms.count },
+    quantities: [.framingAccuracy, .framingFlipRate], imageCount: { min(max($0 / 2, 2), $1) * ImageFormat.zooms.count },
     run: { context in
       let images = context.images
       var random = RandomGenerator(seed: RandomGenerator.derive(context.seed, "framing"))
@@ -17,7 +17,7 @@ extension Edit {
       let byClass = Dictionary(grouping: shuffled) { images.classIndices[$0] }.valuesInKeyOrder
       let sample = Array(ImageOrder.interleaved(byClass).prefix(max(context.sampleSize / 2, 2)))
       context.willEvaluate("zoomed test images")
-      let byZoom = try zooms.map { zoom in
+      let byZoom = try ImageFormat.zooms.map { zoom in
         try context.classifier.decisions(count: sample.count) { images.image(sample[$0], zoomedBy: zoom) }
       }
       let answers = sample.indices.map { position in byZoom.map { $0[position].classIndex } }
@@ -25,8 +25,6 @@ extension Edit {
       let flips = zip(answers, sample).map { all, image in all.contains { $0 != context.predictedClasses[image] } }
       return EditResult(versions: ["framing": EditedPredictions(images: sample, classes: worst, flips: flips)])
     })
-
-  private static let zooms = [8.0 / 7, 7.0 / 8]
 }
 
 extension Quantity {

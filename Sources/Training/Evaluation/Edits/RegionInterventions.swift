@@ -14,6 +14,9 @@ struct RegionInterventions {
     /// The irrelevant region is replaced by the irrelevant region of one of the `donors`; see `RegionEditor.exchange`.
     case exchange([Bool], with: Int, region: [Bool])
 
+    /// The region gets the pixels of one of the `donors`.
+    case paste([Bool], from: Int)
+
     /// The irrelevant region is replaced by the mirrored center of one of the `donors`.
     case mirror([Bool], of: Int, center: PixelRectangle)
   }
@@ -54,6 +57,8 @@ struct RegionInterventions {
     case .exchange(let region, let source, let sourceRegion):
       editor.exchange(
         &changed, region: region, with: (donors.pixels(of: source, channels: images.format.channels), sourceRegion))
+    case .paste(let region, let source):
+      editor.copy(donors.pixels(of: source, channels: images.format.channels), to: &changed, where: region)
     case .mirror(let region, let source, let center):
       let donor = donors.pixels(of: source, channels: images.format.channels)
       editor.fill(&changed, region: region, mirroring: center, of: donor)

@@ -23,7 +23,8 @@ extension Quantity {
   package static let minima: [Quantity] = [.worstClassAccuracy, .worstGroupAccuracy]
 
   /// The quantities that users can name, in the order of their columns in tables.
-  package static let all = predictionQuantities + Edit.all.flatMap(\.quantities) + minima + heatmapQuantities
+  package static let all =
+    predictionQuantities + Edit.all.flatMap(\.quantities) + [.misleading(), .agreeing()] + minima + heatmapQuantities
 
   package static let ordinalQuantities = predictionQuantities.filter { $0.requirement == .orderedClasses }
 

@@ -56,6 +56,7 @@ package struct TrialWork {
     // A linear probe is fitted again in each inner fold, and once more with the validation images.
     let fitCount = arm.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
     trained = fitCount * (arm.isLinearProbe ? Self.lbfgsIterations : arm.epochs) * counts.training
+    if !arm.isLinearProbe, arm.hasMitigation(that: .pairsImages) { trained *= 2 }
     validated = (arm.isLinearProbe ? 1 : arm.epochs) * counts.validation
     explained = trial.isTested ? min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test : 0
     let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
@@ -89,6 +90,9 @@ package struct TrialWork {
     let total = counts.training + counts.validation + counts.test
     // All labels share the features of the unchanged images.
     stored[[trial.experiment.baseName] + key.dropFirst()] = total
+    if trial.arm.isLinearProbe, trial.arm.hasMitigation(that: .pairsImages) {
+      stored[key + ["pairs", trial.arm.name]] = min(total, MitigationKind.probePairCount)
+    }
     if trial.hasStep { stored[key + ["step", trial.arm.usesPredictedRegion ? trial.halfOfFolds : ""]] = total }
     guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total

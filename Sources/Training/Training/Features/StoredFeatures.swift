@@ -41,6 +41,23 @@ final class StoredFeatures {
     return ImageBatch(positions.map(sets.image(at:)), stored: stored)
   }
 
+  /// Returns what gives the outputs of the frozen layers for a range of some edited images.
+  /// - Parameter position: the number of edited images before these, and of all; `nil` if there are no others.
+  func outputs(ofEdited edited: [ImageDataset], from sets: ImageSets, position: (first: Int, total: Int)? = nil)
+    -> (Range<Int>) -> any StoredOutputs
+  {
+    let (first, total) = position ?? (0, edited.count)
+    return EditedFeatures(of: edited) { [self] source, network in
+      try progress.computingFeatures(for: position == nil ? "pairs" : "evaluating on changed images") { handler in
+        try cache.features(ofEdited: source, from: sets, by: network) { progress in
+          var whole = progress
+          whole.images = progress.images.map { (first + $0.done, total) }
+          try handler(whole)
+        }
+      }
+    }.outputs
+  }
+
   private struct Selection: StoredOutputs {
     let features: StoredFeatures
     let steps: [String]

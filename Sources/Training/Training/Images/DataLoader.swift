@@ -28,6 +28,9 @@ package struct DataLoader {
 
     /// The mitigations that have begun by the epoch.
     package let mitigations: [MaskedMitigation]
+
+    /// Up to half of the images, followed by their `Mitigation.pairedPixels`; `nil` for none.
+    let pairs: Tensor?
   }
 
   package var prefetcher = Prefetcher.forDefaultDevice
@@ -81,7 +84,8 @@ package struct DataLoader {
       let batch = Batch(
         input: try input.values(loaded.input), classes: trainingImages.classIndices(indices),
         indices: indices,
-        logitOffsets: logitOffsets.isEmpty ? [] : indices.flatMap { logitOffsets[$0] }, mitigations: loaded.mitigations)
+        logitOffsets: logitOffsets.isEmpty ? [] : indices.flatMap { logitOffsets[$0] }, mitigations: loaded.mitigations,
+        pairs: try loaded.pairs?.tensor())
       try body(position, batch)
     }
   }
@@ -93,18 +97,31 @@ package struct DataLoader {
 
   /// - Parameter draw: the number on which the augmentation of an image depends.
   private func load(_ batch: [Int], epoch: Int, draw: Int) throws -> (
-    input: PendingTensor, mitigations: [MaskedMitigation]
+    input: PendingTensor, mitigations: [MaskedMitigation], pairs: PendingTensor?
   ) {
     let active = masked(mitigations.filter { epoch >= $0.settings.delayEpochs }, for: batch, draw: draw)
     if let features = input.features {
       // There may be several versions of all images, one after the other.
       let first = epoch % input.versionCount * trainingImages.count
-      return (try features.load(batch.map { first + $0 }), active)
+      return (try features.load(batch.map { first + $0 }), active, nil)
     }
     let images = PendingTensor(stacking: batch.count, of: imageShape) {
       pixels(at: $0, of: batch, changedBy: active, epoch: epoch, draw: draw)
     }
-    return (images, active)
+    return (images, active, pairs(in: batch, active, epoch: epoch, draw: draw))
+  }
+
+  private func pairs(in batch: [Int], _ active: [MaskedMitigation], epoch: Int, draw: Int) -> PendingTensor? {
+    guard let (applied, masks) = active.first(where: { $0.applied.settings.type.effects.contains(.pairsImages) }),
+      applied.lossTerm != nil
+    else { return nil }
+    let pairs = batch.indices.prefix((batch.count + 1) / 2).compactMap { position in
+      let own = pixels(at: position, of: batch, changedBy: active, epoch: epoch, draw: draw)
+      let image = BatchImage(at: position, of: masks, epoch: epoch, trialSeed: seed, channels: imageShape[2]) { own }
+      return applied.mitigation.pairedPixels(of: image).map { (own: own, copy: $0) }
+    }
+    let all = pairs.map(\.own) + pairs.map(\.copy)
+    return all.isEmpty ? nil : PendingTensor(stacking: all.count, of: imageShape) { all[$0] }
   }
 
   private func masked(_ mitigations: [AppliedMitigation], for batch: [Int], draw: Int) -> [MaskedMitigation] {

@@ -67,7 +67,8 @@ package struct TrialImages: Sendable {
     let predicted = mitigation.takesPredictedRegions ? predictedRegions[mitigation.maskFraction] : nil
     return MitigationMasks(
       mitigation.mask, ofTrainingImagesIn: sets, fraction: mitigation.maskFraction,
-      negatives: mitigation.type.negativeMask, predicted: predicted, seed: seed, cache: maskCache)
+      negatives: mitigation.type.negativeMask, predicted: predicted, concepts: mitigation.ignored?.concepts, seed: seed,
+      cache: maskCache)
   }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }

@@ -32,15 +32,7 @@ final class SharedEvaluation: SharedFeatures {
   }
 
   func outputs(of edited: [ImageDataset], position: (first: Int, total: Int)) -> (Range<Int>) -> any StoredOutputs {
-    EditedFeatures(of: edited) { [self] source, network in
-      try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in
-        try stored.cache.features(ofEdited: source, from: sets, by: network) { progress in
-          var whole = progress
-          whole.images = progress.images.map { (position.first + $0.done, position.total) }
-          try handler(whole)
-        }
-      }
-    }.outputs
+    stored.outputs(ofEdited: edited, from: sets, position: position)
   }
 
   func probeDecisions(for batch: ImageBatch) throws -> [Decision] {

@@ -113,7 +113,9 @@ extension Arm {
   }
 
   fileprivate var usesMasks: Bool {
-    alternatives.flatMap(\.mitigations).contains { $0.type.requirement == .masks || $0.fill != nil }
+    alternatives.flatMap(\.mitigations).contains {
+      $0.ignored == nil && ($0.type.requirement == .masks || $0.fill != nil)
+    }
   }
 }
 

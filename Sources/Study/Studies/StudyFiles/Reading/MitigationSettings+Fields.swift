@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Images
 import Mitigations
 
 extension MitigationSettings {
@@ -10,7 +11,8 @@ extension MitigationSettings {
     // would otherwise be reported as unknown fields.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
-    let type = try formula ?? fields.required("type").choice(MitigationKind.self)
+    let implied: MitigationKind? = fields[Field.ignore.rawValue] != nil && fields["type"] == nil ? .logitPairing : nil
+    let type = try formula ?? implied ?? fields.required("type").choice(MitigationKind.self)
     for option in Field.allCases where !type.fields.contains(option) {
       guard let value = fields[option.rawValue] else { continue }
       let names = Field.allCases.filter(type.fields.contains).map { "`\($0.rawValue)`" }
@@ -19,6 +21,9 @@ extension MitigationSettings {
     }
     self.init(type)
     try fields.read(Self.settings, into: &self)
+    if ignored != nil, let fraction = fields[Field.maskFraction.rawValue] {
+      throw fraction.error("is for the masks of a dataset, which `ignore` replaces; remove it")
+    }
   }
 
   package static let fields =
@@ -44,6 +49,21 @@ extension MitigationSettings {
       Field.targetClass.rawValue,
       "The class that the map explains: `true` (default) or `predicted`. Not for `contrastive` and `variance`."
     ) { $0.targetClass = try $1.choice(TargetClass.self) },
+    Setting(
+      Field.ignore.rawValue,
+      """
+      The numbers of [concepts](concepts.md), whose regions take the place of the masks, such as `[1, 3]`. The default \
+      `type` is then `logit_pairing`, which also takes `framing`.
+      """
+    ) { settings, value in
+      let items = value.node.list == nil ? [value] : try value.items(expected: "concepts")
+      let takesFraming = settings.type.effects.contains(.pairsImages)
+      settings.ignored = Ignored(items.map { $0.node.text ?? "" })
+      guard let ignored = settings.ignored, takesFraming || !ignored.hasFraming else {
+        let numbers = "numbers of concepts from 1 to \(Concept.numbers.upperBound)"
+        throw value.error(expected: numbers + (takesFraming ? ", or `framing`" : ""), found: value.node.flowText)
+      }
+    },
     Setting(
       Field.mask.rawValue,
       """

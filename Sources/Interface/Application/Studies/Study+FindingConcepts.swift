@@ -1,0 +1,74 @@
+import Cluster
+import Datasets
+import Documents
+import Files
+import Foundation
+import Images
+import Kernels
+import Masking
+import Processes
+import Randomness
+import Studies
+import StudyRuns
+import Terminal
+import Training
+
+extension Study {
+  /// Returns the concepts of all experiments. Those that an output directory lacks are found, and stored there.
+  /// - Throws: `HeatsweepError` if DINOv2 is not available, and the errors of reading the images.
+  @discardableResult
+  func findConcepts(in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest) throws
+    -> [ConceptRecord]
+  {
+    var records = (try? storedConcepts(in: directory)) ?? []
+    let known = records.map(\.experiment)
+    let pending = experimentsByBaseName.filter { $0.contains { $0.findsConcepts && !known.contains($0.name) } }
+    guard !pending.isEmpty else { return records }
+    try WeightsDownload.fetchConceptNetwork()
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    Threads.setCount(AvailableCores.count)
+    for labels in pending {
+      let seed = RandomGenerator.derive(seed, "concepts")
+      let images = try labels.compactMap { try examinedImages(of: $0, seed: seed, datasets: datasets) }
+      progress.update("Looking for concepts")
+      let found = try device.infer {
+        try ConceptFinder(images, seed: seed, cache: features) { progress.update("Looking for concepts: \($0)") }
+          .records(origins: labels.map(originOfConcepts))
+      }
+      records = records.filter { !labels.map(\.name).contains($0.experiment) } + found
+    }
+    try directory.makeDirectory()
+    let table = try conceptTable(of: records, datasets: datasets)
+    try DurableFile.write(Data(table.utf8), to: OutputEntry.conceptTable.url(in: directory).path)
+    try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.concepts.url(in: directory).path)
+    return records
+  }
+
+  private func examinedImages(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ExaminedImages?
+  {
+    guard let prepared = try experiment.source.customDataset?.load(from: datasets) else { return nil }
+    let count = prepared.foldCount ?? 1
+    let folds = (0..<count).map { prepared.sets.fold($0, of: count).withoutUnselectedSlices }
+    return ExaminedImages(
+      experiment: experiment.name, sets: prepared.sets,
+      learned: folds.flatMap { [$0.training, $0.validation].map(used) },
+      tests: folds.map { used($0.test) }, seed: seed)
+  }
+
+  /// Returns a row per image. Its cells are empty if the image is outside the sample.
+  private func conceptTable(of records: [ConceptRecord], datasets: DatasetStore) throws -> String {
+    var rows = [["experiment", "file"] + Concept.numbers.map { "concept_\($0)" }]
+    for experiment in experiments {
+      guard let concepts = records.first(where: { $0.experiment == experiment.name })?.concepts,
+        let images = try experiment.source.customDataset?.load(from: datasets).sets.all
+      else { continue }
+      rows += zip(images.names, concepts.presence(at: images.positions)).map { name, bits in
+        let cells = concepts.all.map { concept in bits.map { $0 & concept.bit == 0 ? "0" : "1" } ?? "" }
+        return [experiment.baseName, name] + cells + repeatElement("", count: Concept.numbers.count - cells.count)
+      }
+    }
+    // The labels of a dataset have the same concepts.
+    return rows.uniqued { Array($0.prefix(2)) }.map(CSVWriter.line).joined()
+  }
+}

@@ -1,0 +1,87 @@
+import Attribution
+import Evaluation
+import Images
+import Statistics
+import Studies
+import TrialResults
+
+/// A test of whether a model follows a concept or the framing: how far its accuracy falls if that misleads.
+package struct ConceptTest: Encodable, Sendable, Equatable {
+  package enum Evidence: String, Encodable, Sendable {
+    /// Real images in which the concept misleads, against those of the same classes in which it agrees.
+    case misleading
+
+    /// The same against the validation images, since the concept misleads in most test images.
+    case reversed
+
+    case pasted, zoomed
+  }
+
+  /// Returns a metric of a model, with the influence of each patient.
+  package typealias Scores = (Quantity) -> ModelScores
+
+  package let evidence: Evidence
+  package let drop: Drop
+
+  /// Whether the drop is significant, and above the tolerance. Against validation images, it must be significantly
+  /// above it, since they differ from the test images in more than the concept.
+  package var isFollowed: Bool {
+    evidence == .reversed ? drop.isLarge : drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0
+  }
+
+  private init?(_ evidence: Evidence, from before: Estimate?, to after: Estimate?) {
+    guard let drop = Drop(from: before, to: after) else { return nil }
+    self.evidence = evidence
+    self.drop = drop
+  }
+
+  /// The tests of a model, whose intervals hold together.
+  package struct All {
+    let scores: Scores
+
+    /// The accuracy on the unedited images that were zoomed.
+    let unzoomed: ModelScores
+
+    let chance: Double
+
+    /// Returns the balanced accuracy on validation images for a number of tests.
+    var validation: (Int) -> Estimate? = { _ in nil }
+
+    var labelCount = 1
+
+    private var count: Int { (Concept.numbers.count + 1) * labelCount }
+
+    private func estimate(_ quantity: Quantity) -> Estimate? { scores(quantity).mean(testCount: count) }
+
+    /// Returns the test on real images, of one concept or of the named ones; `nil` if it has too few patients.
+    package func real(_ number: Int?) -> ConceptTest? {
+      let misled = estimate(.misleading(number))
+      return ConceptTest(.misleading, from: estimate(.agreeing(number)), to: misled)
+        ?? ConceptTest(.reversed, from: validation(count), to: misled)
+    }
+
+    package func pasted(_ number: Int?) -> ConceptTest? {
+      ConceptTest(.pasted, from: estimate(.pasteControl(number)), to: estimate(.pasted(number)))
+    }
+
+    /// Returns the test that decides. No mitigation passes that on real images by construction.
+    package func deciding(_ number: Int?) -> ConceptTest? { real(number) ?? pasted(number) }
+
+    /// The test of the framing; `nil` for a model that only guesses, since any edit changes its guesses.
+    package var framing: ConceptTest? {
+      guard let before = unzoomed.mean(testCount: count), before.interval?.lower ?? 0 > chance else { return nil }
+      return ConceptTest(.zoomed, from: before, to: estimate(.framingAccuracy))
+    }
+  }
+}
+
+extension ArmAnalysis {
+  package var conceptTests: ConceptTest.All {
+    let unzoomed = table.scores(of: included, by: Metric(.balancedAccuracy)) {
+      $0.subset($0.outcomes(for: Metric(.framingAccuracy))?.images ?? [])
+    }
+    return ConceptTest.All(
+      scores: { $0.requirement == .concepts ? table.pooledScores(of: included, by: $0) : scores(of: Metric($0)) },
+      unzoomed: unzoomed, chance: source.chanceAccuracy, validation: validationAccuracy, labelCount: source.labelCount)
+  }
+}

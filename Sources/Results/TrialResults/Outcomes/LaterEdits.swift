@@ -1,0 +1,35 @@
+import Evaluation
+
+/// What stored models did on the edits that they took after their trials had ended. A model that is trained again
+/// takes them anew.
+package struct LaterEdits: Codable, Sendable {
+  private struct Entry: Codable {
+    var versions: [String: EditedPredictions] = [:]
+    var obstacles: [String: Edit.Obstacle] = [:]
+  }
+
+  /// The entries by `TrialRecord.modelKey`.
+  private var entries: [String: Entry] = [:]
+
+  package init() {}
+
+  package mutating func add(_ result: EditResult, of edit: Edit, to record: TrialRecord) {
+    guard let key = record.modelKey else { return }
+    entries[key, default: Entry()].versions.merge(result.versions) { $1 }
+    entries[key]?.obstacles[edit.name] = result.obstacle
+  }
+
+  /// Returns a record with its later edits, unless these are damaged.
+  package func applied(to record: TrialRecord) -> TrialRecord {
+    guard let entry = record.modelKey.flatMap({ entries[$0] }) else { return record }
+    var edited = record
+    edited.result?.test?.versions.merge(entry.versions) { own, _ in own }
+    edited.result?.test?.obstacles.merge(entry.obstacles) { own, _ in own }
+    return edited.result?.valueError(in: record.trial.experiment) == nil ? edited : record
+  }
+}
+
+extension TrialRecord {
+  /// Identifies a model and its test images; `nil` if it has no digest, as in heatsweep 3.0.
+  package var modelKey: String? { result?.modelDigest.map { "\(trial.experiment.name) \(trial.fold ?? 0) \($0)" } }
+}
