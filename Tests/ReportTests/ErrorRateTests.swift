@@ -63,6 +63,33 @@ import Testing
     }
   }
 
+  private func followed(in study: NullStudy) -> [Following] { study.report.analysis.experiments.flatMap(\.followings) }
+
+  @Test func `model is rarely said to follow concepts that only go with the class, or the framing`() {
+    let studies = (0..<(isThorough ? 2000 : 120)).map { seed in
+      let design = NullDesign(seed: seed)
+      return (
+        groups: design.groups + ["all"],
+        isClaimed: !followed(in: NullStudy(design, seed: seed, conceptEffect: 0)).isEmpty
+      )
+    }
+    for group in Set(studies.flatMap(\.groups)).sorted() {
+      let claims = studies.filter { $0.groups.contains(group) }.map(\.isClaimed)
+      print("concepts, \(group): \(expectRate(of: claims, atMost: group == "all" ? 0.05 : 0.08, group)) %")
+    }
+  }
+
+  @Test(arguments: [false, true])
+  func `concept that decides the predictions is found, and no other`(hasFolds: Bool) {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: hasFolds ? [30, 30] : [100, 100], count: hasFolds ? 5 : 3)
+    design.hasFolds = hasFolds
+    design.armCount = 1
+    let study = NullStudy(design, seed: 1, conceptEffect: 4)
+    #expect(followed(in: study).map(\.concepts) == [[1]])
+    #expect(study.report.finding.hasPrefix("“arm0” follows concept 1. It gets"), "\(study.report.finding)")
+  }
+
   @Test func `mean over rare labels of few patients with many images is rarely taken for a result`() {
     var design = NullDesign()
     design.patientCounts = Array(repeating: [5, 1], count: 4)

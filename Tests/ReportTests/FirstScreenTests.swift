@@ -132,7 +132,7 @@ import TrialResults
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     let screen = try decoder.decode(File.self, from: report.summaryJSON()).firstScreen
-    #expect(screen.lines(directory: nil, studyFile: nil) == report.firstScreen.lines(directory: nil, studyFile: nil))
+    #expect(screen.lines(with: StudyPaths()) == report.firstScreen.lines(with: StudyPaths()))
     #expect(screen.finding == report.firstScreen.finding && screen.table.rows == report.firstScreen.table.rows)
     var rest = try #require(ReportTests.Reader.read(report.html())).text[...]
     let cells = screen.table.rows.joined().filter { !$0.isEmpty }

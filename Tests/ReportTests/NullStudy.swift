@@ -41,8 +41,15 @@ struct NullStudy {
   private var records: [TrialRecord] = []
   private var externalLogits: [String: ClassLogits] = [:]
 
+  /// The images of each experiment, with its classes; empty if the study has no concepts.
+  private var imagesWithConcepts: [String: [Image]] = [:]
+
+  /// How much the first concept adds to the features of the background; `nil` for a study without concepts.
+  private let conceptEffect: Double?
+
   /// - Parameter effect: how much the background, or else the second arm's features, say about the class.
-  init(_ design: NullDesign, seed: Int, effect: Double = 0) {
+  init(_ design: NullDesign, seed: Int, effect: Double = 0, conceptEffect: Double? = nil) {
+    self.conceptEffect = conceptEffect
     self.design = design
     random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "study"))
     for (part, counts) in design.patientCounts.enumerated() {
@@ -53,6 +60,7 @@ struct NullStudy {
     let imagesByLabel = Dictionary(
       uniqueKeysWithValues: study.experiments.map(\.name).map { ($0, $0 == "scans0" ? images : imagesOfAnotherLabel()) }
     )
+    if conceptEffect != nil { imagesWithConcepts = imagesByLabel }
     if design.training == .searchWithFinalTrials { study.experiments[0].finalTrials = 5 }
     var seen: [Int: [Image]] = [:]
     let rates = (1...(design.isSearch ? design.roundCount : 1)).map { Double($0) / 100 }
@@ -155,8 +163,34 @@ struct NullStudy {
         let sign = (image.classIndex + ((image.classIndex / 2) >> (number % 5))).isMultiple(of: 2) ? 1.0 : -1
         seen.features[index] += sign * size
       }
+      if let conceptEffect, concepts(in: image) & 1 != 0 {
+        for index in Self.objectFeatureCount..<Self.featureCount { seen.features[index] += conceptEffect }
+      }
       return seen
     }
+  }
+
+  /// Returns the `Concept.bit`s of an image. Each is in most patients of the second class, and in some of the others.
+  private func concepts(in image: Image) -> UInt8 {
+    var random = RandomGenerator(seed: RandomGenerator.derive(UInt64(images.count), "\(image.patient)"))
+    return (0..<8).reduce(0) { $0 | ((random.uniform() < 0.75) == (image.classIndex == 1) ? 1 << $1 : 0) }
+  }
+
+  private func conceptRecord(of experiment: Experiment) -> ConceptRecord? {
+    guard let images = imagesWithConcepts[experiment.name] else { return nil }
+    let zeros = [UInt8](repeating: 0, count: images.count)
+    var all = ImageDataset(
+      format: ImageFormat(height: 1, width: 1, classes: experiment.source.format.classes, segments: []),
+      intensities: .uint8(zeros), masks: zeros, classIndices: images.map(\.classIndex)
+    ).numbered(from: 0)
+    all.setPatients(images.map(\.patient), names: nil)
+    let found = Concepts(
+      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: true) }, rows: 1, columns: 1,
+      positions: all.positions, cells: images.map { [concepts(in: $0)] })
+    let tests = (0..<(design.foldCount ?? 1)).map { fold in
+      all.subset(images.indices.filter { images[$0].part == fold })
+    }
+    return ConceptRecord(experiment: experiment.name, origin: "", concepts: found, profiles: [], tests: tests)
   }
 
   private func list(_ images: [Image]) -> TestImages {
@@ -176,6 +210,7 @@ struct NullStudy {
 
   private func record(of experiment: Experiment, folds: [TestImages]) -> DatasetRecord {
     var record = DatasetRecord(experiment: experiment.name, folds: folds)
+    if let concepts = conceptRecord(of: experiment) { record.add(concepts, named: []) }
     guard design.groupAgreement != nil else { return record }
     let column = ScreenedColumn(
       groupColumn(of: images), classes: images.map(\.classIndex), classCount: design.classCount,
@@ -262,6 +297,24 @@ struct NullStudy {
     where design.edit == .swap {
       let all = Array(test.indices)
       result.set(quantity, areCorrect: outcomes(of: all, inBackgroundsOfOwnClass: isControl), of: all)
+    }
+    for number in Concept.numbers where conceptEffect != nil {
+      // The seams of both versions change the features alike, and each zoom changes them a little.
+      let edits =
+        [(Metric.Quantity.pasted(number), 1.0), (.pasteControl(number), 1)]
+        + (number == 1 ? [(.framingAccuracy, 0.1)] : [])
+      for (quantity, size) in edits {
+        let sample =
+          size < 1
+          ? Array(test.indices)
+          : Array(test.indices.filter { test[$0].classIndex != 1 }.prefix(max(31 / design.patientCounts.count, 2)))
+        let areCorrect = sample.map { index in
+          var image = test[index]
+          image.features = zip(image.features, noise()).map { $0 + size * $1 }
+          return decision(on: image).classIndex == image.classIndex
+        }
+        result.set(quantity, areCorrect: areCorrect, of: sample)
+      }
     }
     externalLogits[trial.id] = ClassLogits(of: images.filter { $0.part == nil }.map(decision))
     let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: accuracy)

@@ -127,7 +127,8 @@ import Testing
     #expect(html.contains("id=\"size-maps\"") && !html.contains("id=\"size-gallery\""))
     for index in study.examples.indices {
       study.examples[index].rank = nil
-      study.examples[index].error = "NOR 90 %"
+      study.examples[index].prediction = "NOR 90 %"
+      study.examples[index].isError = true
     }
     let bare = try study.report().html()
     #expect(bare.utf8.count < StudyReport.maxPageBytes)

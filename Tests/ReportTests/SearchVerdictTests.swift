@@ -208,7 +208,7 @@ struct SearchVerdictTests {
       mitigation: {choice: [none, {type: energy, weight: {low: 1, high: 9}}]}
       """
     let report = try report(fields, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
-    let lines = report.summary()
+    let lines = report.summary
     for name in [
       "learning_rate", "weight_decay", "label_smoothing", "optimizer", "augmentation.rotation", "mitigation",
     ] {

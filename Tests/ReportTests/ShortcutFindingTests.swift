@@ -223,7 +223,7 @@ import TrialResults
   @Test func `terminal has the further experiments before the first screen`() throws {
     let report = SyntheticStudy(trials: [6, 6]).report()
     #expect(
-      report.conclusions.map(\.experiment) == ["size", "marker"] && report.summary()[0].hasPrefix("Experiment marker: ")
+      report.conclusions.map(\.experiment) == ["size", "marker"] && report.summary[0].hasPrefix("Experiment marker: ")
     )
     report.checkFirstScreen()
   }

@@ -7,7 +7,7 @@ import TrialResults
 
 /// The case of a `Finding`, without its values.
 enum FindingKind {
-  case incomplete, noModels, chance, belowChance, shortcut, generalizationGap, confounded, comparison, result
+  case incomplete, noModels, chance, belowChance, shortcut, follows, generalizationGap, confounded, comparison, result
 
   init(_ finding: Finding) {
     self =
@@ -16,6 +16,7 @@ enum FindingKind {
       case .noModels: .noModels
       case .chance(_, _, _, let isBelow): isBelow ? .belowChance : .chance
       case .shortcut: .shortcut
+      case .follows: .follows
       case .generalizationGap: .generalizationGap
       case .confounded: .confounded
       case .comparison: .comparison
@@ -26,6 +27,12 @@ enum FindingKind {
 
 /// What a report concludes about the experiment that answers the study's question.
 extension StudyReport {
+  func summary(directory: String, studyFile: String? = nil) -> [String] {
+    var report = self
+    report.paths = StudyPaths(directory: directory, studyFile: studyFile)
+    return report.summary
+  }
+
   init(of study: Study, records: [TrialRecord], datasets: [DatasetRecord] = []) {
     self.init(
       study: study, studyText: "", records: records, datasets: datasets,
@@ -56,7 +63,7 @@ extension StudyReport {
 
   /// The summary for a terminal, with a line for each warning or remark, however long it is.
   func unwrappedSummary() -> [String] {
-    summary().joined(separator: "\n").replacing("\n  ", with: " ").components(separatedBy: "\n")
+    summary.joined(separator: "\n").replacing("\n  ", with: " ").components(separatedBy: "\n")
   }
 
   /// Returns the text of the page, with plain spaces.

@@ -1,6 +1,7 @@
 import Foundation
 import Images
 import Randomness
+import Report
 import TestKit
 import Testing
 
@@ -54,7 +55,7 @@ extension EndToEndTests {
       let screen = try sandbox.summary().firstScreen
       #expect(screen.finding[0] == "The baseline relies on the border." && screen.text.contains("histology"))
       #expect(screen.table.caption.contains("may still use other shortcuts"))
-      #expect(screen.command().hasPrefix("heatsweep masks"))
+      #expect(screen.command(with: StudyPaths()).hasPrefix("heatsweep masks"))
 
       func probabilities(_ model: String...) throws -> [Double] {
         try sandbox.succeed(["predict"] + model + ["new", "--output", "new.csv"])

@@ -11,7 +11,9 @@ let hasPatchWeights: Bool = {
   if download.fileStatus != nil { return true }
   guard let sandbox = try? StudySandbox() else { return false }
   // The download must outlast the sandbox's cache.
-  let run = try? sandbox.start(["fetch", "facebook/dinov2-small"], environment: ["HEATSWEEP_CACHE": ""])
+  let own = ["XDG_DATA_HOME", "HF_ENDPOINT"].map { ($0, ProcessInfo.processInfo.environment[$0] ?? "") }
+  let run = try? sandbox.start(
+    ["fetch", "facebook/dinov2-small"], environment: Dictionary(uniqueKeysWithValues: own + [("HEATSWEEP_CACHE", "")]))
   // A sandbox ends its processes when it is released.
   return withExtendedLifetime(sandbox) { (try? run?.waitForExit()) == 0 }
 }()
@@ -26,6 +28,7 @@ extension EndToEndTests {
 
     init() throws {
       sandbox = try StudySandbox()
+      try sandbox.linkWeights()
     }
 
     /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the

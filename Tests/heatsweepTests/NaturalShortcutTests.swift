@@ -23,6 +23,7 @@ extension EndToEndTests {
     @Test(arguments: datasets)
     func `robust accuracy is that on images without the shortcut, or undefined`(dataset: URL) throws {
       let sandbox = try StudySandbox()
+      try sandbox.linkWeights()
 
       func run(_ arguments: String...) throws {
         let run = try sandbox.start(arguments)

@@ -1,4 +1,5 @@
 import Documents
+import Files
 import Foundation
 import Networks
 import Synchronization
@@ -29,6 +30,13 @@ final class StudySandbox {
 
   deinit {
     ProcessList.removeTemporaryDirectory(root)
+  }
+
+  /// Gives the program the downloaded weights. Without them, its studies find no concepts, which saves minutes.
+  func linkWeights() throws {
+    let link = root.appending(path: "user-data/heatsweep")
+    try link.deletingLastPathComponent().makeDirectory()
+    try FileManager.default.createSymbolicLink(at: link, withDestinationURL: UserDirectory.data)
   }
 
   func write(_ text: String, to name: String) throws {
@@ -222,6 +230,7 @@ final class ProgramRun {
       "XDG_CONFIG_HOME": directory.appending(path: "configuration").path,
       "XDG_STATE_HOME": directory.appending(path: "state").path,
       "HF_HUB_CACHE": directory.appending(path: "hub-cache").path, "HF_HUB_OFFLINE": "0",
+      "XDG_DATA_HOME": directory.appending(path: "user-data").path, "HF_ENDPOINT": "file:///missing",
       "HEATSWEEP_TEST_CHECKPOINTS": "1",
     ]) { $1 }.merging(Python.bytecodeEnvironment) { $1 }.merging(environment) { $1 }
     process.standardInput = FileHandle.nullDevice
@@ -246,8 +255,11 @@ final class ProgramRun {
 
   var errors: String { (try? String(contentsOf: standardError, encoding: .utf8)) ?? "" }
 
-  /// The errors without lines such as `Writing the report`, which appear only if a step happens to take seconds.
-  var messages: String { errors.replacing(/(?m)^[A-Z][a-z]+ing .*\n/, with: "") }
+  /// The errors without lines such as `Writing the report`, which appear only if a step happens to take seconds, and
+  /// without the warning that DINOv2 is missing.
+  var messages: String {
+    errors.replacing(/(?m)^([A-Z][a-z]+ing |warning: the report has no concepts: cannot download).*\n/, with: "")
+  }
 
   /// The lines of `messages`.
   var errorLines: [Substring] { messages.split(separator: "\n") }

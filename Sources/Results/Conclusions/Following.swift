@@ -51,9 +51,9 @@ package struct Following: Encodable, Sendable, Equatable {
     guard test != nil || framing != nil else { return nil }
   }
 
-  /// What a user would name first, as in `--ignore`.
+  /// What a user might name first, as in `--ignore`. Many models mind a zoom a little, so that it must matter most.
   package var suggestion: [String] {
-    concepts.prefix(1).map { "\($0)" } + (framing == nil ? [] : [Ignored.framingName])
+    concepts.prefix(1).map { "\($0)" } + (framing?.drop.size ?? 0 > test?.drop.size ?? 0 ? [Ignored.framingName] : [])
   }
 }
 

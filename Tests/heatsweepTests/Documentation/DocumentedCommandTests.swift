@@ -79,6 +79,7 @@ extension EndToEndTests {
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `guide to fine-tuning tunes both arms on two hosts, and ends with a model`() throws {
+      try sandbox.linkWeights()
       try installHosts()
       // Each patient has two images. The tables have only the columns that the guide names.
       var scans = GeneratedScans(hasViews: true)
@@ -123,6 +124,7 @@ extension EndToEndTests {
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `README trains on own images`() throws {
+      try sandbox.linkWeights()
       for number in 0..<14 {
         let isDark = number.isMultiple(of: 2)
         let folder = sandbox.root.appending(path: number < 12 ? "scans/\(isDark ? "ill" : "healthy")" : "new")

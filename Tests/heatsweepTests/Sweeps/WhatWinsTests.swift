@@ -2,6 +2,7 @@ import Conclusions
 import Dashboard
 import Documents
 import Foundation
+import Report
 import TestKit
 import Testing
 
@@ -201,7 +202,7 @@ extension EndToEndTests {
       )
       #expect(
         try browser.evaluate("document.querySelector('#next-step:not([hidden]) code:last-child').textContent")
-          == screen.command())
+          == screen.command(with: StudyPaths()))
       #expect(browser.consoleErrors == [])
 
       let other = try BrowserPage(width: 1280)

@@ -20,7 +20,7 @@ TEXT = re.compile(
 
 INTEGERS = re.compile(
     r"trial|replicate|fold|epoch|epochs|finished_epochs|tested_epoch|image|images|attempts|training_version"
-    r"|worker_threads|.*_empty_count|batch_size|patience|grace_period|mitigation_delay_epochs")
+    r"|worker_threads|.*_empty_count|batch_size|patience|grace_period|mitigation_delay_epochs|concept_.*")
 
 BOOLEANS = re.compile(r"final|included|has_mask|out_of_distribution")
 

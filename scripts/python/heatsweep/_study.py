@@ -129,6 +129,11 @@ class Study:
         return read_frame(self._file("images.csv").read_bytes())
 
     @property
+    def concepts(self) -> pandas.DataFrame:
+        """concepts.csv: a row per image, with 1 for each concept that it has."""
+        return read_frame((self.directory / "concepts.csv").read_bytes())
+
+    @property
     def labels(self) -> pandas.DataFrame:
         """With several labels, the AUROC and average precision by label and arm. The rows of means have no label."""
         rows = []

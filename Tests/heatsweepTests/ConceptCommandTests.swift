@@ -1,0 +1,176 @@
+import Documents
+import Files
+import Foundation
+import Images
+import Randomness
+import TestKit
+import Testing
+
+/// Noisy scans with a disk that is larger in the ill. A white cross is in all ill training images, and in the test in
+/// all healthy ones.
+private struct CrossedScans {
+  private static let side = 42
+
+  var countsPerClass = [("train", 40), ("test", 24)]
+  var testSeed: UInt64 = 1
+
+  /// Writes the images, and the masks of their crosses into the folder `masks`.
+  func write(to folder: URL, masks: URL? = nil) throws {
+    let side = Self.side
+    for (split, count) in countsPerClass {
+      var random = RandomGenerator(seed: split == "test" ? testSeed : 0)
+      for (label, number) in ["healthy", "ill"].flatMap({ label in (0..<count).map { (label, $0) } }) {
+        let radius = (label == "ill" ? 9 : 6) + 3.5 * random.uniform()
+        let (x, y) = (18 + 6 * random.uniform(), 18 + 6 * random.uniform())
+        let (left, top) = (3 + random.uniform(below: 2) * 33, 3 + random.uniform(below: 36))
+        let isMarked = (label == "ill") == (split == "train")
+        let cross = (0..<side * side).map {
+          let (across, down) = (abs($0 % side - left), abs($0 / side - top))
+          return isMarked && min(across, down) == 0 && max(across, down) <= 2
+        }
+        let pixels = cross.indices.map { pixel -> UInt8 in
+          let isInside = hypot(Double(pixel % side) - x, Double(pixel / side) - y) < radius
+          return cross[pixel] ? 255 : UInt8((isInside ? 100 : 50) + random.uniform(below: 12))
+        }
+        for case (let root?, let values) in [(folder, pixels), (masks, cross.map { $0 ? 255 : 0 })] {
+          let file = root.appending(path: "\(split)/\(label)/\(split)-\(label)\(number).png")
+          try file.deletingLastPathComponent().makeDirectory()
+          try PNGWriter.encode(values, width: side, height: side, as: .gray).write(to: file)
+        }
+      }
+    }
+  }
+}
+
+extension EndToEndTests {
+  @Suite struct ConceptCommandTests {
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+      try CrossedScans().write(to: sandbox.root.appending(path: "scans"), masks: sandbox.root.appending(path: "marks"))
+    }
+
+    /// Runs a command, expects success, and returns what it has printed, on one line.
+    @discardableResult private func run(_ line: String) throws -> String {
+      let run = try sandbox.start(line.split(separator: " ").map(String.init))
+      try #require(try run.waitForExit(timeout: .seconds(600)) == 0, "\(line): \(run.errors)")
+      return (run.errors + run.output).replacing(/\s+/, with: " ")
+    }
+
+    private func writeStudy(arms: String, data: String = "", fields: String = "epochs: 1") throws {
+      try sandbox.write(
+        """
+        name: scans
+        trials_per_arm: 1
+        \(fields)
+        experiments:
+          - {name: scans, data: {folder: scans, patients: none, size: [42, 42]\(data)}, arms: [{name: baseline}\(arms)]}
+
+        """, to: "study.yaml")
+    }
+
+    private func value(_ column: String, of arm: String) throws -> Double {
+      try #require(try sandbox.results()["scans-\(arm)-00"]?[column].flatMap(Double.init), "\(column) of \(arm)")
+    }
+
+    private func text(_ path: String) throws -> String { try String(contentsOf: sandbox.file(path), encoding: .utf8) }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `folder shows its mark, and the suggested command trains a model that ignores it`() throws {
+      try sandbox.linkWeights()
+      let command = "run scans --model small --patients none --output output"
+      let first = try run(command)
+      #expect(first.contains("The baseline follows concept") && !first.contains("than chance"), "\(first)")
+      #expect(first.contains("heatsweep \(command) --ignore 1"), "\(first)")
+      #expect(try Array(sandbox.results().keys) == ["scans-baseline-00"])
+      let table = try CSVTable(path: sandbox.file("concepts.csv").path)
+      let (file, concept) = try (table.index(ofColumn: "file"), table.index(ofColumn: "concept_1"))
+      let hits = table.rows.count { ($0.cells[concept] == "1") == $0.cells[file].contains(/train-ill|test-healthy/) }
+      #expect(table.rows.count == 128 && hits >= 120)
+      let page = try text("report.html")
+      #expect(page.contains("Concept 1, followed") && page.contains("--output output --ignore 1"))
+
+      let stored = try text("concepts.json")
+      let second = try run("\(command) --ignore 1")
+      #expect(second.contains("1 already finished") && second.contains("* ignore_1"), "\(second)")
+      #expect(second.contains("relies on concept 1, which you have named as a shortcut"), "\(second)")
+      #expect(try value("misleading_accuracy", of: "baseline") < 0.5)
+      #expect(try value("auroc", of: "ignore_1") > 0.85)
+      #expect(try text("concepts.json") == stored)
+
+      // The stored models take the swap test, and the earlier arm stays.
+      try run("\(command) --ignore border")
+      #expect(try sandbox.results().values.allSatisfy { $0["attempts"] == "1" && $0["swap_accuracy"] != "" })
+      #expect(try sandbox.results().count == 3)
+
+      try run("report output --images scans/test/ill/test-ill7.png")
+      #expect(try text("figures/scans-maps.csv").split(separator: "\n").count == 1 + 3)
+      try expectSingleLineError(
+        try sandbox.start(["report", "output", "--images", "train/ill/train-ill7.png"]), ["is no test image"])
+    }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `test images have no part in the concepts, which any mitigation can use, and a model file is tested for`()
+      throws
+    {
+      try sandbox.linkWeights()
+      func profiles(_ output: String) throws -> Substring? {
+        let file = sandbox.root.appending(path: "\(output)/concepts.json")
+        return try String(contentsOf: file, encoding: .utf8).split(separator: #""profiles":"#).last
+      }
+
+      try writeStudy(arms: ", {name: paper, mitigation: {type: paper, ignore: 1}}", fields: "epochs: 8")
+      try run("run study.yaml --output output")
+      #expect(try text("models/scans-paper-00/examples.json") != text("models/scans-baseline-00/examples.json"))
+      try run("export output --arm baseline --output baseline.heatsweep")
+      try CrossedScans(testSeed: 2).write(to: sandbox.root.appending(path: "scans"))
+      try writeStudy(arms: "")
+      try run("run study.yaml --output other")
+      #expect(try profiles("other") == profiles("output"))
+
+      let audit = try run("test baseline.heatsweep scans/test --patients none")
+      let page = sandbox.root.appending(path: "heatsweep-audit-baseline-test/report.html")
+      #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
+      #expect(audit.contains("follows concept"), "\(audit)")
+    }
+
+    @Test func `network that is trained on pairs ignores the artifacts that masks mark`() throws {
+      try writeStudy(
+        arms: ", {name: paired, mitigation: logit_pairing}", data: ", masks: marks, irrelevant: [255]",
+        fields: "epochs: 20\nevaluation: {concepts: false, robustness: false}")
+      let messages = try run("run study.yaml --output output")
+      #expect(!messages.contains("no concepts:") && !sandbox.exists("concepts.json"))
+      #expect(try value("auroc", of: "baseline") < 0.6)
+      #expect(try value("auroc", of: "paired") > 0.85)
+    }
+
+    @Test func `study without DINOv2 runs and says so, unless it names a concept`() throws {
+      try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
+      #expect(try run("run study.yaml --output output").contains("warning: the report has no concepts"))
+      #expect(try text("report.html").contains("The concepts are missing"))
+      #expect(try sandbox.results().count == 2)
+      try writeStudy(arms: ", {name: named, mitigation: {ignore: [1]}}")
+      try expectSingleLineError(
+        try sandbox.start(["run", "study.yaml", "--output", "other"]), ["The search for concepts needs them"])
+    }
+
+    @Test(arguments: [
+      ("{ignore: [9]}", "", "from 1 to 8, or `framing`"), ("{type: paper, ignore: framing}", "", "from 1 to 8, found"),
+      ("{ignore: 1, mask_fraction: 0.5}", "", "which `ignore` replaces"),
+      ("[second_pass, {ignore: 1}]", "", "needs whole images"),
+      ("{ignore: 1}", "evaluation: {concepts: false}", "remove `concepts: false`"),
+    ])
+    func `what cannot be ignored is refused`(mitigation: String, fields: String, message: String) throws {
+      try writeStudy(arms: ", {name: named, mitigation: \(mitigation)}", fields: fields)
+      try expectSingleLineError(try sandbox.start(["check", "study.yaml"]), [message])
+    }
+
+    @Test func `option for a user's own study file says what to add to it`() throws {
+      try writeStudy(arms: "")
+      try expectSingleLineError(
+        try sandbox.start(["run", "study.yaml", "--ignore", "3,1"]),
+        ["{name: ignore_1_3, mitigation: {ignore: [1, 3]}}"])
+    }
+  }
+}
