@@ -23,11 +23,8 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
   package let evidence: Evidence
   package let drop: Drop
 
-  /// Whether the drop is significant, and above the tolerance. Against validation images, it must be significantly
-  /// above it, since they differ from the test images in more than the concept.
-  package var isFollowed: Bool {
-    evidence == .reversed ? drop.isLarge : drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0
-  }
+  /// Whether the drop is significant, and above the tolerance.
+  package var isFollowed: Bool { drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0 }
 
   private init?(_ evidence: Evidence, from before: Estimate?, to after: Estimate?) {
     guard let drop = Drop(from: before, to: after) else { return nil }
