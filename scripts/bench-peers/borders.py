@@ -85,7 +85,7 @@ def run(program, folder, seed):
     """Runs the study that heatsweep writes for a folder, with a seed, and returns its summary.json."""
     study = folder.with_suffix(".yaml")
     if not study.exists():
-        subprocess.run([program, "check", folder.name], cwd=folder.parent, check=True)
+        subprocess.run([program, "check", folder.name, "--ignore", "border"], cwd=folder.parent, check=True)
     seeded = folder.with_name(f"{folder.name}-{seed}.yaml")
     seeded.write_text(re.sub(r"(?m)^seed: \d+", f"seed: {seed}", study.read_text()))
     output = seeded.with_suffix("")

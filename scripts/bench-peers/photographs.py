@@ -185,7 +185,7 @@ def measure(program, name, directory):
     if "cam_variance-weight_0" not in study.read_text():
         text = study.read_text()
         if "# region: attention" in text:
-            text = re.sub(r"# (?=region: attention|- {name: cam_variance)|- {name: center.*", "", text)
+            text = re.sub(r"# (?=region: attention|- {name: cam_variance)|swap_test: never", "", text)
         study.write_text(text + "      - {name: cam_variance-weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
     subprocess.run([program, "run", folder, "--patients", "none"], cwd=directory, check=True)
     if f"{name}-test" in WRITERS:

@@ -23,13 +23,14 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
   package let evidence: Evidence
   package let drop: Drop
 
-  /// Whether the drop is significant, and above the tolerance.
-  package var isFollowed: Bool { drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0 }
+  /// Whether the drop is above the tolerance, and significant.
+  package private(set) var isFollowed: Bool
 
   private init?(_ evidence: Evidence, from before: Estimate?, to after: Estimate?) {
     guard let drop = Drop(from: before, to: after) else { return nil }
     self.evidence = evidence
     self.drop = drop
+    isFollowed = drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0
   }
 
   /// The tests of a model, whose intervals hold together.
@@ -53,8 +54,11 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
     /// Returns the test on real images, of one concept or of the named ones; `nil` if it has too few patients.
     package func real(_ number: Int?) -> ConceptTest? {
       let misled = estimate(.misleading(number))
-      return ConceptTest(.misleading, from: estimate(.agreeing(number)), to: misled)
-        ?? ConceptTest(.reversed, from: validation(count), to: misled)
+      if let test = ConceptTest(.misleading, from: estimate(.agreeing(number)), to: misled) { return test }
+      guard var test = ConceptTest(.reversed, from: validation(count), to: misled) else { return nil }
+      // The validation patients may be too few to show even a large drop, which pasting can then confirm.
+      if test.drop.size > Drop.tolerance, pasted(number)?.isFollowed == true { test.isFollowed = true }
+      return test
     }
 
     package func pasted(_ number: Int?) -> ConceptTest? {

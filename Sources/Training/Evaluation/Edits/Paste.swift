@@ -17,7 +17,8 @@ extension Edit {
     let interventions = RegionInterventions(context.classifier, images: context.images, donors: lenders)
     var classes = try interventions.decisions(on: all.flatMap { [$0.image, $0.image] }) { position in
       let paste = all[position / 2]
-      return [.paste(paste.region, from: position.isMultiple(of: 2) ? paste.donor : paste.control)]
+      let source = position.isMultiple(of: 2) ? paste.donor : paste.control
+      return [.paste(paste.ownRegion, from: paste.control), .paste(paste.region, from: source)]
     }.map(\.classIndex)[...]
     var result = EditResult()
     for (concept, pastes) in zip(concepts.all, byConcept) {
@@ -36,7 +37,10 @@ private struct Paste {
   let control: Int
   let region: [Bool]
 
-  /// Returns those of a concept, for test images of different patients that lack it.
+  /// Where the test image has the concept already. Both versions get the control's pixels there.
+  let ownRegion: [Bool]
+
+  /// Returns those of a concept, for test images of different patients, preferably for those that lack it.
   static func all(of concept: Concept, among concepts: Concepts, from lenders: ImageDataset, in context: EditContext)
     -> [Paste]
   {
@@ -49,16 +53,18 @@ private struct Paste {
         .filter { presence[$0] == (has ? concept.bit : 0) && isSuitable(images.classIndices[$0]) }
         .uniqued { patients[$0] }
     }
-    let recipients = shuffled(context.images, having: false) { !concept.classes.contains($0) }
-      .prefix(max(context.sampleSize / Concept.numbers.count, 2))
+    let patients = context.images.patients
+    let recipients = [false, true].flatMap { shuffled(context.images, having: $0) { !concept.classes.contains($0) } }
+      .uniqued { patients[$0] }.prefix(max(context.sampleSize / Concept.numbers.count, 2))
     let donors = shuffled(lenders, having: true, where: concept.classes.contains).prefix(recipients.count)
     let controls = shuffled(lenders, having: false) { _ in true }
     guard !donors.isEmpty, !controls.isEmpty else { return [] }
     let marked = own.marking(lenders.subset(donors))
+    let receiving = own.marking(context.images.subset(recipients))
     return recipients.enumerated().map { index, image in
       Paste(
         image: image, donor: donors[index % donors.count], control: controls[index % controls.count],
-        region: marked.irrelevantPixels(of: index % donors.count))
+        region: marked.irrelevantPixels(of: index % donors.count), ownRegion: receiving.irrelevantPixels(of: index))
     }
   }
 }
