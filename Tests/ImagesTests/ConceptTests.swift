@@ -8,7 +8,7 @@ import Testing
   private func images(classes: [Int], side: Int = 1) -> ImageDataset {
     let zeros = [UInt8](repeating: 0, count: classes.count * side * side)
     return ImageDataset(
-      format: ImageFormat(height: side, width: side, classes: ["healthy", "ill"], segments: []),
+      format: ImageFormat(height: side, width: side, classes: ["healthy", "ill", "other"], segments: []),
       intensities: .uint8(zeros), masks: zeros, classIndices: classes)
   }
 
@@ -38,7 +38,7 @@ import Testing
     #expect(!marked.hasIrrelevantPixels(1))
   }
 
-  /// - Parameter counts: the images without and with concept 1, of the first class and of the second.
+  /// - Parameter counts: the images without and with concept 1, of each class.
   private func contrast(_ counts: [Int], imagesPerPatient: Int = 1) -> [Int?] {
     let kinds = counts.enumerated().flatMap { repeatElement($0, count: $1) }
     var test = images(classes: kinds.map { $0 / 2 })
@@ -56,5 +56,6 @@ import Testing
     #expect(contrast([40, 0, 40, 0]) == [nil, nil], "a sensitivity is not compared with a specificity")
     #expect(contrast([6, 40, 40, 6]) == [80, nil])
     #expect(contrast([0, 30, 30, 30]) == [60, nil])
+    #expect(contrast([0, 30, 30, 30, 20, 0]) == [30, 30], "the validation images have a further class")
   }
 }

@@ -63,7 +63,7 @@ import TrialResults
     let report = study.report()
     #expect(report.shortcuts.isEmpty && report.choice?.arm == "arm0")
     let screen = report.summary(directory: "out", studyFile: "study.yaml").joined(separator: " ")
-    #expect(screen.split(separator: " ").joined(separator: " ").contains("could run, since most images have no object"))
+    #expect(screen.split(separator: " ").joined(separator: " ").contains("looked for, and most images have no object"))
   }
 
   @Test func `earlier external test that speaks against the choice is a warning, and changes nothing`() {

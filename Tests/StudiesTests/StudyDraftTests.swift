@@ -43,7 +43,7 @@ import Testing
     return study
   }
 
-  @Test func `without masks, a second arm sees only the center`() throws {
+  @Test func `without masks, only the baseline is trained, unless the border is to be ignored`() throws {
     try withPhotos { directory in
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
@@ -53,17 +53,25 @@ import Testing
       #expect(draft.notes.isEmpty)
       let study = try study(draft, directory)
       #expect(study.name == "photos" && study.experiments[0].source.format.classes == ["cat", "dog"])
-      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "center"])
-      #expect(study.experiments[0].arms[1].isAlwaysRecommended && study.experiments[0].runsSwapTest)
+      #expect(study.experiments[0].arms.map(\.name) == ["baseline"] && !study.experiments[0].runsSwapTest)
+      var options = StudyDraft.Options(model: "compact")
+      options.ignoresBorder = true
+      let centered = try self.study(
+        StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options), directory)
+      #expect(centered.experiments[0].arms[1].isAlwaysRecommended && centered.experiments[0].runsSwapTest)
+      #expect(StudyDraft.Options().keepingArms(of: centered).ignoresBorder)
+      #expect(StudyGrowth(from: study, to: centered).violations.isEmpty)
+      #expect(StudyGrowth(from: centered, to: study).violations.map(\.field) == ["evaluation", "arms"])
       #expect(study.experiments[0].trialsPerArm == 3)
     }
   }
 
-  @Test func `comments lead from the center to attention`() throws {
+  @Test func `comments lead to attention`() throws {
     try withPhotos { directory in
       let text = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory).text
       let edited = text.replacing("# region: attention", with: "region: attention")
-        .replacing("# - {name: cam_variance", with: "- {name: cam_variance").replacing(/- \{name: center.*/, with: "")
+        .replacing("# - {name: cam_variance", with: "- {name: cam_variance").replacing(
+          "swap_test: never", with: "swap_test: auto")
       let experiment = try StudyFile.parse(text: edited, name: "photos.yaml").experiments[0]
       #expect(
         experiment.arms.map(\.name) == ["baseline", "cam_variance"] && edited.contains("\n      region: attention"))
@@ -145,7 +153,7 @@ import Testing
       #expect(
         draft.text.hasPrefix("# Written by `heatsweep run photos --model compact --counterexamples reversed` for "))
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining, .secondPass])
+      #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining])
       #expect(study.plannedComparisons.map(\.metric) == [Metric(.worstGroupAccuracy), .testAccuracy])
       #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
@@ -221,7 +229,7 @@ import Testing
       let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
       let text = draft.text.replacing("# - {name: ", with: "- {name: ")
       let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
-      #expect(arms.count > 2 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
+      #expect(arms.count > 1 && arms.dropFirst().allSatisfy { $0.differingSettings(from: arms[0]) == ["mitigation"] })
       #expect(arms[0].isLinearProbe == (epochs == nil))
       #expect(text.contains("\nrefit: false") == (epochs == nil && counterexamples != nil))
     }

@@ -315,7 +315,7 @@ import TrialTestKit
   @Test(arguments: [
     (
       "{type: adversarial, method: gradcam}",
-      "method: does not apply to `adversarial`, which takes only `mask`"
+      "method: does not apply to `adversarial`, which takes only `ignore`, `mask`"
     ),
     ("{type: energy, fill: noise}", "fill: does not apply to `energy`, which takes only `method`"),
     ("{type: energy, scale: none}", "scale: does not apply to `energy`, which takes only `method`"),

@@ -80,7 +80,8 @@ extension EndToEndTests {
 
     @Test func `first screen says that nothing was tested without a region`() throws {
       try run(region: ", region: none", arms: "{name: baseline}")
-      let sentence = "No test for shortcuts in the images could run, since `region` is `none`."
+      let sentence =
+        "No test for shortcuts in the images could run, since no concepts were looked for, and `region` is `none`."
       #expect(try sandbox.summary().firstScreen.table.caption.hasSuffix(sentence))
     }
   }

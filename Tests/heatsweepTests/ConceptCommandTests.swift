@@ -11,7 +11,7 @@ import Testing
 private struct CrossedScans {
   private static let side = 42
 
-  var countsPerClass = [("train", 40), ("test", 24)]
+  var countsPerClass = [("train", 40), ("test", 32)]
   var testSeed: UInt64 = 1
 
   /// Writes the images, and the masks of their crosses into the folder `masks`.
@@ -79,7 +79,7 @@ extension EndToEndTests {
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `folder shows its mark, and the suggested command trains a model that ignores it`() throws {
       try sandbox.linkWeights()
-      let command = "run scans --model small --patients none --output output"
+      let command = "run scans --model compact --patients none --trials 1 --output output"
       let first = try run(command)
       #expect(first.contains("The baseline follows concept") && !first.contains("than chance"), "\(first)")
       #expect(first.contains("heatsweep \(command) --ignore 1"), "\(first)")
@@ -87,7 +87,7 @@ extension EndToEndTests {
       let table = try CSVTable(path: sandbox.file("concepts.csv").path)
       let (file, concept) = try (table.index(ofColumn: "file"), table.index(ofColumn: "concept_1"))
       let hits = table.rows.count { ($0.cells[concept] == "1") == $0.cells[file].contains(/train-ill|test-healthy/) }
-      #expect(table.rows.count == 128 && hits >= 120)
+      #expect(table.rows.count == 144 && hits >= 135)
       let page = try text("report.html")
       #expect(page.contains("Concept 1, followed") && page.contains("--output output --ignore 1"))
 
@@ -104,8 +104,17 @@ extension EndToEndTests {
       #expect(try sandbox.results().values.allSatisfy { $0["attempts"] == "1" && $0["swap_accuracy"] != "" })
       #expect(try sandbox.results().count == 3)
 
+      try Data("[".utf8).write(to: sandbox.file("concepts.json"))
+      try run("report output")
+      #expect(
+        try text("report.html").contains("The concepts are missing") && !text("report.html").contains("are unknown"))
+      #expect(
+        try run("\(command) --ignore framing").contains(
+          "this arm does not ignore 1; for all, run with --ignore 1,framing"))
+      #expect(try text("concepts.json") == stored)
+
       try run("report output --images scans/test/ill/test-ill7.png")
-      #expect(try text("figures/scans-maps.csv").split(separator: "\n").count == 1 + 3)
+      #expect(try text("figures/scans-maps.csv").split(separator: "\n").count == 1 + 4)
       try expectSingleLineError(
         try sandbox.start(["report", "output", "--images", "train/ill/train-ill7.png"]), ["is no test image"])
     }
@@ -120,8 +129,13 @@ extension EndToEndTests {
         return try String(contentsOf: file, encoding: .utf8).split(separator: #""profiles":"#).last
       }
 
-      try writeStudy(arms: ", {name: paper, mitigation: {type: paper, ignore: 1}}", fields: "epochs: 8")
+      let probe = "model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head"
+      let arms = [
+        "paper, mitigation: {type: paper, ignore: 1}", "probe, \(probe)", "paired, mitigation: {ignore: 1}, \(probe)",
+      ]
+      try writeStudy(arms: arms.map { ", {name: \($0)}" }.joined(), fields: "epochs: 20")
       try run("run study.yaml --output output")
+      #expect(try value("auroc", of: "paired") > value("auroc", of: "probe") + 0.2)
       #expect(try text("models/scans-paper-00/examples.json") != text("models/scans-baseline-00/examples.json"))
       try run("export output --arm baseline --output baseline.heatsweep")
       try CrossedScans(testSeed: 2).write(to: sandbox.root.appending(path: "scans"))
@@ -129,10 +143,10 @@ extension EndToEndTests {
       try run("run study.yaml --output other")
       #expect(try profiles("other") == profiles("output"))
 
-      let audit = try run("test baseline.heatsweep scans/test --patients none")
-      let page = sandbox.root.appending(path: "heatsweep-audit-baseline-test/report.html")
+      let audit = try run("test baseline.heatsweep scans/train --patients none")
+      let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
       #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
-      #expect(audit.contains("follows concept"), "\(audit)")
+      #expect(audit.contains("follows concept 1") && audit.contains("Pasting concept 1"), "\(audit)")
     }
 
     @Test func `network that is trained on pairs ignores the artifacts that masks mark`() throws {
@@ -164,6 +178,13 @@ extension EndToEndTests {
     func `what cannot be ignored is refused`(mitigation: String, fields: String, message: String) throws {
       try writeStudy(arms: ", {name: named, mitigation: \(mitigation)}", fields: fields)
       try expectSingleLineError(try sandbox.start(["check", "study.yaml"]), [message])
+    }
+
+    @Test func `folder with an arm of the center can get masks`() throws {
+      try run("run scans --model compact --epochs 1 --patients none --ignore border --trials 1")
+      try FileManager.default.moveItem(
+        at: sandbox.root.appending(path: "marks"), to: sandbox.root.appending(path: "scans/masks"))
+      try run("check scans --model compact --epochs 1 --patients none")
     }
 
     @Test func `option for a user's own study file says what to add to it`() throws {

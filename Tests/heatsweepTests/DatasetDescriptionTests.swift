@@ -194,7 +194,7 @@ extension EndToEndTests {
       #expect(try sandbox.rows("p.csv").map { $0["patient"] ?? "" } == Array(repeating: "", count: 8))
       let test = try sandbox.succeed("test", "output", "new")
       #expect(test.errors.contains(note), "\(test.errors)")
-      #expect(try sandbox.rows("output/images.csv").count { $0["test_set"] == "new" } == 2 * 8, "two arms")
+      #expect(try sandbox.rows("output/images.csv").count { $0["test_set"] == "new" } == 8)
 
       let stated = try sandbox.succeed("predict", "output", "new", "--patients", "{patient}-*", "--output", "p.csv")
       #expect(!stated.errors.contains(note) && stated.errors.contains("8 files of 4 patients"), "\(stated.errors)")

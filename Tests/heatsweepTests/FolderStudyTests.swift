@@ -37,7 +37,7 @@ extension EndToEndTests {
           "# Written by `heatsweep run photos --model compact --patients none` for 24 images"))
       let results = try sandbox.results()
       #expect(
-        results.keys.sorted() == ["baseline", "center"].flatMap { arm in (0..<3).map { "photos-\(arm)-0\($0)" } })
+        results.keys.sorted() == (0..<3).map { "photos-baseline-0\($0)" })
       for row in results.values {
         #expect(row["state"] == "done" && row["test_accuracy"] != "")
         #expect(row["robust_accuracy"] ?? "" == "" && row["hirescam_inside"] ?? "" == "")
@@ -108,7 +108,7 @@ extension EndToEndTests {
       try sandbox.write(table, to: "scans/metadata.csv")
       let check = try sandbox.succeed("check", "scans", "--model", "compact")
       #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
-      #expect(check.output.contains("Plan: 3 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
+      #expect(check.output.contains("Plan: 2 arms") && check.output.contains(/screened +sex\n/), "\(check.output)")
       #expect(try sandbox.page(of: check).contains("not_shortcuts: [sex]"))
       let study = try text("scans.yaml")
       #expect(study.contains("group: ruler "))
@@ -130,7 +130,7 @@ extension EndToEndTests {
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       try sandbox.succeed("predict", "scans")
       let names = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.path)
-      #expect(!names.contains("cache") && names.contains("elsewhere") == options.contains("elsewhere"))
+      #expect(try !sandbox.hasCachedImages && names.contains("elsewhere") == options.contains("elsewhere"))
     }
 
     @Test func `launch takes a folder and its options`() throws {

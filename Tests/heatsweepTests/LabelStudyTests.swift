@@ -228,7 +228,8 @@ extension EndToEndTests {
             + "not_shortcuts: [\(dismissed)]",
           arms: "{name: baseline}", settings: Self.probe)
         let summary = try sandbox.summary()
-        #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")
+        // A zoom cuts off the frame, which remains a finding about the framing.
+        #expect(summary.findings[0] == (dismissed == "date" ? finding : "follows"), "\(summary.finding)")
         let shown = summary.finding + summary.firstScreen.warnings.joined()
         #expect(shown.contains("border") == (dismissed == "date"), "\(shown)")
       }

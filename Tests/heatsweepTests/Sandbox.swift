@@ -61,6 +61,15 @@ final class StudySandbox {
     return run
   }
 
+  /// Whether the default cache has anything besides the folder for downloaded weights.
+  var hasCachedImages: Bool {
+    get throws {
+      let cache = root.appending(path: "cache")
+      return try cache.fileStatus != nil
+        && !FileManager.default.contentsOfDirectory(atPath: cache.path).allSatisfy { $0.hasPrefix("weights") }
+    }
+  }
+
   func file(_ path: String) -> URL {
     output.appending(path: path)
   }

@@ -1,23 +1,18 @@
 import Cluster
-import Files
 import Foundation
 import Images
 import Studies
 
 extension Study {
-  /// Returns the concepts that an output directory has for the experiments of the study.
-  /// - Throws: `HeatsweepError` if their file is damaged.
-  package func storedConcepts(in directory: URL) throws -> [ConceptRecord] {
-    let file = OutputEntry.concepts.url(in: directory)
-    let fix = "to write it again, run: heatsweep run \(directory.relativePath.shellWord)"
-    return try (JSONDecoder().decodeIfPresent([ConceptRecord].self, at: file, fix: fix) ?? []).filter { record in
-      guard let experiment = experiments.first(where: { $0.name == record.experiment }), experiment.findsConcepts,
-        record.origin == originOfConcepts(in: experiment)
-      else { return false }
-      guard record.isValid(classCount: experiment.source.format.classes.count) else {
-        throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
+  /// Returns the concepts that an output directory has for the experiments of the study. Damaged ones are left out, so
+  /// that the report calls them missing, and the next run finds them again.
+  package func storedConcepts(in directory: URL) -> [ConceptRecord] {
+    let data = try? Data(contentsOf: OutputEntry.concepts.url(in: directory))
+    return (data.flatMap { try? JSONDecoder().decode([ConceptRecord].self, from: $0) } ?? []).filter { record in
+      experiments.contains {
+        $0.name == record.experiment && $0.findsConcepts && record.origin == originOfConcepts(in: $0)
+          && record.isValid(classCount: $0.source.format.classes.count)
       }
-      return true
     }
   }
 }

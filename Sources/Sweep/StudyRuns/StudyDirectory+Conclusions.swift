@@ -144,6 +144,8 @@ extension StudyPaths {
   /// Creates the paths of an output directory and of the study file that was last run in it.
   init(in directory: URL) {
     let file = try? String(contentsOf: OutputEntry.studyFilePath.url(in: directory), encoding: .utf8)
-    self.init(directory: directory.relativePath, studyFile: file.map(URL.currentDirectory().abbreviating))
+    let parent = directory.standardizedFileURL.deletingLastPathComponent()
+    let path = file.map { URL(filePath: $0, relativeTo: parent).standardizedFileURL.path }
+    self.init(directory: directory.relativePath, studyFile: path.map(URL.currentDirectory().abbreviating))
   }
 }

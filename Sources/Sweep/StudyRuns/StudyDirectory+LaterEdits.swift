@@ -15,8 +15,8 @@ extension StudyDirectory {
   package typealias PendingEdits = (record: TrialRecord, edits: [Edit], concepts: Concepts?)
 
   /// Returns the edits that each compared model lacks. Those of a fold follow each other, since they share images.
-  package func pendingEdits() throws -> [PendingEdits] {
-    let found = try study.storedConcepts(in: url)
+  package func pendingEdits() -> [PendingEdits] {
+    let found = study.storedConcepts(in: url)
     let models = records.filter { $0.isIncluded && $0.modelKey != nil }.uniqued(by: \.modelKey)
     return models.sorted { $0.trial.fold ?? 0 < $1.trial.fold ?? 0 }.compactMap { stored in
       guard let experiment = study.arm(of: stored.trial)?.experiment, let test = stored.result?.test else { return nil }

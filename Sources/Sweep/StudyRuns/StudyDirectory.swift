@@ -116,7 +116,7 @@ package struct StudyDirectory: Sendable {
     guard datasets.allSatisfy({ $0.isValid(in: study) }) else {
       throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
     }
-    let concepts = try study.storedConcepts(in: url)
+    let concepts = study.storedConcepts(in: url)
     return datasets.map { stored in
       guard let record = concepts.first(where: { $0.experiment == stored.experiment }) else { return stored }
       var dataset = stored

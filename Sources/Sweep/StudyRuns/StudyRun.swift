@@ -105,8 +105,10 @@ package struct StudyRun: Sendable {
   /// - Returns: the records that this call has written.
   package func writeDatasetMetadata() throws -> [DatasetRecord] {
     if let file {
-      let absolute = URL(filePath: file).standardizedFileURL.path
-      try DurableFile.write(Data(absolute.utf8), to: OutputEntry.studyFilePath.url(in: directory).path)
+      // A relative path still holds if the file moves with the directory.
+      let path = directory.standardizedFileURL.deletingLastPathComponent().abbreviating(
+        URL(filePath: file).standardizedFileURL.path)
+      try DurableFile.write(Data(path.utf8), to: OutputEntry.studyFilePath.url(in: directory).path)
     }
     let path = OutputEntry.datasets.url(in: directory).path
     let records: [DatasetRecord]

@@ -210,7 +210,7 @@ extension EndToEndTests {
       #expect(title.hasPrefix("The model relies on the background") == readsBackground, "\(title)")
       #expect(run.output.contains("is not shown to rely") != readsBackground, "\(run.output)")
       let sections = page.matches(of: /<section id="(\w+)"/).map { String($0.1) }
-      #expect(sections == ["confusion", "heatmaps", "swap", "notes", "next"])
+      #expect(sections == ["concepts", "confusion", "heatmaps", "swap", "notes", "next"])
       #expect(page.contains(readsBackground ? "heatsweep run FOLDER" : "heatsweep test mine.onnx FOLDER"))
     }
   }

@@ -214,6 +214,7 @@ struct RandomStudyFile {
     var values: [KeyValuePairs<String, [String]>] = [["mask_fraction": ["0.5", "0.5", "0"]]]
     if kind.usesActivationMaps { values.append(["method": ["hirescam", "gradcam"], "target_layers": ["[conv1]"]]) }
     if kind.usesActivationMaps, !kind.explainsContrast { values.append(["target_class": TargetClass.names]) }
+    if kind == .logitPairing { values.append(["ignore": ["framing"]]) }
     if kind.fields.contains(.fill) { values.append(["fill": RegionFill.names]) }
     if kind.fields.contains(.scale) { values.append(["scale": ["automatic", "none"]]) }
     if kind.fields.contains(.weight) { values.append(["weight": ["0", "0.5", "1", "{low: 0.1, high: 1}"]]) }

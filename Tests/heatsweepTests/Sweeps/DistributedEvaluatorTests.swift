@@ -36,7 +36,7 @@ extension EndToEndTests {
       let isEqual = onHosts == sandbox.text("output/external.json")
       #expect(isEqual && !onHosts.isEmpty)
       // The hosts have the environment of the sandbox, and so the same default cache.
-      #expect(!FileManager.default.fileExists(atPath: sandbox.root.appending(path: "cache").path))
+      #expect(try !sandbox.hasCachedImages)
     }
   }
 }

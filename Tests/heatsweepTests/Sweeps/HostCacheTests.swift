@@ -20,7 +20,7 @@ extension EndToEndTests {
           model: compact
           weights: start.safetensors
           trainable_layers: head
-          evaluation: {swap_test: never, robustness: false}
+          evaluation: {swap_test: never, concepts: false}
           trials_per_arm: 2
           min_validation_accuracy: 0
           arms: [{name: a}]

@@ -60,7 +60,8 @@ package struct ConceptRecord: Codable, Sendable, Equatable {
   /// they agree; `nil` if they are too few.
   ///
   /// If the concepts mislead in most test images, or in all of a class, the few others are more
-  /// likely errors in finding the concepts. `agreeing` is then `nil`.
+  /// likely errors in finding the concepts. `agreeing` is then `nil`, if they mislead in every class, so that the
+  /// validation images can be the control.
   package func contrast(of numbers: [Int]) -> (misleading: [[Int]], agreeing: [[Int]]?)? {
     let selected = concepts.selecting(numbers)
     let agreements = folds.map { selected.agreement(at: $0.positions, with: $0.classes) }
@@ -77,7 +78,9 @@ package struct ConceptRecord: Codable, Sendable, Equatable {
     var misleading = patientCounts(agreeing: false).filter { $0.value >= Self.minPatientCounts.perClass }
     let controlled = misleading.filter { agreeing[$0.key, default: 0] >= Self.minPatientCounts.perClass }
     let misleadsMostly = misleading.values.reduce(0, +) > 2 * agreeing.values.reduce(0, +)
-    let isReversed = misleading.count > 1 && (misleadsMostly || controlled.count < misleading.count)
+    let isReversed =
+      misleading.count == max(Set(folds.flatMap(\.classes)).count, 2)
+      && (misleadsMostly || controlled.count < misleading.count)
     if !isReversed { misleading = controlled }
     guard misleading.values.reduce(0, +) >= Self.minPatientCounts.total else { return nil }
     func rows(agreeing: Bool) -> [[Int]] {

@@ -55,6 +55,7 @@ package struct Concepts: Codable, Sendable, Equatable {
   package var isValid: Bool {
     all.allSatisfy { Concept.numbers.contains($0.number) } && [rows, columns].allSatisfy((1...64).contains)
       && presence.count == positions.count && positions.count <= Self.maxImageCount
+      && cells.bytes(count: positions.count * rows * columns) != nil
   }
 
   package func selecting(_ numbers: [Int]) -> Concepts {

@@ -53,7 +53,7 @@ package struct ModelAudit {
       throw HeatsweepError("\(dataset.path): \(path) has learned from all of these images; test it on new ones")
     }
     choices = external.choices
-    images = external.images.subset(external.includedImages)
+    images = external.images.subset(external.includedImages).numbered(from: 0)
   }
 
   /// The directory of the report, which is named after the model file and the test set.

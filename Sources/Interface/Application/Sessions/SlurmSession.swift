@@ -86,16 +86,26 @@ package struct SlurmSession {
   func submit() throws {
     guard try !session.studyRun.hasEnded() else {
       let path = session.directory.relativePath.shellWord
+      if lacksConcepts {
+        Logger.console.notice("to add the concepts to its report, run: heatsweep run \(path) --local")
+      }
       Logger.console.info(
         "no trial is left to train, so nothing was submitted; for its results, run: heatsweep status \(path)")
       return
     }
     try session.applyStudyEdits()
+    // Nodes often cannot reach the Hub. If this machine cannot either, the coordinator says so.
+    if lacksConcepts { try? WeightsDownload.fetchConceptNetwork() }
     try session.directory.makeDirectory()
     let jobs = SlurmJobs(directory: session.directory)
     let workerCount = session.launch.options.workerJobCount
     try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), workerCount) }
     Logger.console.info("\(CommandHints.backgroundCommands(for: session.directory))")
+  }
+
+  private var lacksConcepts: Bool {
+    let study = session.studyRun.study
+    return study.experiments.count(where: \.findsConcepts) > study.storedConcepts(in: session.directory).count
   }
 
   private var prologue: SlurmJob.Prologue {

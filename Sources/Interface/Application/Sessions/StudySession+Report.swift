@@ -34,7 +34,7 @@ extension StudyDirectory {
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest = DeviceRequest(),
     makeEvaluator: () -> DistributedEvaluator? = { nil }
   ) throws -> StudyDirectory {
-    let results = testConcepts(datasets: datasets, cache: cache, device: device) ? try StudyDirectory(url) : self
+    let results = try testConcepts(datasets: datasets, cache: cache, device: device) ? StudyDirectory(url) : self
     runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator)
     results.completeHeatmaps(datasets: datasets, device: device)
     return results
@@ -42,7 +42,7 @@ extension StudyDirectory {
 
   /// Finds the concepts, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
   /// - Returns: whether there were such edits.
-  private func testConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) -> Bool {
+  private func testConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) throws -> Bool {
     guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else {
       return false
     }
@@ -54,7 +54,8 @@ extension StudyDirectory {
     } catch {
       Logger.console.warning("the report has no concepts: \(error)")
     }
-    guard let pending = try? pendingEdits(), !pending.isEmpty else { return false }
+    let pending = try StudyDirectory(url).pendingEdits()
+    guard !pending.isEmpty else { return false }
     do {
       Threads.setCount(AvailableCores.count)
       try device.infer {

@@ -65,6 +65,10 @@ struct FolderStudy {
       try writeTemplate(named: name, for: dataset, to: path)
       throw error.adding(details: ["The study file is \(path)."])
     }
+    if self.options.ignoresBorder, draft.hasMasks {
+      throw HeatsweepError("--ignore border: \(folder.relativePath) has masks, which say what to ignore; omit `border`")
+    }
+    Logger.console.log(level: .notice, lines: [options.note(onNaming: self.options.ignored.first)].compactMap(\.self))
     try write(draft, to: path, datasets: datasets)
     return try StudyFile(path: path)
   }

@@ -20,7 +20,7 @@ extension Study {
   func findConcepts(in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest) throws
     -> [ConceptRecord]
   {
-    var records = (try? storedConcepts(in: directory)) ?? []
+    var records = storedConcepts(in: directory)
     let known = records.map(\.experiment)
     let pending = experimentsByBaseName.filter { $0.contains { $0.findsConcepts && !known.contains($0.name) } }
     guard !pending.isEmpty else { return records }
@@ -39,6 +39,8 @@ extension Study {
       records = records.filter { !labels.map(\.name).contains($0.experiment) } + found
     }
     try directory.makeDirectory()
+    // The pasted concepts may have had other numbers.
+    try? FileManager.default.removeItem(at: OutputEntry.laterEdits.url(in: directory))
     let table = try conceptTable(of: records, datasets: datasets)
     try DurableFile.write(Data(table.utf8), to: OutputEntry.conceptTable.url(in: directory).path)
     try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.concepts.url(in: directory).path)

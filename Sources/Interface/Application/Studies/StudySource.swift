@@ -119,6 +119,9 @@ package struct StudySource {
     if let stored = StudyRun.storedStudy(in: run.directory), !origins(stored).isSubset(of: origins(run.study)) {
       try run.requireOnlyGrowth()
     }
+    if run.study.storedConcepts(in: run.directory).isEmpty {
+      Logger.console.notice("the concepts are found anew; check in the report that `ignore` names those that you mean")
+    }
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
     let records = try run.study.findConcepts(
       in: run.directory, datasets: run.datasets, features: features, device: DeviceRequest(python: launch.python))

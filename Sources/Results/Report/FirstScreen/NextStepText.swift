@@ -8,6 +8,7 @@ extension NextStep {
   func text(for task: TaskAnalysis, in study: Study, folderCommand: String?) -> (purpose: String, command: String) {
     let run = "heatsweep run STUDY --output DIRECTORY"
     let runAgain = "heatsweep run STUDY --output NEW_DIRECTORY"
+    let skipping = task.source.customDataset?.settings.skipsDamagedFiles == true ? " --skip-damaged" : ""
     switch self {
     case .resume: return ("unless the study is running, resume it", "heatsweep run DIRECTORY")
     case .retry: return ("run the failed trials again", "heatsweep run DIRECTORY --retry-failed")
@@ -29,10 +30,11 @@ extension NextStep {
       }
       let options = [
         study.subset?.trialsPerArm.map { "--trials \($0)" }, study.subset?.imagesPerSplit.map { "--images \($0)" },
-        task.source.customDataset?.settings.skipsDamagedFiles == true ? "--skip-damaged" : nil,
         "--output DIRECTORY --ignore \(names.joined(separator: ","))",
       ]
-      return ("\(purpose), for example", ([folderCommand] + options).compactMap(\.self).joined(separator: " "))
+      return (
+        "\(purpose), for example", ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " ")
+      )
     case .makeMasks:
       return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
     case .addCounterexamples:
@@ -42,6 +44,10 @@ extension NextStep {
       guard task.source.label == nil else { return (purpose, runAgain) }
       return ("\(purpose) (`counterexamples` in a study file)", "heatsweep run FOLDER --counterexamples IMAGES")
     case .trainMoreModels(let field, let count):
+      if study.namesConcepts, study.subset?.imagesPerSplit != nil {
+        let purpose = "run the full study without `ignore`, since its concepts have other numbers"
+        return (purpose, folderCommand.map { "\($0)\(skipping) --output NEW_DIRECTORY" } ?? runAgain)
+      }
       guard study.subset?.trialsPerArm == nil else {
         return (
           "run the full study, without --trials or `subset`", study.subset?.imagesPerSplit == nil ? run : runAgain

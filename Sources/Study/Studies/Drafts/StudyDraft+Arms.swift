@@ -75,8 +75,7 @@ extension StudyDraft.Options {
     ignored.map { ignored in
       let names =
         ignored.numbers.map { YAMLValue.number($0) } + (ignored.hasFraming ? [.text(Ignored.framingName)] : [])
-      let name = (["ignore"] + ignored.names).joined(separator: "_")
-      return .item(["name": .text(name), "mitigation": ["ignore": .list(names)]])
+      return .item(["name": .text(ignored.armName), "mitigation": ["ignore": .list(names)]])
     }
   }
 
@@ -89,6 +88,17 @@ extension StudyDraft.Options {
     return options
   }
 
+  /// Returns a note if the default arm does not ignore all that the user has named now, or had named last.
+  package func note(onNaming named: Ignored?) -> String? {
+    guard let named, let last = ignored.last else { return nil }
+    guard named == last else {
+      return "the newest arm, \(last.armName), stays the default; to predict with this one, add --arm \(named.armName)"
+    }
+    let dropped = (ignored.dropLast().last?.names ?? []).filter { !named.names.contains($0) }
+    let all = (dropped + named.names).joined(separator: ",")
+    return dropped.isEmpty ? nil : "this arm does not ignore \(dropped.list("and")); for all, run with --ignore \(all)"
+  }
+
   /// Throws if the options add an arm, which heatsweep does not write into a user's own study file.
   package func requireNothingIgnored(in path: String) throws {
     let arms = (ignoresBorder ? [Self.centerArm] : []) + ignoringArms
@@ -97,4 +107,8 @@ extension StudyDraft.Options {
     let setting = ignoresBorder ? ", and remove any `swap_test: never`" : ""
     throw HeatsweepError("--ignore: \(path) is your own study file; add \(lines) to its `arms` instead\(setting)")
   }
+}
+
+extension Ignored {
+  fileprivate var armName: String { (["ignore"] + names).joined(separator: "_") }
 }

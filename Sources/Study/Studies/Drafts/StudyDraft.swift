@@ -98,9 +98,6 @@ package struct StudyDraft: Sendable {
     self.options = options
     self.architecture = architecture
     self.pseudoMasks = pseudoMasks
-    if options.ignoresBorder, hasMasks {
-      throw HeatsweepError("--ignore border: \(folder.relativePath) has masks, which say what to ignore; omit `border`")
-    }
     // The numbers of channels and classes are arbitrary, since they do not affect the kind of head.
     // An error is ignored here, and reported when the generated study file is parsed.
     let network = try? architecture.network(
@@ -129,7 +126,7 @@ package struct StudyDraft: Sendable {
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
 
-  var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
+  package var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
   /// Whether masks mark objects, which the pretrained network can learn to find, and not artifacts such as rulers.
   var locatesObjects: Bool { hasMasks && isPretrained && pseudoMasks?.irrelevantValues.isEmpty != false }

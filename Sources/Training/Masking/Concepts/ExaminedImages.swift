@@ -36,9 +36,9 @@ package struct ExaminedImages {
   ///   - learned: the training and the validation images of each fold.
   package init(experiment: String, sets: ImageSets, learned: [ImageDataset], tests: [ImageDataset], seed: UInt64) {
     let all = sets.all
-    // The order follows from the place in the file, so that the labels of a dataset have nearly the same sample.
+    // The order follows from the names, so that the labels of a dataset have nearly the same sample.
     func shuffled(_ positions: Set<Int>) -> [Int] {
-      positions.map { (RandomGenerator.derive(seed, "\(all.valueRange(of: $0).lowerBound)"), $0) }.sorted(by: <).map(
+      positions.map { (RandomGenerator.derive(seed, all.names[$0]), $0) }.sorted(by: <).map(
         \.1)
     }
     let learnedPositions = Set(learned.flatMap(\.positions))
@@ -52,6 +52,7 @@ package struct ExaminedImages {
   }
 
   /// Creates the sample of a test set whose model has unknown training images.
+  /// - Precondition: the images are `numbered`.
   package init(testSet: ImageDataset, seed: UInt64) {
     var random = RandomGenerator(seed: seed)
     experiment = ""

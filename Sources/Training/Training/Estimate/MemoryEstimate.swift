@@ -68,7 +68,8 @@ private struct MemoryEstimate {
     return 4 * (Double(trial.arm.batchSize) * perImage + inference)
   }
 
-  /// Returns the size of the inputs of linear classifiers, and of the features and crops that are not in files.
+  /// Returns the size of the inputs of linear classifiers, and of the features, crops and regions that are not in
+  /// files.
   private static func unsharedData(of trial: Trial, _ network: Network, maxFeatureBytes: Int) -> Double {
     let format = trial.experiment.source.format
     let headInputs = network.hasSmallHeadInput ? 4 * Double(network.headInputShape.count) * trial.imageCount : 0
@@ -76,7 +77,10 @@ private struct MemoryEstimate {
     let features = 4 * Double(network.featureShape.count) * trial.imageCount
     let isStored = trial.arm.isPretrained && features <= Double(maxFeatureBytes)
     let isInMemory = trial.arm.trainableLayers != .all && !isStored && features <= Double(FeatureCache.maxBytesInMemory)
-    return headInputs * (trial.arm.isLinearProbe ? 2 : 1) + crops + (isInMemory ? features : 0)
+    let regionCount =
+      trial.arm.ignored?.numbers.isEmpty == false ? min(trial.imageCount, Double(Concepts.maxImageCount)) : 0
+    return headInputs * (trial.arm.isLinearProbe ? 2 : 1) + crops + regionCount * Double(format.pixelsPerImage)
+      + (isInMemory ? features : 0)
   }
 }
 
