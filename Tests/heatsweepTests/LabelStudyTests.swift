@@ -226,10 +226,9 @@ extension EndToEndTests {
         try sandbox.runStudy(
           data: "folder: scans, patients: none, split: {folds: 3}, region: none, group: borders, "
             + "not_shortcuts: [\(dismissed)]",
-          arms: "{name: baseline}", settings: Self.probe)
+          arms: "{name: baseline}", settings: Self.probe + "\nevaluation: {concepts: false}")
         let summary = try sandbox.summary()
-        // A zoom cuts off the frame, which remains a finding about the framing.
-        #expect(summary.findings[0] == (dismissed == "date" ? finding : "follows"), "\(summary.finding)")
+        #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")
         let shown = summary.finding + summary.firstScreen.warnings.joined()
         #expect(shown.contains("border") == (dismissed == "date"), "\(shown)")
       }

@@ -22,7 +22,7 @@ func meanOfScaled(_ values: [Double]) -> Double {
 }
 
 /// Sum of squared deviations from the mean, for finite values whose squares can't overflow; exactly 0 if all are equal.
-func squaredDeviations(ofScaled values: [Double]) -> Double {
+package func squaredDeviations(ofScaled values: [Double]) -> Double {
   guard let first = values.first, values.contains(where: { $0 != first }) else { return 0 }
   let mean = meanOfScaled(values)
   return values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }

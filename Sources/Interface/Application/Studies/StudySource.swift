@@ -119,12 +119,11 @@ package struct StudySource {
     if let stored = StudyRun.storedStudy(in: run.directory), !origins(stored).isSubset(of: origins(run.study)) {
       try run.requireOnlyGrowth()
     }
-    if run.study.storedConcepts(in: run.directory).isEmpty {
-      Logger.console.notice("the concepts are found anew; check in the report that `ignore` names those that you mean")
-    }
+    let areNew = run.study.storedConcepts(in: run.directory).isEmpty
     let features = launch.options.cache.makeFeatureCache { Logger.console.warning("\($0)") }
     let records = try run.study.findConcepts(
       in: run.directory, datasets: run.datasets, features: features, device: DeviceRequest(python: launch.python))
+    if areNew { Logger.console.notice("the concepts are new; check in the report that `ignore` names those you mean") }
     let study = try run.study.resolvingConcepts(records, datasets: run.datasets)
     return try StudyRun(study, file: file, directory: run.directory, datasets: run.datasets)
   }

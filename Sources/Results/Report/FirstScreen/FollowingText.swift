@@ -32,6 +32,6 @@ extension Following {
   }
 
   private static func title(of numbers: [Int]) -> String {
-    "concept\(numbers.count > 1 ? "s" : "") \(numbers.map(String.init).list("and"))"
+    "concept\(numbers.count > 1 ? "s" : "") \(numbers.sorted().map(String.init).list("and"))"
   }
 }

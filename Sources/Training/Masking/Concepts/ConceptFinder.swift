@@ -54,8 +54,10 @@ package struct ConceptFinder {
   package func records(origins: [String]) -> [ConceptRecord] {
     let scores = labels.map { label in (0..<clusters.count).map { score(of: $0, in: label) } }
     let best = (0..<clusters.count).map { cluster in scores.map { $0[cluster] }.max() ?? 0 }
+    // Attention tells other patches of a mark, so that they may predict the class as well. The mark itself varies more.
+    let spreads = best.indices.map { squaredDeviations(ofScaled: peaks(of: $0, in: labels[0]).map(Double.init)) }
     var chosen: [(cluster: Int, threshold: UInt8)] = []
-    for cluster in best.indices.sorted(by: { (best[$1], $0) < (best[$0], $1) })
+    for cluster in best.indices.sorted(by: { (best[$1], spreads[$1], $0) < (best[$0], spreads[$0], $1) })
     where chosen.count < Concept.numbers.count && !chosen.contains(where: { clusters.areAlike($0.cluster, cluster) }) {
       if let threshold = peaks(of: cluster, in: labels[0]).otsuThreshold { chosen.append((cluster, threshold)) }
     }
