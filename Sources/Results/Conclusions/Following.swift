@@ -11,7 +11,7 @@ package struct Following: Encodable, Sendable, Equatable {
   package let arm: String
   package let isNamed: Bool
 
-  /// The numbers of the concepts, the most likely cause first.
+  /// The numbers of the concepts.
   package let concepts: [Int]
 
   /// The test of the first concept, or of all that are named.
@@ -42,14 +42,11 @@ package struct Following: Encodable, Sendable, Equatable {
     let followed = all.filter { $0.isAssociated && named?.numbers.contains($0.number) != true }
       .compactMap { concept in tests.deciding(concept.number).map { (number: concept.number, test: $0) } }
       .filter(\.test.isFollowed)
-    // What only goes with a mark misleads in the same images, but does nothing if it is pasted.
-    let isProxy = followed.map { $0.test.evidence == .reversed && tests.pasted($0.number)?.isFollowed != true }
-    let ranked = followed.indices.sorted { !isProxy[$0] && isProxy[$1] }.map { followed[$0] }
     self.experiment = experiment
     self.arm = arm
     isNamed = false
-    concepts = ranked.map(\.number)
-    test = ranked.first?.test
+    concepts = followed.map(\.number)
+    test = followed.first?.test
     framing = tests.framing.flatMap { named?.hasFraming != true && $0.isFollowed ? $0 : nil }
     guard test != nil || framing != nil else { return nil }
   }

@@ -56,9 +56,18 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
       let misled = estimate(.misleading(number))
       if let test = ConceptTest(.misleading, from: estimate(.agreeing(number)), to: misled) { return test }
       guard var test = ConceptTest(.reversed, from: validation(count), to: misled) else { return nil }
-      // The validation patients may be too few to show even a large drop, which pasting can then confirm.
-      if test.drop.size > Drop.tolerance, pasted(number)?.isFollowed == true { test.isFollowed = true }
+      // Pasting confirms a drop for which the validation patients are too few. It also tells a mark from the concepts
+      // that only go with it, and so mislead in the same images.
+      if pasted(number)?.isFollowed == true {
+        test.isFollowed = test.drop.size > Drop.tolerance
+      } else if number != nil, Concept.numbers.contains(where: explainsReversal) {
+        test.isFollowed = false
+      }
       return test
+    }
+
+    private func explainsReversal(_ number: Int) -> Bool {
+      estimate(.agreeing(number)) == nil && estimate(.misleading(number)) != nil && pasted(number)?.isFollowed == true
     }
 
     package func pasted(_ number: Int?) -> ConceptTest? {
