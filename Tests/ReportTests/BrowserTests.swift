@@ -42,7 +42,7 @@ struct BrowserTests {
     let page = try BrowserPage(width: medium.width, isPrinted: medium == .print)
     try page.load(html: SyntheticStudy(trials: [3]).report().html())
     let tops: [Double] = try page.evaluate(
-      "[...document.querySelectorAll('#heatmaps .plot')].map((plot) => plot.getBoundingClientRect().top)")
+      "[...document.querySelectorAll('#heatmaps .plot:has(image)')].map((plot) => plot.getBoundingClientRect().top)")
     let rowLengths = Dictionary(grouping: tops, by: \.self).values.map(\.count)
     #expect(!tops.isEmpty && rowLengths.allSatisfy { $0.isMultiple(of: 3) }, "\(tops)")
   }

@@ -25,7 +25,7 @@ extension EndToEndTests {
       try sandbox.succeed("check", "photos", "--model", "compact")
       let draft = sandbox.text("photos.yaml").replacing("size: [32, 32]", with: "size: [64, 64]")
         .replacing("folder: photos\n", with: "folder: photos\n      patients: none\n")
-        .replacing("- {name: center", with: "# - {name: center")
+        .replacing("swap_test: never", with: "concepts: false")
       try sandbox.write(draft + "weights: start.safetensors\ntrainable_layers: all\nepochs: 24\n", to: "photos.yaml")
     }
 
