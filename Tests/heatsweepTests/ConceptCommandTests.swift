@@ -146,7 +146,7 @@ extension EndToEndTests {
       let audit = try run("test baseline.heatsweep scans/train --patients none")
       let page = sandbox.root.appending(path: "heatsweep-audit-baseline-train/report.html")
       #expect(try String(contentsOf: page, encoding: .utf8).contains("Concept 1"))
-      #expect(audit.contains("follows concept 1") && audit.contains("Pasting concept 1"), "\(audit)")
+      #expect(audit.contains(/follows concepts? 1/) && audit.contains("Pasting concept 1"), "\(audit)")
     }
 
     @Test func `network that is trained on pairs ignores the artifacts that masks mark`() throws {

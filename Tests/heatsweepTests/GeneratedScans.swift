@@ -126,7 +126,7 @@ extension StudySandbox {
     try write(
       """
       name: scans
-      evaluation: {methods: [hirescam], robustness: false}
+      evaluation: {methods: [hirescam], robustness: false, concepts: false}
       \(settings)
       experiments: [{name: scans, data: {\(data)}, arms: [\(arms)]}]
 

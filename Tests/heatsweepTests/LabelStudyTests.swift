@@ -226,7 +226,7 @@ extension EndToEndTests {
         try sandbox.runStudy(
           data: "folder: scans, patients: none, split: {folds: 3}, region: none, group: borders, "
             + "not_shortcuts: [\(dismissed)]",
-          arms: "{name: baseline}", settings: Self.probe + "\nevaluation: {concepts: false}")
+          arms: "{name: baseline}", settings: Self.probe)
         let summary = try sandbox.summary()
         #expect(summary.findings[0] == (dismissed == "date" ? finding : "result"), "\(summary.finding)")
         let shown = summary.finding + summary.firstScreen.warnings.joined()
