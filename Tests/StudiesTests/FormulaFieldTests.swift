@@ -64,7 +64,7 @@ import TrialTestKit
     #expect(StudySamples.failure(text("{formula: '\(formula)'}")) == expected + problem)
   }
 
-  private static let lastFields = "`mask`, `weight`, `mask_fraction` and `delay_epochs`; remove it"
+  private static let lastFields = "`ignore`, `mask`, `weight`, `mask_fraction` and `delay_epochs`; remove it"
 
   @Test(arguments: [
     ("{formula: ratio(sum(map), max(map))}", "found the end; put the formula in quotes"),
