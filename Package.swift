@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The kernels require AVX2 and FMA, and their inner loops are also compiled for AVX-512. All other modules are
-/// compiled for the platform's baseline, so that the program starts on any CPU and can report missing instructions.
+/// The kernels and the loops over pixels require AVX2 and FMA, and the microkernels are also compiled for AVX-512. All
+/// other modules are compiled for the baseline, so that the program starts on any CPU and can report what it lacks.
 #if arch(x86_64)
   let vectorInstructions = ["-Xcc", "-march=x86-64-v3"]
   let wideVectorInstructions = ["-Xcc", "-march=x86-64-v4"]
@@ -182,7 +182,7 @@ let results = group(
 let support = group(
   "Support",
   [
-    .target(name: "Files", dependencies: ["CSodium"]),
+    .target(name: "Files", dependencies: ["COpenSSL", "CSodium"]),
     .target(name: "Documents", dependencies: ["CExtendedAttributes", "CYAML"]),
     .target(name: "Downloads", dependencies: ["CCurl"]),
     .target(name: "Processes", dependencies: ["Files"]),
@@ -203,6 +203,7 @@ let system = group(
     .systemLibrary(name: "CZeroMQ", providers: [.apt(["libzmq3-dev"])]),
     .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(name: "CSodium", providers: [.apt(["libsodium-dev"])]),
+    .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
@@ -254,7 +255,7 @@ let programs: [Target] = [
   // Debian: libgdcm-dev. A program of its own, since GDCM takes long to load, and crashes if some files are damaged.
   .executableTarget(
     name: "heatsweep-dicom", dependencies: ["CImageFormats"],
-    cxxSettings: [.unsafeFlags(["-isystem", "/usr/include/gdcm-3.0"])],
+    cxxSettings: [.unsafeFlags(["-O3", "-isystem", "/usr/include/gdcm-3.0"])],
     linkerSettings: ["gdcmMSFF", "gdcmDSED", "gdcmDICT", "gdcmCommon"].map { .linkedLibrary($0) }),
   // For developers: `scripts/bench` builds it, and releases do not contain it.
   .executableTarget(
@@ -427,12 +428,12 @@ let package = Package(
 // since they loop over pixels, tensors, observations or trials. Such loops do not belong in other modules.
 let optimized = [
   "Attribution", "Autodiff", "Coordination", "Demos", "Evaluation", "Images", "Masking", "Microkernels", "Mitigations",
-  "Models",
-  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
+  "Models", "Networks", "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]
 for target in package.targets where optimized.contains(target.name) {
   // A flag of the frontend takes precedence over `-Xswiftc -Onone`.
-  target.swiftSettings = [.unsafeFlags(["-Xfrontend", "-O"])]
+  let flags = ["Images", "PixelProcessing"].contains(target.name) ? vectorInstructions : []
+  target.swiftSettings = [.unsafeFlags(["-Xfrontend", "-O"] + flags)]
 }

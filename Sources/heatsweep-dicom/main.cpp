@@ -3,12 +3,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <limits>
 #include <memory>
 #include <new>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <vector>
 
@@ -110,13 +112,30 @@ bool is_incomplete(const gdcm::Image &image) {
 
 /* Decoded samples as stored. */
 struct stored_samples {
-  std::vector<char> bytes;
+  std::string_view bytes;
   gdcm::PixelFormat format;
+  /* The memory of `bytes`, unless these are the image's own. */
+  std::vector<char> buffer;
 };
 
+/* Whether the pixel data are gray values that need no decoding. GDCM would copy them several times. */
+bool is_plain_gray(const gdcm::Image &image) {
+  const gdcm::PixelFormat &format = image.GetPixelFormat();
+  const gdcm::TransferSyntax &syntax = image.GetTransferSyntax();
+  return (syntax == gdcm::TransferSyntax::ImplicitVRLittleEndian || syntax == gdcm::TransferSyntax::ExplicitVRLittleEndian) &&
+         image.GetDataElement().GetByteValue() && format.GetSamplesPerPixel() == 1 && format.GetBitsAllocated() % 8 == 0 &&
+         format.GetHighBit() + 1 == format.GetBitsStored();
+}
+
 bool decode(const gdcm::Image &image, stored_samples &samples) {
-  samples.bytes.resize(image.GetBufferLength());
-  if (samples.bytes.empty() || !image.GetBuffer(samples.bytes.data())) return false;
+  if (is_plain_gray(image)) {
+    const gdcm::ByteValue *bytes = image.GetDataElement().GetByteValue();
+    samples.bytes = {bytes->GetPointer(), bytes->GetLength()};
+  } else {
+    samples.buffer.resize(image.GetBufferLength());
+    if (samples.buffer.empty() || !image.GetBuffer(samples.buffer.data())) return false;
+    samples.bytes = {samples.buffer.data(), samples.buffer.size()};
+  }
   /* Decoding can correct the format. */
   samples.format = image.GetPixelFormat();
   unsigned int bits = samples.format.GetBitsStored();
@@ -124,17 +143,17 @@ bool decode(const gdcm::Image &image, stored_samples &samples) {
 }
 
 /* Converts samples to numbers. Bits above those stored are cleared, since they can contain overlays. */
-template <typename Stored>
-void convert(const stored_samples &from, float *to, size_t count) {
+template <typename Stored, typename Sample>
+void convert(const stored_samples &from, Sample *to, size_t count) {
   const unsigned int unused = 8 * sizeof(Stored) - from.format.GetBitsStored();
   const bool is_signed = from.format.GetPixelRepresentation() == 1;
+  const char *const bytes = from.bytes.data();
   for (size_t index = 0; index < count; index++) {
     Stored stored;
-    std::memcpy(&stored, from.bytes.data() + index * sizeof stored, sizeof stored);
+    std::memcpy(&stored, bytes + index * sizeof stored, sizeof stored);
     /* Shifting back extends the sign. */
     stored = (Stored)(stored << unused);
-    double value = is_signed ? (double)((std::make_signed_t<Stored>)stored >> unused) : (double)(stored >> unused);
-    to[index] = (float)value;
+    to[index] = is_signed ? (Sample)((std::make_signed_t<Stored>)stored >> unused) : (Sample)(stored >> unused);
   }
 }
 
@@ -209,13 +228,20 @@ int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *re
 
 int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
   result->channels = 1;
-  result->type = HEATSWEEP_FLOAT;
-  if (!heatsweep_image_allocate(result, max_samples)) return 0;
+  if (!heatsweep_image_check(result, result->width, result->height, max_samples)) return 0;
   stored_samples stored;
   if (!decode(image, stored)) return heatsweep_image_fail(result, "its pixels cannot be decoded");
   const size_t pixels = (size_t)result->width * result->height * result->frames;
   const int bits = stored.format.GetBitsAllocated();
   if (stored.bytes.size() < pixels * bits / 8) return heatsweep_image_fail(result, "its pixels cannot be decoded");
+  /* Most large images have words, which take half the time of floats to send. */
+  const bool has_words = bits == 16 && stored.format.GetPixelRepresentation() == 0;
+  result->type = has_words ? HEATSWEEP_UINT16 : HEATSWEEP_FLOAT;
+  if (!heatsweep_image_allocate(result, max_samples)) return 0;
+  if (has_words) {
+    convert<uint16_t>(stored, (uint16_t *)result->samples, pixels);
+    return 1;
+  }
   float *samples = (float *)result->samples;
   switch (bits) {
     case 8: convert<uint8_t>(stored, samples, pixels); return 1;
@@ -226,7 +252,12 @@ int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *res
 }
 
 /* Reads single bits, as in segmentations, or floating-point numbers. GDCM's reader of images supports neither. */
-int read_plain(const std::string &file, const gdcm::File &parsed, const gdcm::Tag &tag, size_t max_samples, heatsweep_image *result) {
+int read_plain(const std::string &file, const gdcm::Tag &tag, size_t max_samples, heatsweep_image *result) {
+  std::istringstream stream(file);
+  gdcm::Reader reader;
+  reader.SetStream(stream);
+  if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
+  const gdcm::File &parsed = reader.GetFile();
   const gdcm::DataSet &dataset = parsed.GetDataSet();
   const gdcm::ByteValue *bytes = find_bytes(dataset, tag);
   if (!bytes) return heatsweep_image_unsupported(result, "expected uncompressed pixels, since they have a single bit");
@@ -261,8 +292,10 @@ int read_plain(const std::string &file, const gdcm::File &parsed, const gdcm::Ta
   return 1;
 }
 
-int read_pixels(const std::string &file, size_t max_samples, heatsweep_image *result) {
-  std::istringstream stream(file);
+int read_pixels(std::string &file, size_t max_samples, heatsweep_image *result) {
+  /* The stream reads the file in place. */
+  std::istringstream stream;
+  stream.rdbuf()->pubsetbuf(file.data(), file.size());
   gdcm::ImageReader reader;
   reader.SetStream(stream);
   if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
@@ -295,7 +328,9 @@ bool overwrite(std::string &file, const std::string &text, const std::string &re
 /* Replaces gray values by the colors of a palette (DICOM PS3.3, C.7.6.3.1.5), in 8 bits. */
 int apply_palette(const gdcm::DataSet &dataset, size_t max_samples, heatsweep_image *result) {
   if (result->channels != 1) return heatsweep_image_fail(result, "its palette cannot be applied");
-  const std::unique_ptr<float, decltype(&free)> indices((float *)result->samples, free);
+  const std::unique_ptr<void, decltype(&free)> indices(result->samples, free);
+  const bool has_floats = result->type == HEATSWEEP_FLOAT;
+  const auto index = [&](size_t pixel) { return has_floats ? ((float *)indices.get())[pixel] : ((uint16_t *)indices.get())[pixel]; };
   result->samples = nullptr;
   result->channels = 3;
   result->type = HEATSWEEP_UINT8;
@@ -315,40 +350,42 @@ int apply_palette(const gdcm::DataSet &dataset, size_t max_samples, heatsweep_im
     const bool has_words = size == 2 && (values[2] > 8 || *std::max_element(entries.begin(), entries.end()) > 255);
     const float first = read_word(dataset, 0x0103) == 1 ? (int16_t)values[1] : values[1];
     for (size_t pixel = 0; 3 * pixel < heatsweep_image_size(result); pixel++) {
-      const uint16_t entry = entries[(size_t)std::clamp(indices.get()[pixel] - first, 0.0f, (float)(count - 1))];
+      const uint16_t entry = entries[(size_t)std::clamp(index(pixel) - first, 0.0f, (float)(count - 1))];
       ((uint8_t *)result->samples)[3 * pixel + channel] = (uint8_t)(has_words ? (entry + 128) / 257 : entry);
     }
   }
   return 1;
 }
 
+const gdcm::Tag pixel_tag(0x7FE0, 0x0010);
+
+/* Reads the elements before the pixels. */
+bool read_header(const char *path, gdcm::Reader &reader) {
+  reader.SetFileName(path);
+  return reader.ReadUpToTag(pixel_tag, {pixel_tag});
+}
+
 int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep_image *result, std::string &elements) {
-  const gdcm::Tag pixel_tag(0x7FE0, 0x0010);
   gdcm::Reader reader;
-  if (!needs_pixels) {
-    reader.SetFileName(path);
-    if (!reader.ReadUpToTag(pixel_tag, {pixel_tag})) return 1;
-    elements = elements_as_json(reader.GetFile().GetDataSet());
-    read_text(reader.GetFile().GetDataSet(), 0x0010, 0x0020, result->patient);
-    return 1;
-  }
-  std::stringstream stream;
-  stream << std::ifstream(path, std::ios::binary).rdbuf();
-  reader.SetStream(stream);
-  if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
+  if (!read_header(path, reader)) return needs_pixels ? heatsweep_image_fail(result, "it contains no image that can be decoded") : 1;
   const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
   elements = elements_as_json(dataset);
   read_text(dataset, 0x0010, 0x0020, result->patient);
+  if (!needs_pixels) return 1;
   for (uint16_t element : {0x0070, 0x1090}) read_text(dataset, 0x0008, element, result->device);
   read_text(dataset, 0x0008, 0x0020, result->date);
+  std::string file(std::filesystem::file_size(path), '\0');
+  std::ifstream(path, std::ios::binary).read(file.data(), file.size());
   for (uint16_t element : {0x0008, 0x0009}) {
     const gdcm::Tag tag(0x7FE0, element);
-    if (dataset.FindDataElement(tag)) return read_plain(stream.str(), reader.GetFile(), tag, max_samples, result);
+    if (dataset.FindDataElement(tag)) return read_plain(file, tag, max_samples, result);
   }
-  if (read_word(dataset, 0x0100) == 1) return read_plain(stream.str(), reader.GetFile(), pixel_tag, max_samples, result);
-  std::string file = stream.str();
+  if (read_word(dataset, 0x0100) == 1) return read_plain(file, pixel_tag, max_samples, result);
   /* GDCM does not know the class of label maps, which are like other segmentations. Their palettes only show them. */
-  const bool is_label_map = overwrite(file, "1.2.840.10008.5.1.4.1.1.66.7", "1.2.840.10008.5.1.4.1.1.66.4");
+  const std::string label_map = "1.2.840.10008.5.1.4.1.1.66.7";
+  char kind[66] = {};
+  read_text(dataset, 0x0008, 0x0016, kind);
+  const bool is_label_map = kind == label_map && overwrite(file, label_map, "1.2.840.10008.5.1.4.1.1.66.4");
   /* GDCM crashes for palettes with unusual numbers of entries, and so applies only those that are in segments. */
   const bool has_palette = dataset.FindDataElement(gdcm::Tag(0x0028, 0x1201)) && overwrite(file, "PALETTE COLOR", "MONOCHROME2  ");
   if (!read_pixels(file, max_samples, result)) return 0;
@@ -360,8 +397,6 @@ int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep
 
 /* After an error, `samples` is NULL, and `message` describes the error. */
 void read_request(const char *request, size_t max_samples, heatsweep_image *image, std::string &elements) {
-  gdcm::Trace::WarningOff();
-  gdcm::Trace::ErrorOff();
   try {
     read_file(request + 1, request[0] == 'P', max_samples, image, elements);
   } catch (const std::bad_alloc &) {
@@ -378,6 +413,23 @@ void read_request(const char *request, size_t max_samples, heatsweep_image *imag
 constexpr rlim_t max_memory = (rlim_t)2 << 30;
 constexpr unsigned int max_seconds = 100;
 
+/*
+ * Whether a file needs a codec or a palette. GDCM writes beyond the buffers of these if some fields of a file contradict each other, as in
+ * CVE-2024-22373 and CVE-2024-22391, which could change the next image of the same process.
+ */
+bool needs_own_process(const char *path) {
+  alarm(max_seconds);
+  try {
+    gdcm::Reader reader;
+    if (!read_header(path, reader) || reader.GetFile().GetHeader().GetDataSetTransferSyntax().IsEncapsulated()) return true;
+    char colors[20] = {};
+    read_text(reader.GetFile().GetDataSet(), 0x0028, 0x0004, colors);
+    return std::strcmp(colors, "MONOCHROME1") != 0 && std::strcmp(colors, "MONOCHROME2") != 0 && std::strcmp(colors, "RGB") != 0;
+  } catch (...) {
+    return true;
+  }
+}
+
 void answer(const char *request, size_t max_samples, FILE *output) {
   heatsweep_image image = {};
   std::string elements;
@@ -391,6 +443,7 @@ void answer(const char *request, size_t max_samples, FILE *output) {
   fwrite(&length, sizeof length, 1, output);
   fwrite(elements.data(), 1, length, output);
   fflush(output);
+  free(image.samples);
 }
 
 }  // namespace
@@ -410,18 +463,19 @@ int main(int count, char **arguments) {
   setrlimit(RLIMIT_CORE, &no_core);
   setrlimit(RLIMIT_DATA, &memory);
 
+  gdcm::Trace::WarningOff();
+  gdcm::Trace::ErrorOff();
+  heatsweep_keep_freed_memory();
+
   char *request = nullptr;
   size_t capacity = 0;
   while (getdelim(&request, &capacity, '\0', stdin) > 0) {
-    /* A fork takes longer than reading the elements. The caller never asks the same process for pixels. */
-    if (request[0] == 'E') {
+    /* Getting fresh memory for a fork takes longer than reading a plain file. */
+    if (request[0] == 'E' || !needs_own_process(request + 1)) {
       answer(request, max_samples, output);
       continue;
     }
-    /*
-     * GDCM writes beyond its buffers if some fields of a file contradict each other, as in CVE-2024-22373 and CVE-2024-22391. Each file is decoded in
-     * a process of its own, so that such an error cannot change the next image. The process is a fork, which need not load GDCM again.
-     */
+    alarm(0);
     const pid_t child = fork();
     if (child == 0) {
       answer(request, max_samples, output);

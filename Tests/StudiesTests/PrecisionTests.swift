@@ -1,4 +1,5 @@
 import Foundation
+import Kernels
 import Studies
 import Testing
 
@@ -16,20 +17,31 @@ import Testing
     return try StudyFile.parse(text: text, name: "study.yaml")
   }
 
-  @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
-    let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
-    let automatic = try Self.study(Self.frozen, settings: "precision: auto")
-    for study in [begun, automatic.continuing(begun)] {
+  @Test(arguments: ProductFormat.allCases, ["", "precision: auto"])
+  func `study keeps the precision with which it began`(format: ProductFormat, settings: String) throws {
+    let begun = try Self.study(Self.frozen, settings: "precision: \(format)")
+    for study in [begun, try Self.study(Self.frozen, settings: settings).continuing(begun)] {
       let trial = study.trials()[0]
-      #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
+      #expect(trial.network.rounding.format == format && trial.identity == begun.trials()[0].identity)
     }
-    #expect(
-      try Self.study("model: dinov2_small", settings: "precision: bfloat16").trials()[0].network.bfloat16LayerCount == 0
-    )
+    let untrained = try Self.study("model: dinov2_small", settings: "precision: \(format)")
+    #expect(untrained.trials()[0].network.rounding.format == .float32)
   }
 
-  @Test func `bfloat16 is used only on request`() throws {
-    #expect(try Self.study(Self.frozen).trials()[0].network.bfloat16LayerCount == 0)
+  @Test func `default is int16, except in a study that began in Float32 when that was the default`() throws {
+    let new = try Self.study(Self.frozen)
+    var old = new
+    old.experiments[0].productFormat = .float32
+    #expect(new.trials()[0].network.rounding.format == .int16 && new.trials()[0].identity != old.trials()[0].identity)
+    #expect(new.continuing(old) == old)
+    let stated = try Self.study(Self.frozen, settings: "precision: int16").continuing(old)
+    #expect(StudyGrowth(from: old, to: stated).violations.map(\.field) == ["precision"])
+  }
+
+  @Test func `trained layers are not rounded`() throws {
+    let arm = "model: resnet50, weights: timm/resnet50.a1_in1k, trainable_layers: layer4"
+    let network = try Self.study(arm).trials()[0].network
+    #expect(network.layers[network.rounding.layerCount - 1].name == "layer3.5.conv3")
   }
 
   @Test func `study that began in bfloat16 when that was the default keeps it`() throws {
@@ -44,7 +56,7 @@ import Testing
     let alone = try Self.study("model: compact", settings: "precision: bfloat16")
     let both = try Self.study("model: compact}, {name: frozen, \(Self.frozen)", settings: "precision: bfloat16")
     #expect(both.trials().first?.identity == alone.trials().first?.identity)
-    #expect(both.trials().last?.experiment.usesBFloat16 == true)
+    #expect(both.trials().last?.experiment.productFormat == .bfloat16)
   }
 
   @Test(arguments: [true, false]) func `new first arm does not change the precision`(usesBFloat16: Bool) throws {

@@ -60,8 +60,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "type: energy", "type: right_reasons, method: gradcam",
       """
-      14: experiments[0].arms[1].mitigation.method: does not apply to `right_reasons`, which takes only `mask`, \
-      `weight`, `mask_fraction`, `delay_epochs` and `scale`; remove it
+      14: experiments[0].arms[1].mitigation.method: does not apply to `right_reasons`, which takes only `ignore`, \
+      `mask`, `weight`, `mask_fraction`, `delay_epochs` and `scale`; remove it
       """
     ),
     (

@@ -44,7 +44,9 @@ import Testing
     var context = EditContext(
       EditedImageClassifier(models: [model]), images: images, predictedClasses: unedited, seed: 1)
     context.sampleSize = 24
-    let result = try Edit.framing.run(context)
+    var result = try Edit.framing.run(context)
+    #expect(result[.framingAccuracy]?.images.count == 4)
+    result.versions.merge(try Edit.Step(.framing, stage: .rest).run(context).versions) { $0.followed(by: $1) }
     #expect(result.value(of: .framingAccuracy, on: images) == accuracy)
     #expect(result.value(of: .framingFlipRate, on: images) == 1 - accuracy)
     #expect(result[.framingAccuracy]?.images.map { $0 % 2 } == (0..<12).map { $0 % 2 })

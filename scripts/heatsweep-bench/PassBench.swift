@@ -15,8 +15,7 @@ struct BenchPassCommand: ParsableCommand {
 
   @Option(help: "Architecture, such as dinov2_small or resnet18, or an ONNX file.") var model: BenchModel
 
-  @Flag(help: "Round the operands of matrix products to bfloat16, as `precision: bfloat16` does.")
-  var bfloat16 = false
+  @Option(help: "The format of products, as in the field `precision`.") var precision = ProductFormat.int16
 
   @Option(help: "Batch size.") var batchSize = 8
 
@@ -35,20 +34,17 @@ struct BenchPassCommand: ParsableCommand {
     try requireOption("--threads", threads, in: 1...1024)
     Threads.setCount(threads)
     var network = model.network
-    if bfloat16 {
-      guard network.gainsFromBFloat16 else {
-        throw HeatsweepError("--bfloat16: \(model) is not a transformer and always runs in Float32; remove the option")
-      }
-      network.bfloat16LayerCount = network.featureLayerIndex + 1
-    }
+    network.round(to: precision)
     let parameters = network.initialParameters(seed: 0)
     var random = RandomGenerator(seed: 0)
     let shape = Shape([batchSize] + network.inputShape.sizes)
     let images = Tensor(shape, random.uniforms(shape.count, in: -1...1))
     let durations = (0...steps).map { _ in
-      ContinuousClock().measure { _ = network.forwardFeatures(images, parameters) }
+      ContinuousClock().measure { _ = network.output(of: network.headInputIndex, images, parameters) }
     }
     let median = durations.dropFirst().sorted()[steps / 2] / .milliseconds(1) / Double(batchSize)
     print(try jsonLine(Timing(model: model.name, msPerImageMedian: median.rounded(places: 3))))
   }
 }
+
+extension ProductFormat: ExpressibleByArgument {}

@@ -102,6 +102,7 @@ require_libraries() {
 zmq.h libzmq3-dev
 oneapi/dnnl/dnnl.h libdnnl-dev
 sodium.h libsodium-dev
+openssl/evp.h libssl-dev
 sqlite3.h libsqlite3-dev
 zlib.h zlib1g-dev
 png.h libpng-dev

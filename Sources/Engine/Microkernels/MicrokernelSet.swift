@@ -10,6 +10,9 @@
   /// Computes C = A B, or C += A B.
   static func multiply(_ product: PanelProduct)
 
+  /// Computes C = A B + bias.
+  static func multiply(_ product: IntegerProduct)
+
   /// Computes B' d B, the transform of input windows d, which extend one pixel beyond their tile on every side. Pixels
   /// outside the image are zero.
   static func transformInput(_ tiles: ImageTiles, of image: UnsafePointer<Float>, into target: WinogradMatrices)

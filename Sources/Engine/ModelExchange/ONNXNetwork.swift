@@ -17,6 +17,7 @@ package struct ONNXNetwork {
     self.network = network
     values = [Self.normalized(images, for: network)]
     let graph = images.graph
+    let parameters = network.withIntegerKernels(parameters)
     let weightsByLayer = Dictionary(grouping: network.pyTorchTensors()) {
       $0.parameterName.split(separator: "/").dropLast().joined(separator: "/")
     }

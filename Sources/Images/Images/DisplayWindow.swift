@@ -41,15 +41,9 @@ package enum DisplayWindow: Codable, Hashable, Sendable {
 
   private static func scale(_ values: [Float], black: Double, range: Double) -> [Float] {
     guard range > 0 else { return values.map { Double($0) > black ? 1 : 0 } }
-    // The compiler vectorizes this loop over unsafe buffers, but not `map`. Photographs have millions of values.
-    return [Float](unsafeUninitializedCapacity: values.count) { result, resultCount in
-      values.withUnsafeBufferPointer { values in
-        for index in 0..<values.count {
-          let value = (Double(values[index]) - black) / range
-          result[index] = Float(value < 0 ? 0 : value > 1 ? 1 : value)
-        }
-      }
-      resultCount = values.count
+    return values.vectorMap {
+      let value = (Double($0) - black) / range
+      return Float(value < 0 ? 0 : value > 1 ? 1 : value)
     }
   }
 }

@@ -61,8 +61,12 @@ package enum Intensities: Sendable {
   /// Rounds values from -1, black, to 1, white.
   init(normalized values: [Float], bits: Int) {
     let middle: Float = bits == 8 ? 127.5 : 32767.5
-    let levels = values.lazy.map { ((min(max($0, -1), 1) + 1) * middle).rounded() }
-    self = bits == 8 ? .uint8(levels.map { UInt8($0) }) : .uint16(levels.map { UInt16($0) })
+    // After adding 2^23, the lowest bits of a float are those of the integer. Unlike a conversion, that is vectorized.
+    let levels = values.vectorMap { (((min(max($0, -1), 1) + 1) * middle).rounded() + 0x1p23).bitPattern }
+    self =
+      bits == 8
+      ? .uint8(levels.vectorMap { UInt8(truncatingIfNeeded: $0) })
+      : .uint16(levels.vectorMap { UInt16(truncatingIfNeeded: $0) })
   }
 
   /// The mean of the channels of each pixel.

@@ -12,12 +12,19 @@ extension PixelRectangle {
   /// Creates the rectangle within the bars, which is the whole image if it has none.
   /// - Parameter isLit: whether each pixel is brighter than black, rows x `width`.
   package init(scanIn isLit: [Bool], width: Int) {
-    var rowCounts = [Int](repeating: 0, count: isLit.count / width)
     var columnCounts = [Int](repeating: 0, count: width)
-    for row in rowCounts.indices {
-      for column in 0..<width where isLit[row * width + column] {
-        rowCounts[row] += 1
-        columnCounts[column] += 1
+    // Unsafe buffers and wrapping operators let the compiler vectorize the inner loop.
+    let rowCounts = isLit.withUnsafeBytes { bytes in
+      columnCounts.withUnsafeMutableBufferPointer { [width] buffer in
+        let counts = buffer
+        return stride(from: 0, to: bytes.count, by: width).map { start in
+          var count = 0
+          for column in 0..<width {
+            count &+= Int(bytes[start &+ column])
+            counts[column] &+= Int(bytes[start &+ column])
+          }
+          return count
+        }
       }
     }
     self.init(rows: Self.linesWithinBars(rowCounts), columns: Self.linesWithinBars(columnCounts))

@@ -56,13 +56,18 @@ package enum CommandLineInterface {
 
   /// Prints an error as the commands do, and exits with its code; with 0 for `nil`.
   package static func exit(withError error: (any Error)?) -> Never {
-    guard let error = error.map(parserError) else { Foundation.exit(0) }
+    Foundation.exit(error.map(report) ?? 0)
+  }
+
+  /// Prints an error, and returns its exit code.
+  static func report(_ thrown: any Error) -> Int32 {
+    let error = parserError(thrown)
     let code = RootCommand.exitCode(for: error)
     // The help and the scripts for shell completion are errors with the code 0.
     if code.isSuccess { RootCommand.exit(withError: error) }
     let message = RootCommand.fullMessage(for: error)
     if !message.isEmpty { writeToStandardError(message.safeForTerminal + "\n") }
-    Foundation.exit((error as? HeatsweepError)?.kind == .newerVersion ? EX_DATAERR : code.rawValue)
+    return (error as? HeatsweepError)?.kind == .newerVersion ? EX_DATAERR : code.rawValue
   }
 }
 

@@ -8,6 +8,7 @@ import Kernels
 import Logging
 import Models
 import Processes
+import StudyRuns
 import Terminal
 
 struct PredictCommand: ParsableCommand {
@@ -83,15 +84,10 @@ struct PredictCommand: ParsableCommand {
   @OptionGroup var selection: ModelSelectionOptions
   @OptionGroup var device: DeviceOptions
 
-  /// A JSON file with Python's `images` and `mask`, which may exceed a command line. It is replaced by `rowCounts`.
-  @Option(help: .hidden) var pathFile: String?
+  /// The models of a study with their device, and what these depend on.
+  typealias Loaded = (key: [String?], pipelines: [Pipeline], device: TrainingDevice)
 
-  mutating func validate() throws {
-    if let pathFile {
-      let paths = try JSONDecoder().decode([String: [String]].self, from: Data(mappingFileAt: pathFile))
-      images = paths["images", default: []]
-      mask = paths["mask", default: []]
-    }
+  func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
     if let sensitivity, !(0.01...1).contains(sensitivity) {
       throw ValidationError("--sensitivity: expected a number from 0.01 to 1, found \(sensitivity)")
@@ -117,9 +113,8 @@ struct PredictCommand: ParsableCommand {
   }
 
   func run() throws {
-    Threads.setCount(AvailableCores.count)
-    let table = try classify()
-    if let pathFile { try DurableFile.write(JSONEncoder().encode(table.rowCounts), to: pathFile) }
+    var loaded: Loaded?
+    let table = try classify(reusing: &loaded)
     if let output {
       try DurableFile.write(outputExtension == "json" ? table.json() : Data(table.csv.utf8), to: output)
       writeOutput("\(output): \(table.imageCount.counted("image"))")
@@ -129,7 +124,16 @@ struct PredictCommand: ParsableCommand {
     if let warning = table.warning { Logger.console.warning("\(warning)") }
   }
 
-  private func classify() throws -> PredictionTable {
+  func classify(reusing loaded: inout Loaded?) throws -> PredictionTable {
+    Threads.setCount(AvailableCores.count)
+    let digest = try? StudyDirectory.resultsDigest(of: URL(filePath: model.path))
+    let key =
+      [digest, model.path, device.setting?.rawValue, device.python.path, selection.arm, selection.experiment]
+      + selection.trial
+    if let loaded, digest != nil, loaded.key == key, try model.onnx.options().kinds.isEmpty {
+      return try classify(with: loaded.pipelines, on: loaded.device)
+    }
+    loaded = nil
     switch try model.read() {
     case .file(let pipeline, _): return try classify(withFiles: [pipeline])
     case .labels(let pipelines): return try classify(withFiles: pipelines)
@@ -143,18 +147,21 @@ struct PredictCommand: ParsableCommand {
         }
       }
       selection.logSelection(ensembles, in: results)
-      return try classify(with: results.deployedPipelines(of: ensembles))
+      let pipelines = try results.deployedPipelines(of: ensembles)
+      let acquired = try device.request.acquire()
+      loaded = (key, pipelines, acquired)
+      return try classify(with: pipelines, on: acquired)
     }
   }
 
   private func classify(withFiles pipelines: [Pipeline]) throws -> PredictionTable {
     guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
     guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-    return try classify(with: pipelines)
+    return try classify(with: pipelines, on: device.request.acquire())
   }
 
-  private func classify(with pipelines: [Pipeline]) throws -> PredictionTable {
-    try device.request.infer { try Predictor(pipelines, sensitivity: target, heatmaps: writer).classify(input) }
+  private func classify(with pipelines: [Pipeline], on device: TrainingDevice) throws -> PredictionTable {
+    try device.infer { try Predictor(pipelines, sensitivity: target, heatmaps: writer).classify(input) }
   }
 
   private var target: Predictor.Sensitivity? { sensitivity.map { Predictor.Sensitivity($0, of: positive) } }

@@ -22,7 +22,7 @@ struct RootCommand: ParsableCommand {
       """,
     subcommands: [
       HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self, ProbeCommand.self,
-      WatchdogCommand.self, DescribeCommand.self, LocateReportCommand.self,
+      WatchdogCommand.self, DescribeCommand.self, LocateReportCommand.self, PredictorCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

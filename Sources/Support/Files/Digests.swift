@@ -1,3 +1,4 @@
+import COpenSSL
 import CSodium
 import Foundation
 
@@ -35,29 +36,31 @@ extension [UInt8] {
 }
 
 /// SHA-256, for digests that other tools compute too: of datasets, weights, and scripts in content security policies.
-package struct SHA256: HashFunction {
-  private var state = crypto_hash_sha256_state()
+/// OpenSSL uses the CPU's instructions for it, which libsodium does not.
+package final class SHA256: HashFunction {
+  private let context = EVP_MD_CTX_new()
 
   package init() {
-    // May be called repeatedly. Fails only without a source of random numbers, which hashing does not use.
-    _ = sodium_init()
-    crypto_hash_sha256_init(&state)
+    let status = EVP_DigestInit_ex(context, EVP_sha256(), nil)
+    precondition(status == 1, "OpenSSL has no SHA-256")
   }
 
-  package mutating func update(_ bytes: UnsafeRawBufferPointer) {
-    let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
-    crypto_hash_sha256_update(&state, start, UInt64(bytes.count))
+  deinit {
+    EVP_MD_CTX_free(context)
+  }
+
+  package func update(_ bytes: UnsafeRawBufferPointer) {
+    EVP_DigestUpdate(context, bytes.baseAddress, bytes.count)
   }
 
   package var digest: [UInt8] {
-    var state = state
-    var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_bytes()))
-    crypto_hash_sha256_final(&state, &hash)
+    var hash = [UInt8](repeating: 0, count: 32)
+    EVP_DigestFinal_ex(context, &hash, nil)
     return hash
   }
 }
 
-/// BLAKE2b with 256 bits, like `b2sum -l 256`, for digests that only heatsweep compares. Faster than SHA-256.
+/// BLAKE2b with 256 bits, like `b2sum -l 256`, for digests that only heatsweep compares.
 package final class BLAKE2b: HashFunction {
   private static let size = 32
 
@@ -106,7 +109,7 @@ package func sha256(_ data: Data) -> String {
 
 /// Returns the SHA-256 digest of the concatenated parts, as 64 hexadecimal digits.
 package func sha256(_ parts: [[UInt8]]) -> String {
-  var hash = SHA256()
+  let hash = SHA256()
   for part in parts {
     part.withUnsafeBytes { hash.update($0) }
   }

@@ -56,6 +56,11 @@ extension StudyDirectory {
     return summary
   }
 
+  /// Returns a digest that changes whenever the models of a study, or the choice among them, may have changed.
+  package static func resultsDigest(of url: URL) throws -> String {
+    StoredSummary.digest(of: try StoreHeader(directory: url), in: url)
+  }
+
   /// Returns the chosen model of each experiment.
   /// - Throws: `HeatsweepError` if the datasets' metadata is unreadable, since the choice depends on its patient IDs.
   func choices() throws -> [ModelChoice] {

@@ -1,5 +1,6 @@
 import Attribution
 import Cluster
+import Conclusions
 import Datasets
 import Evaluation
 import Files
@@ -10,31 +11,47 @@ import Studies
 import Training
 import TrialResults
 
-/// The edits that stored models take when a run ends: the pasted concepts, and the tests by which the study has grown.
+/// The edits that stored models take when a run ends: the staged ones, and the tests by which the study has grown.
 extension StudyDirectory {
-  package typealias PendingEdits = (record: TrialRecord, edits: [Edit], concepts: Concepts?)
+  package typealias PendingEdits = (record: TrialRecord, steps: [Edit.Step])
 
-  /// Returns the edits that each compared model lacks. Those of a fold follow each other, since they share images.
-  package func pendingEdits() -> [PendingEdits] {
-    let found = study.storedConcepts(in: url)
+  /// Returns what each compared model lacks of a stage. Those of a fold follow each other, since they share images.
+  package func pendingEdits(of stage: Edit.Stage) -> [PendingEdits] {
+    let stored = LaterEdits(in: url)
+    let needed = neededSteps(of: stage)
     let models = records.filter { $0.isIncluded && $0.modelKey != nil }.uniqued(by: \.modelKey)
-    return models.sorted { $0.trial.fold ?? 0 < $1.trial.fold ?? 0 }.compactMap { stored in
-      guard let experiment = study.arm(of: stored.trial)?.experiment, let test = stored.result?.test else { return nil }
-      var record = stored
+    return models.sorted { $0.trial.fold ?? 0 < $1.trial.fold ?? 0 }.compactMap { original in
+      guard let experiment = study.arm(of: original.trial)?.experiment, let test = original.result?.test else {
+        return nil
+      }
+      var record = original
       record.trial.experiment.evaluation = experiment.evaluation
-      let tests = (record.trial.runsSwapTest ? [Edit.swap] : []) + (experiment.findsConcepts ? [.framing] : [])
-      let edits = tests.filter {
-        test.versions[$0.name] == nil && test.obstacles[$0.name] == nil
-          && test.totals[""]?[$0.quantities[0].rawValue] == nil
+      let swap = Edit.swap
+      let lacksSwap =
+        record.trial.runsSwapTest && test.versions[swap.name] == nil && test.obstacles[swap.name] == nil
+        && test.totals[""]?[swap.quantities[0].rawValue] == nil
+      let steps = ((lacksSwap ? [Edit.Step(swap)] : []) + needed[experiment.name, default: []]).filter {
+        stored.isNext($0, for: record)
       }
-      let concepts = found.first { $0.experiment == experiment.name }?.concepts
-      let numbers = (concepts?.all ?? []).filter {
-        $0.isAssociated || experiment.ignored?.numbers.contains($0.number) == true
-      }
-      .map(\.number).filter { test.versions[Quantity.pasted($0).version ?? ""] == nil }
-      let all = edits + (numbers.isEmpty ? [] : [.paste])
-      return all.isEmpty ? nil : (record, all, concepts?.selecting(numbers))
+      return steps.isEmpty ? nil : (record, steps)
     }
+  }
+
+  /// Returns, by experiment, the steps that any arm needs. All arms take them, so that they get the same images.
+  private func neededSteps(of stage: Edit.Stage) -> [String: [Edit.Step]] {
+    guard study.experiments.contains(where: \.findsConcepts) else { return [:] }
+    let found = study.storedConcepts(in: url)
+    let steps = report().analysis.experiments.filter(\.settings.findsConcepts).map { experiment in
+      let named = experiment.settings.ignored
+      let tests = experiment.arms.filter { !$0.included.isEmpty }.map(\.conceptTests)
+      let concepts = found.first { $0.experiment == experiment.name }?.concepts
+      let steps = Edit.Step.all(stage, concepts: concepts, named: named?.numbers ?? []).filter { step in
+        let isNamed = step.number.map { named?.numbers.contains($0) } ?? named?.hasFraming
+        return isNamed == true || tests.contains { $0.needs(stage, of: step.number) }
+      }
+      return (experiment.name, steps)
+    }
+    return Dictionary(steps) { first, _ in first }
   }
 
   /// Runs the edits, and stores the result of each model as soon as it is known.
@@ -43,17 +60,16 @@ extension StudyDirectory {
     throws
   {
     var stored = LaterEdits(in: url)
-    let weights = WeightsCache()
-    for (index, (record, edits, concepts)) in pending.enumerated() {
+    for (index, (record, steps)) in pending.enumerated() {
       guard let unedited = record.result?.test else { continue }
       willTest(index)
       let trial = record.trial
       let images = TrialImages(try ImageSets(ImageSets.Source(of: trial), from: datasets))
       var trainer = TrialTrainer(
-        trial: trial, images: images, pretrained: try weights.weights(for: trial), directory: url)
+        trial: trial, images: images, pretrained: try WeightsCache.shared.weights(for: trial), directory: url)
       trainer.featureCache = features
-      let results = try trainer.run(edits, on: model(of: record), unedited: unedited, concepts: concepts)
-      for (edit, result) in zip(edits, results) { stored.add(result, of: edit, to: record) }
+      let results = try trainer.run(steps, on: model(of: record), unedited: unedited)
+      for (step, result) in zip(steps, results) { stored.add(result, of: step, to: record) }
       try DurableFile.write(JSONEncoder.stable.encode(stored), to: OutputEntry.laterEdits.url(in: url).path)
       let file = record.examplesFile(in: OutputEntry.models.url(in: url))
       let shown = results.flatMap(\.examples)

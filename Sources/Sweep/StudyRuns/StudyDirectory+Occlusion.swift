@@ -13,6 +13,9 @@ extension StudyDirectory {
   /// The test images for which a trial's model has no map by occlusion yet.
   package typealias PendingOcclusion = (record: TrialRecord, model: TrainedModel, images: [Int])
 
+  /// The number of arms up to which the maps are computed.
+  private static let maxOccludedArms = 4
+
   /// Returns the maps that the report lacks; none if trials are pending, or if HiResCAM suffices for all shown models.
   package func pendingOcclusions() throws -> [PendingOcclusion] {
     guard !records.contains(where: { $0.state == .pending }) else { return [] }
@@ -21,7 +24,9 @@ extension StudyDirectory {
       records: records.filter { $0.trial.experiment.name == name }, study: study,
       models: OutputEntry.models.url(in: url))
     let maps = Dictionary(grouping: examples.mapsForOcclusion(in: name), by: \.trialID)
-    guard maps.values.joined().contains(where: { $0.occlusionMap == nil }) else { return [] }
+    guard maps.count <= Self.maxOccludedArms, maps.values.joined().contains(where: { $0.occlusionMap == nil }) else {
+      return []
+    }
     let shown: [PendingOcclusion] = try records.compactMap { record in
       try maps[record.trial.id].map {
         (record, try model(of: record), $0.filter { $0.occlusionMap == nil }.map(\.image))

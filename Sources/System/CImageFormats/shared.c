@@ -125,7 +125,7 @@ void heatsweep_image_add_row(
 
 void heatsweep_keep_freed_memory(void) {
   mallopt(M_MMAP_THRESHOLD, 64 << 20);
-  mallopt(M_TRIM_THRESHOLD, 64 << 20);
+  mallopt(M_TRIM_THRESHOLD, 256 << 20);
 }
 
 void heatsweep_release_freed_memory(void) {

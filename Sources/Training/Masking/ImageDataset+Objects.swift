@@ -16,7 +16,7 @@ extension ImageDataset {
     let size = Self.attendedSize
     let resized = resized(indices, to: size, channels: 3)
     let sets = ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([]))
-    let features = try PatchFeatures(sets, usesBFloat16: false, cache: FeatureCache(directory: nil), report: report)
+    let features = try PatchFeatures(sets, format: .int16, cache: FeatureCache(directory: nil), report: report)
     let localizer = try LocalizerFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
       .localizer()
     let objects = try ImageBatch.ranges(indices.count).flatMap {

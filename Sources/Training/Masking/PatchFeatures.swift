@@ -56,16 +56,16 @@ package struct PatchFeatures: Sendable {
   }
 
   /// Computes the features with DINOv2.
-  /// - Parameter usesBFloat16: see `Experiment.usesBFloat16`.
+  /// - Parameter format: see `Experiment.productFormat`.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
-  package init(_ sets: ImageSets, usesBFloat16: Bool, cache: FeatureCache, report: (String) -> Void) throws {
+  package init(_ sets: ImageSets, format: ProductFormat, cache: FeatureCache, report: (String) -> Void) throws {
     guard let architecture = Architecture(named: "dinov2_small"),
       let weights = HubWeights(repository: Self.weightsRepository)
     else { preconditionFailure("the names are valid") }
-    let format = sets.training.format
-    let size = PixelSize(rows: format.height, columns: format.width)
-    var model = try onCPU { try weights.model(architecture, size: size, channels: format.channels) }
-    if usesBFloat16 { model.network.bfloat16LayerCount = model.network.featureLayerIndex + 1 }
+    let images = sets.training.format
+    let size = PixelSize(rows: images.height, columns: images.width)
+    var model = try onCPU { try weights.model(architecture, size: size, channels: images.channels) }
+    model.network.round(to: format)
     try self.init(sets, transformer: model.network, parameters: model.parameters, cache: cache, report: report)
   }
 

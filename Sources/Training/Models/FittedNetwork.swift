@@ -1,7 +1,9 @@
 import Autodiff
 import Files
+import Foundation
 import Kernels
 import Networks
+import Synchronization
 
 /// A network with its weights.
 package struct FittedNetwork: Sendable {
@@ -23,7 +25,12 @@ package struct FittedNetwork: Sendable {
   /// The same object in all copies of this value, which then need no slow comparison.
   private let token = Token()
 
-  private final class Token: Sendable {}
+  private final class Token: Sendable {
+    let id = UUID()
+
+    /// The last layer that is known to have the same output in another network, by the ID of its token.
+    let sharedLayers = Mutex<[UUID: Int]>([:])
+  }
 
   /// - Parameter parameters: at least the parameters of the network.
   package init(_ network: Network, _ parameters: Parameters, lastFrozenLayer: Int = Network.imagesIndex) {
@@ -53,12 +60,15 @@ package struct FittedNetwork: Sendable {
       network.layers[layer].name == other.network.layers[layer].name,
       network.layers[layer].shape == other.network.layers[layer].shape
     else { return false }
-    if token === other.token { return true }
+    if token === other.token || token.sharedLayers.withLock({ $0[other.token.id] ?? -1 }) >= layer { return true }
     let sharesWeights = weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
       $0.value.buffer === $1.value.buffer
     }
-    return sharesWeights
-      && Network.Description(network, through: layer) == Network.Description(other.network, through: layer)
+    guard sharesWeights,
+      Network.Description(network, through: layer) == Network.Description(other.network, through: layer)
+    else { return false }
+    token.sharedLayers.withLock { $0[other.token.id] = layer }
+    return true
   }
 }
 

@@ -150,7 +150,7 @@ package struct TrialTrainer {
     guard let unedited = result.test else { return result }
     var examples = try tester.examples(of: unedited, test, localizer: preparation.predictedRegions?.localizer)
     let context = editContext(for: model, unedited, features, validator.shared, validator.donors) { preparation }
-    for edit in trial.experiment.edits {
+    for edit in trial.experiment.edits where !edit.isStaged {
       let edited = try edit.run(context)
       result.test?.add(edited, of: edit)
       examples.append(edited.examples)
@@ -163,21 +163,18 @@ package struct TrialTrainer {
   }
 
   /// Returns what a stored model of the trial does on some edits that need no validation images.
-  package func run(_ edits: [Edit], on model: TrainedModel, unedited: TestResult, concepts: Concepts?) throws
-    -> [EditResult]
-  {
+  package func run(_ steps: [Edit.Step], on model: TrainedModel, unedited: TestResult) throws -> [EditResult] {
     featureCache.beginTrial()
     let reporter = ProgressReporter(delegate: delegate, sharesFeatures: trial.arm.isPretrained)
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
     let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
     let donors = RegionDonors(features.batches(.training, of: images.sets), selection: .all)
-    var context = editContext(for: model, unedited, features, shared, donors) {
+    let context = editContext(for: model, unedited, features, shared, donors) {
       var plain = trial
       plain.arm.mitigations = []
       return try ModelPreparation(plain, images: images, pretrained: weights, features: features)
     }
-    context.concepts = concepts
-    return try edits.map { try $0.run(context) }
+    return try steps.map { try $0.run(context) }
   }
 
   private func editContext(

@@ -20,7 +20,7 @@ package final class WeightsCache: Sendable {
     let trainingImages: ImageHashes
   }
 
-  static let shared = WeightsCache()
+  package static let shared = WeightsCache()
 
   private let latest = Mutex<(key: Key, contents: Contents)?>(nil)
 

@@ -1,9 +1,12 @@
 """Studies that are written in Python, and predictions for images in memory."""
 
 import contextlib
+import gc
 import io
 import os
 import pathlib
+import pickle
+import signal
 import subprocess
 import unittest
 
@@ -299,6 +302,32 @@ class PredictionTests(unittest.TestCase):
             predicted = results.predict(images, skip_damaged=True)
             self.assertEqual("".join(predicted.index), "ddcbaa")
             self.assertEqual(predicted.file["c"], "files/0.png")
+
+    def test_models_stay_loaded_until_the_study_changes_or_is_dropped(self):
+        def children():
+            return set(pathlib.Path(f"/proc/self/task/{os.getpid()}/children").read_text().split())
+
+        heatsweep.run(study(DATA), "growing", workers=1)
+        others, loaded = children(), heatsweep.load("growing")
+        first = loaded.predict(IMAGES[0])
+        (process,) = children() - others
+        pathlib.Path("growing/models").rename("moved")
+        with self.assertRaises(heatsweep.Error):
+            loaded.predict("missing.png")
+        pd.testing.assert_frame_equal(loaded.predict(IMAGES[0]), first)
+        self.assertEqual(children() - others, {process})
+        pathlib.Path("moved").rename("growing/models")
+
+        heatsweep.run(study(DATA) | {"trials_per_arm": 4}, "growing", workers=1)
+        grown = loaded.predict(IMAGES[0])
+        self.assertNotEqual(grown.probability[0], first.probability[0])
+        os.kill(int(process), signal.SIGKILL)
+        os.waitid(os.P_PID, int(process), os.WEXITED | os.WNOWAIT)
+        pd.testing.assert_frame_equal(loaded.predict(IMAGES[0]), grown)
+        pd.testing.assert_frame_equal(pickle.loads(pickle.dumps(loaded)).predict(IMAGES[0]), grown)
+        del loaded
+        gc.collect()
+        self.assertEqual(children() - others, set())
 
     def test_paths_may_exceed_the_limit_of_a_command_line(self):
         # Linux has a limit of at most 6 MiB, whatever the size of the stack.

@@ -110,8 +110,7 @@ import Testing
     var network = try Self.network()
     let parameters = network.initialParameters(seed: 1)
     let exact = try Self.cells(network, parameters, Self.images)
-    #expect(network.gainsFromBFloat16)
-    network.bfloat16LayerCount = network.featureLayerIndex + 1
+    network.round(to: .bfloat16)
     let rounded = try Self.cells(network, parameters, Self.images)
     #expect((1e-4..<0.1).contains(relativeError(rounded, exact.map(Double.init))))
   }
@@ -120,7 +119,7 @@ import Testing
   func `features in bfloat16 do not depend on the batch`() throws {
     var network = try Self.network()
     let parameters = network.initialParameters(seed: 1)
-    network.bfloat16LayerCount = network.featureLayerIndex + 1
+    network.round(to: .bfloat16)
     let rounded = try Self.cells(network, parameters, Self.images)
     #expect(try Self.cells(network, parameters, Self.images.sliced(2..<3, axis: 0)) == Array(rounded.suffix(30 * 384)))
   }

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ._packages import is_notebook
@@ -55,25 +55,40 @@ def has_current_report(directory: PathLike, scratch: PathLike) -> bool:
 def command(wording: Wording, options: Mapping[str, Any], path: PathLike) -> str:
     """Runs the command of `wording` on a path, shows its warnings meanwhile, and returns its output. Raises `Error`."""
     arguments = [program(), wording.command, *option_arguments(options), "--", os.fspath(path)]
-    error: list[str] = []
     # A file instead of a second pipe, which would block the program when it is full.
     with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
         with subprocess.Popen(
             arguments, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE, encoding="utf-8"
         ) as process:
             try:
-                for line in process.stderr or []:
-                    if error or line.startswith("Error: "):
-                        error.append(line)
-                    else:
-                        # A notebook shows standard error in red.
-                        is_plain = is_notebook() and not line.startswith("warning: ")
-                        print(wording(line), end="", file=sys.stdout if is_plain else sys.stderr, flush=True)
+                error = relay(process.stderr or [], wording, set())
             except BaseException:
                 process.kill()
                 raise
-        if process.returncode != 0:
-            message = wording("".join(error)).strip().removeprefix("Error: ")
-            raise Error(message or f"heatsweep {wording.command} has died", process.returncode)
+        require_success(process.returncode, error, wording)
         output.seek(0)
         return output.read()
+
+
+def relay(lines: Iterable[str], wording: Wording, shown: set[str]) -> str:
+    """Shows the messages of a command as they come, except for its error, which is returned.
+
+    Remarks that are no warnings are left out if an earlier command has `shown` them.
+    """
+    known = set(shown)
+    error: list[str] = []
+    for line in lines:
+        if error or line.startswith("Error: "):
+            error.append(line)
+        elif line not in known or line.startswith("warning: "):
+            shown.add(line)
+            # A notebook shows standard error in red.
+            is_plain = is_notebook() and not line.startswith("warning: ")
+            print(wording(line), end="", file=sys.stdout if is_plain else sys.stderr, flush=True)
+    return "".join(error)
+
+
+def require_success(exit_code: int, error: str, wording: Wording) -> None:
+    if exit_code != 0:
+        message = wording(error).strip().removeprefix("Error: ")
+        raise Error(message or f"heatsweep {wording.command} has died", exit_code)

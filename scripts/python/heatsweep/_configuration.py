@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import pathlib
 from typing import TYPE_CHECKING, Any
 
 from ._export import export
 from ._prediction import Images, predict
+from ._predictor import Predictor
 from ._program import PathLike
 
 if TYPE_CHECKING:
@@ -50,9 +52,13 @@ class Configuration:
         """The options with which `heatsweep export` and `predict` use these models, even after the study has grown."""
         return [word for trial in self.trials for word in ("--trial", trial)]
 
+    @functools.cached_property
+    def _predictor(self) -> Predictor:
+        return Predictor()
+
     def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Does what `Study.predict` does, with this model."""
-        return predict(self.directory, images, heatmaps, {**options, "trial": self.trials})
+        return predict(self._predictor, self.directory, images, heatmaps, {**options, "trial": self.trials})
 
     def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import itertools
-import json
 import os
 import pathlib
 import tempfile
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Union
 
-from ._commands import command, description
+from ._commands import description
 from ._frames import frame_of
 from ._images import is_image, is_path, listed, write_image
 from ._packages import is_data_frame, is_instance, require
+from ._predictor import Predictor
 from ._program import PathLike
 from ._table import Table
 from ._wording import Wording
@@ -27,7 +27,9 @@ Image = Union[PathLike, "numpy.typing.NDArray[Any]", "PIL.Image.Image"]
 Images = Union[Image, Iterable[Image], "pandas.DataFrame"]
 
 
-def predict(model: PathLike, images: Images, heatmaps: bool, options: Mapping[str, Any]) -> pandas.DataFrame:
+def predict(
+    predictor: Predictor, model: PathLike, images: Images, heatmaps: bool, options: Mapping[str, Any]
+) -> pandas.DataFrame:
     """Runs the command for a model or a study, and returns its table as a data frame."""
     require("pandas", "read tables")
     if "output" in options or not isinstance(heatmaps, bool):
@@ -41,16 +43,13 @@ def predict(model: PathLike, images: Images, heatmaps: bool, options: Mapping[st
         files = InputFiles(folder, wording)
         listing = files.of_frame(source, model) if is_data_frame(source) else files.of_images(source)
         paths = {"images": listing, "mask": files.of_masks(options.pop("mask", None))}
-        (folder / "paths.json").write_text(json.dumps(paths), encoding="utf-8")
         maps = folder / "heatmaps" if heatmaps or "method" in options else None
-        options |= {"path_file": folder / "paths.json", "output": folder / "predictions.json", "heatmaps": maps}
-        command(wording, options, model)
-        rows = json.loads((folder / "predictions.json").read_text(encoding="utf-8"))
+        rows, row_counts = predictor.predict(wording, options | {"heatmaps": maps}, model, paths)
         arrays: list[str] = []
         table = frame_of([flattened(row, files.names, arrays) for row in rows], arrays=arrays)
         if is_data_frame(source):
-            # The program has replaced the paths by the number of rows for each input. A volume has a row per slice.
-            table.index = source.index.repeat(json.loads((folder / "paths.json").read_bytes()))
+            # A volume has a row per slice.
+            table.index = source.index.repeat(row_counts)
     return table
 
 

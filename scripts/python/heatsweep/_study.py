@@ -18,6 +18,7 @@ from ._first_screen import first_screen_html
 from ._frames import frame_of, read_frame
 from ._mlflow import MlflowStudy
 from ._prediction import Images, predict
+from ._predictor import Predictor
 from ._program import PathLike
 from ._tracking import TrackedStudy, regular_file
 from ._wandb import WandbStudy
@@ -40,6 +41,7 @@ class Study:
     def __init__(self, directory: PathLike) -> None:
         self.directory = pathlib.Path(directory)
         self._scratch: pathlib.Path | None = None
+        self._predictor = Predictor()
         if not any((self.directory / name).exists() for name in ("results.csv", "study.sqlite")):
             raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
 
@@ -148,6 +150,8 @@ class Study:
     def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Classifies new images as `heatsweep predict` does, and returns a data frame with a row per image.
 
+        The models stay loaded as long as this object lives, and are read again if the study has changed.
+
         images    the path of an image, a folder or a CSV table; a Pillow image; an array (rows, columns) or (rows,
                   columns, 3); a list of any of these; or an array with an image per index of its first axis. Or a data
                   frame with the column `image` and, if needed, `mask`, `patient`, `view` and `slice`; a Series is
@@ -157,7 +161,7 @@ class Study:
         options   those of `heatsweep predict`, such as arm="baseline", sensitivity=0.95 or method="gradcam".
                   A method implies heatmaps=True. `mask` takes paths or images, and `--class` is `class_`
         """
-        return predict(self.directory, images, heatmaps, options)
+        return predict(self._predictor, self.directory, images, heatmaps, options)
 
     def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""

@@ -127,6 +127,9 @@ enum CacheKey: Hashable {
   /// The weights of a dense layer, rounded and arranged for one product.
   case bfloat16(BFloat16Product.Settings)
 
+  /// The weights of a dense layer or a convolution, as the right operand of an `IntegerProduct`.
+  case int16(inner: Int)
+
   /// The same elements on a device.
   case copy(on: ObjectIdentifier)
 }

@@ -67,15 +67,12 @@ extension Network {
     of layer: Int, _ x: Tensor, after start: Int = Network.imagesIndex, _ parameters: Parameters
   ) -> Tensor {
     let count = x.shape[0]
-    let partSize = 2
-    // In bfloat16, the products are so fast that the other layers matter, whose outputs should stay in the CPU cache.
-    guard start + 1 < bfloat16LayerCount, count > partSize, x.buffer.device == nil else {
+    // Rounded products are so fast that the other layers matter, whose outputs should stay in the CPU cache. An image's
+    // result then cannot depend on its batch either.
+    guard start + 1 < rounding.layerCount, count > 1, x.buffer.device == nil else {
       return run(x, after: start, to: layer, parameters, exposing: [], ForwardContext())[layer] ?? x
     }
-    let parts = Threads.map((count + partSize - 1) / partSize) { part in
-      let images = part * partSize..<min((part + 1) * partSize, count)
-      return output(of: layer, x.sliced(images, axis: 0), after: start, parameters)
-    }
+    let parts = Threads.map(count) { output(of: layer, x.sliced($0..<$0 + 1, axis: 0), after: start, parameters) }
     return concatenated(parts.map { $0.reshaped([1, $0.shape.count]) }).reshaped(
       Shape([count] + parts[0].shape.sizes.dropFirst()))
   }
@@ -237,17 +234,23 @@ private struct Fusion {
       return result
     }
     let weights = parameters(of: lastLayerIndex)
-    let usesBFloat16 =
-      lastLayerIndex < network.bfloat16LayerCount && !(inputs + weights).contains(where: \.requiresGradient)
+    let isRounded =
+      lastLayerIndex < network.rounding.layerCount && !(inputs + weights).contains(where: \.requiresGradient)
+    let format = isRounded ? network.rounding.format : .float32
+    if format == .int16, (inputs + weights).allSatisfy({ $0.buffer.device == nil }),
+      let result = (layer.operation as? any Int16Operation)?.int16Output(inputs, weights, shape: layer.shape)
+    {
+      return result
+    }
     switch layer.operation {
-    case is Dense where usesBFloat16 && inputs[0].shape.rank > 2:
+    case is Dense where format == .bfloat16 && inputs[0].shape.rank > 2:
       return computeDenseInBFloat16(inputs[0])
-    case let product as MatrixMultiplication where usesBFloat16 && !product.transposesLeft:
+    case let product as MatrixMultiplication where format == .bfloat16 && !product.transposesLeft:
       // The left operand is usually much smaller than the result.
       let left = product.scale.map { inputs[0] * $0 } ?? inputs[0]
       return bfloat16Product(left, inputs[1], transposesRight: product.transposesRight)
     case let scale as Arithmetic
-    where usesBFloat16 && scale.isPerChannel(.multiply) && weights[0].shape.count == inputs[0].shape.sizes.last:
+    where isRounded && scale.isPerChannel(.multiply) && weights[0].shape.count == inputs[0].shape.sizes.last:
       return inputs[0].channelAffine(scale: weights[0].reshaped([weights[0].shape.count]))
     case let convolution as Convolution: return compute(convolution, inputs[0], weights)
     case let dense as Dense where dense.hasBias && fuseRelu():
@@ -289,7 +292,7 @@ private struct Fusion {
     var fused = self
     let hasGELU = fused.fuse(Activation.self) { activation, _ in activation == Activation(.gelu) } != nil
     let second = fused.fuse(Dense.self) { [self] _, index in
-      index < network.bfloat16LayerCount && !parameters(of: index).contains(where: \.requiresGradient)
+      index < network.rounding.layerCount && !parameters(of: index).contains(where: \.requiresGradient)
     }
     if hasGELU, second != nil {
       self = fused

@@ -32,6 +32,6 @@ extension Network {
   package var identity: String {
     let normalization = inputNormalization.map { "\($0.mean) \($0.standardDeviation)" } ?? ""
     let order = inputNormalization?.channelOrder == .bgr ? " bgr" : ""
-    return "\(name) \(normalization)\(order) \(settings.bfloat16LayerCount)"
+    return "\(name) \(normalization)\(order) \(rounding.layerCount)\(rounding.format == .int16 ? " int16" : "")"
   }
 }

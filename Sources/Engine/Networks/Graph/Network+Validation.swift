@@ -22,7 +22,7 @@ extension Network {
     return [
       firstTrainedLayerIndex.flatMap { indices.error(for: $0, of: "firstTrainedLayerIndex") },
       (Self.imagesIndex...Int.max).error(for: settings.maxFeatureLayerIndex, of: "maxFeatureLayerIndex"),
-      (0...layers.count).error(for: bfloat16LayerCount, of: "bfloat16LayerCount"),
+      (0...layers.count).error(for: rounding.layerCount, of: "\(rounding.format)LayerCount"),
       hasValidNormalization ? nil : "inputNormalization: expected a mean and a standard deviation per channel",
     ].firstError
   }

@@ -31,7 +31,9 @@ package struct Network: Sendable {
     /// Lets a network that was derived from another one share its stored features.
     var maxFeatureLayerIndex = Int.max
 
+    /// See `rounding`.
     var bfloat16LayerCount = 0
+    var int16LayerCount: Int?
   }
 
   var settings = Settings()
@@ -47,25 +49,6 @@ package struct Network: Sendable {
   package var firstTrainedLayerIndex: Int? {
     get { settings.firstTrainedLayerIndex }
     set { settings.firstTrainedLayerIndex = newValue }
-  }
-
-  /// The number of first layers whose matrix products take bfloat16 operands, unless a gradient is needed.
-  package var bfloat16LayerCount: Int {
-    get { settings.bfloat16LayerCount }
-    set { settings.bfloat16LayerCount = newValue }
-  }
-
-  /// Whether most of the computation is in matrix products, as in transformers, so that bfloat16 speeds it up.
-  package var gainsFromBFloat16: Bool {
-    let products = layers.filter {
-      ($0.operation is Dense || $0.operation is MatrixMultiplication) && $0.shape.rank > 1
-    }
-
-    func cost(_ layers: [Layer]) -> Double {
-      layers.reduce(0) { $0 + Double($1.multiplyAccumulates) }
-    }
-
-    return 2 * cost(products) > cost(layers)
   }
 
   /// The indices of the layers that use each layer's output, ascending.

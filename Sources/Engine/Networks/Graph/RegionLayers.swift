@@ -88,7 +88,8 @@ extension Network {
   package func prefix(through index: Int) -> Network {
     var network = removingLayers(after: index)
     network.inputNormalization = inputNormalization
-    network.bfloat16LayerCount = min(bfloat16LayerCount, index + 1)
+    network.settings.bfloat16LayerCount = min(settings.bfloat16LayerCount, index + 1)
+    network.settings.int16LayerCount = settings.int16LayerCount.map { min($0, index + 1) }
     network.settings.maxFeatureLayerIndex = featureLayerIndex
     let remaining = attributionLayers.filter { network.index(ofLayer: $0) != nil }
     network.attributionLayers = remaining.isEmpty ? network.attributionLayers : remaining

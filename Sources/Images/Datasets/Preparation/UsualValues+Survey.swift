@@ -77,7 +77,7 @@ extension UsualValues {
 
   /// Reads some files, each of which may be several slices. Damaged ones are reported later, when all are read.
   private static func files(_ sample: [[ManifestEntry]], _ settings: DatasetSettings) -> [File] {
-    concurrentMap(sample.count, threads: AvailableCores.count) { index -> File? in
+    @Sendable func file(_ index: Int) -> File? {
       let stacks = sample[index].compactMap { masked in
         var entry = masked
         entry.mask = nil
@@ -86,7 +86,10 @@ extension UsualValues {
       guard let first = stacks.first else { return nil }
       let volume = stacks.count > 1 && !first.isVolume ? try? PixelStack(joining: stacks, location: "") : nil
       return File(volume ?? first, classes: sample[index][0].classes, settings)
-    }.compactMap(\.self)
+    }
+
+    return ImageDecoder.withReusedMemory { concurrentMap(sample.count, threads: AvailableCores.count, file) }
+      .compactMap(\.self)
   }
 
   private static func barsRevealClass(of files: [File]) -> Bool {

@@ -195,15 +195,9 @@ extension DecodedImage {
   private static func floats(_ samples: UnsafeMutableRawPointer, of image: heatsweep_image) -> [Float] {
     let count = Int(image.frames) * Int(image.height) * Int(image.width) * Int(image.channels)
 
-    // The decoder has allocated this number of samples of this type. The compiler does not vectorize `map`.
-    func converted<Sample>(_ type: Sample.Type, _ convert: (Sample) -> Float) -> [Float] {
-      let samples = samples.assumingMemoryBound(to: type)
-      return [Float](unsafeUninitializedCapacity: count) { result, resultCount in
-        for index in 0..<count {
-          result[index] = convert(samples[index])
-        }
-        resultCount = count
-      }
+    // The decoder has allocated this number of samples of this type.
+    @inline(__always) func converted<Sample>(_ type: Sample.Type, _ convert: (Sample) -> Float) -> [Float] {
+      UnsafeBufferPointer(start: samples.assumingMemoryBound(to: type), count: count).vectorMap(convert)
     }
 
     return switch image.type {
@@ -236,6 +230,11 @@ extension DecodedImage {
     return frameCount == 1 ? [values] : (0..<frameCount).map { Array(values[$0 * length..<($0 + 1) * length]) }
   }
 
+  /// Sets `values`, without copying a single frame, which may be large.
+  mutating func join(frames: [[Float]]) {
+    values = frames.count == 1 ? frames[0] : frames.flatMap(\.self)
+  }
+
   /// Returns the image with some of its frames.
   package func selecting(frames indices: [Int]) -> DecodedImage {
     let length = values.count / frameCount
@@ -258,9 +257,7 @@ extension DecodedImage {
       upright.fullHeight = fullWidth
       upright.fullWidth = fullHeight
     }
-    let slices = frames(of: values).map { reorientation.apply(to: $0, rows: height, columns: width) }
-    // Joining would copy a single frame, which may be large.
-    upright.values = frameCount == 1 ? slices[0] : slices.flatMap(\.self)
+    upright.join(frames: frames(of: values).map { reorientation.apply(to: $0, rows: height, columns: width) })
     return upright
   }
 }

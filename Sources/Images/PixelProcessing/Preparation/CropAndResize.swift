@@ -103,11 +103,13 @@ package enum BilinearResize {
         rows.withUnsafeMutableBufferPointer { rows in
           for firstRow in stride(from: 0, to: from.rows, by: Vector.scalarCount) {
             let rowCount = min(Vector.scalarCount, from.rows - firstRow)
-            for row in 0..<rowCount {
-              let start = (firstRow + row) * inputLength
-              for position in 0..<inputLength {
-                rows[position][row] = Double(source[start &+ position])
-              }
+            // A last, incomplete group repeats its last row.
+            let starts = (0..<Vector.scalarCount).map { (firstRow + min($0, rowCount - 1)) * inputLength }
+            let (a, b, c, d, target) = (starts[0], starts[1], starts[2], starts[3], rows)
+            for position in 0..<inputLength {
+              target[position] = Vector(
+                Double(source[a &+ position]), Double(source[b &+ position]), Double(source[c &+ position]),
+                Double(source[d &+ position]))
             }
             var output = firstRow * outputLength
             for tap in filter.taps {
@@ -221,9 +223,12 @@ extension PixelRectangle {
 extension [Float] {
   /// Returns a rectangle within an image of rows x `width` x `channels` values.
   func cropped(rows: Range<Int>, columns: Range<Int>, width: Int, channels: Int = 1) -> [Float] {
-    rows.flatMap { row -> ArraySlice<Float> in
+    var result: [Float] = []
+    result.reserveCapacity(rows.count * columns.count * channels)
+    for row in rows {
       let start = (row * width + columns.lowerBound) * channels
-      return self[start..<start + columns.count * channels]
+      result += self[start..<start + columns.count * channels]
     }
+    return result
   }
 }

@@ -46,15 +46,16 @@ extension PixelStack {
   package func scan(_ settings: DatasetSettings) -> PixelRectangle {
     let windows = fixedWindows(settings)
     let lowest = windows == nil ? intensityBounds.lowest : 0
-    var isLit = [Bool](repeating: false, count: size.rows * size.columns)
+    var isLit: [Bool] = []
     for (index, values) in slices.enumerated() {
-      let levels = windows?[index].apply(to: values) ?? values.map { $0 == 0 || $0 == lowest ? 0 : 1 }
-      let padding = padding(ofSlice: index)
-      for pixel in isLit.indices where padding?.contains(values[pixel]) != true {
-        for value in pixel * channels..<(pixel + 1) * channels where levels[value] > PixelRectangle.maxBlackLevel {
-          isLit[pixel] = true
-        }
+      var isBright =
+        windows?[index].apply(to: values).vectorMap { $0 > PixelRectangle.maxBlackLevel }
+        ?? values.vectorMap { $0 != 0 && $0 != lowest }
+      if let padding = padding(ofSlice: index) { isBright = zip(isBright, values).map { $0 && !padding.contains($1) } }
+      if channels == 3 {
+        isBright = stride(from: 0, to: values.count, by: 3).map { isBright[$0] || isBright[$0 + 1] || isBright[$0 + 2] }
       }
+      isLit = index == 0 ? isBright : zip(isLit, isBright).map { $0 || $1 }
     }
     return PixelRectangle(scanIn: isLit, width: size.columns)
   }

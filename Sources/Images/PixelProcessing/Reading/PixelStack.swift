@@ -79,7 +79,9 @@ package struct PixelStack {
   package var lostMaskValues: Set<UInt8> = []
 
   package static func validate(_ values: [Float], width: Int, channels: Int, location: String) throws {
-    guard let index = values.firstIndex(where: { !$0.isFinite }) else { return }
+    // The first loop has no early exit, so that it is vectorized.
+    let largest = values.withUnsafeBufferPointer { $0.reduce(0) { max($0, $1.magnitude.bitPattern) } }
+    guard largest >= Float.infinity.bitPattern, let index = values.firstIndex(where: { !$0.isFinite }) else { return }
     let pixel = index / channels
     throw DatasetError(
       location, expected: "finite intensities",

@@ -33,8 +33,9 @@ package struct KubernetesStudy {
     guard try StudyDirectory.status(of: directory).isComplete else { return }
     let cache = try CacheSettings.lastUsed(in: directory)
     try withLocks {
-      let results = try StudyDirectory.readShowingProgress(at: directory)
-        .finished(datasets: cache.makeDatasetStore(), cache: cache)
+      let datasets = cache.makeDatasetStore()
+      let results = try StudyDirectory.readShowingProgress(at: directory).finished(datasets: datasets, cache: cache)
+      results.completeHeatmaps(datasets: datasets)
       try results.writeReportShowingProgress()
     }
   }

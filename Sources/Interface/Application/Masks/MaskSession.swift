@@ -113,9 +113,8 @@ package struct MaskSession {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    let usesBFloat16 = job.experiment.precision?.usesBFloat16 == true
     return try device.infer {
-      try PatchFeatures(job.images, usesBFloat16: usesBFloat16, cache: featureCache) { progress.update($0) }
+      try PatchFeatures(job.images, format: job.experiment.productFormat, cache: featureCache) { progress.update($0) }
     }
   }
 

@@ -18,12 +18,16 @@ package struct DeviceRequest {
   /// Finds the device, and calls `body` with it; see `TrainingDevice.infer`.
   /// - Throws: an error if a GPU is required and there is none, and the errors of `body`.
   package func infer<Value>(_ body: () throws -> Value) throws -> Value {
+    try acquire().infer(body)
+  }
+
+  package func acquire() throws -> TrainingDevice {
     let (device, fallbackReason) = try TrainingDevice.acquire(setting, python: python)
     if let name = device.gpu {
       Logger.console.info("computing on \(name)")
     } else if let fallbackReason, fallbackReason != GPUProbe.Failure.noGPU.description {
       Logger.console.info("computing on the CPU: \(fallbackReason)")
     }
-    return try device.infer(body)
+    return device
   }
 }

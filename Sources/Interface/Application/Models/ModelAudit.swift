@@ -122,17 +122,20 @@ package struct ModelAudit {
       context.swapTest = { try swapTest(of: region, progress: progress) }
     }
     let concepts = findConcepts(progress: progress)
-    context.concepts = (concepts?.concepts).map { $0.selecting($0.all.filter(\.isAssociated).map(\.number)) }
     var dataset = DatasetRecord(experiment: "", folds: [TestImages(images)])
     if let concepts { dataset.add(concepts, named: []) }
-    for edit in Edit.all {
-      let edited = try edit.run(context)
-      result.add(edited, of: edit)
+    var audit: Audit {
+      Audit(
+        format: images.format, region: region, test: ModelTest(result, on: dataset.folds[0], format: images.format),
+        examples: examples, concepts: concepts, inference: inferenceFinding)
+    }
+    let staged = Edit.Stage.allCases.flatMap { Edit.Step.all($0, concepts: concepts?.concepts) }
+    for step in Edit.all.filter({ !$0.isStaged }).map({ Edit.Step($0) }) + staged
+    where !step.edit.isStaged || audit.conceptTests.needs(step.stage, of: step.number) {
+      let edited = try step.run(context)
+      result.add(edited, of: step.edit)
       examples.append(edited.examples)
     }
-    let audit = Audit(
-      format: images.format, region: region, test: ModelTest(result, on: dataset.folds[0], format: images.format),
-      examples: examples, concepts: concepts, inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
 
@@ -163,7 +166,7 @@ package struct ModelAudit {
 
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, by: .hirescam) }
     if pipeline.models.hasGlobalReceptiveField {
-      try examples.appendOcclusionMaps(of: examples.examples.map(\.image)) {
+      try examples.appendOcclusionMaps(of: examples.examples.prefix(TrialExamples.minCommonCount).map(\.image)) {
         try heatmaps(of: $0, by: .hierarchicalOcclusion)
       }
     }

@@ -59,7 +59,7 @@ package struct ModelExport {
       if let files = pipeline.preprocessing.usualFiles.distinction {
         Logger.console.warning("the ONNX file is only for images like most of the training files: \(files)")
       }
-      if pipeline.models.flatMap(\.networks).contains(where: { $0.network.bfloat16LayerCount > 0 }) {
+      if pipeline.models.flatMap(\.networks).contains(where: { $0.network.rounding.format == .bfloat16 }) {
         Logger.console.notice(
           """
           the study ran in bfloat16, and the ONNX file computes in Float32, so that single probabilities can differ by \

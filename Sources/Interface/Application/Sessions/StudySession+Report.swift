@@ -1,5 +1,6 @@
 import Dashboard
 import Datasets
+import Evaluation
 import Kernels
 import Logging
 import Processes
@@ -16,10 +17,13 @@ extension StudySession {
     let results = try StudyDirectory.readShowingProgress(at: directory)
       .finished(
         datasets: studyRun.datasets, cache: launch.options.cache, device: request, makeEvaluator: launch.makeEvaluator)
-    let (report, file) = try results.writeReportShowingProgress()
+    var (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
-    let summary = report.summary
-    Logger.console.log(level: .info, lines: [""] + summary + [""])
+    Logger.console.log(level: .info, lines: [""] + report.summary + [""])
+    // The finding does not wait for a figure.
+    if results.completeHeatmaps(datasets: studyRun.datasets, device: request) {
+      (report, file, _) = try ProgressLine.showing("Writing the report") { try results.writeReport() }
+    }
     Logger.console.info("report: \(file.path)")
     let html = try String(contentsOf: file, encoding: .utf8)
     return (report, DashboardConclusion(report.firstScreen, html: html, directory: directory))
@@ -27,25 +31,23 @@ extension StudySession {
 }
 
 extension StudyDirectory {
-  /// Computes what the last report needs besides the trials: the concepts, the later edits, the pending external tests,
-  /// and the maps by occlusion. Returns the directory with these.
+  /// Computes what the finding needs besides the trials: the concepts, the later edits and the pending external tests.
+  /// Returns the directory with these.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
   func finished(
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest = DeviceRequest(),
     makeEvaluator: () -> DistributedEvaluator? = { nil }
   ) throws -> StudyDirectory {
-    let results = try testConcepts(datasets: datasets, cache: cache, device: device) ? StudyDirectory(url) : self
+    let results = try testingConcepts(datasets: datasets, cache: cache, device: device)
     runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator)
-    results.completeHeatmaps(datasets: datasets, device: device)
     return results
   }
 
   /// Finds the concepts, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
-  /// - Returns: whether there were such edits.
-  private func testConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) throws -> Bool {
-    guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else {
-      return false
-    }
+  private func testingConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) throws
+    -> StudyDirectory
+  {
+    guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else { return self }
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let features = cache.makeFeatureCache { progress.print("warning: \($0)") }
@@ -54,28 +56,35 @@ extension StudyDirectory {
     } catch {
       Logger.console.warning("the report has no concepts: \(error)")
     }
-    let pending = try StudyDirectory(url).pendingEdits()
-    guard !pending.isEmpty else { return false }
-    do {
-      Threads.setCount(AvailableCores.count)
-      try device.infer {
-        try run(pending, datasets: datasets, features: features) {
-          progress.update("Testing on edited images: model \($0 + 1) of \(pending.count)")
+    var results = try StudyDirectory(url)
+    for stage in Edit.Stage.allCases {
+      let pending = results.pendingEdits(of: stage)
+      guard !pending.isEmpty else { continue }
+      do {
+        Threads.setCount(AvailableCores.count)
+        try device.infer {
+          try run(pending, datasets: datasets, features: features) {
+            let images = stage == .first ? "edited images" : "more edited images"
+            progress.update("Testing on \(images): model \($0 + 1) of \(pending.count)")
+          }
         }
+      } catch {
+        Logger.console.warning("some tests on edited images are missing: \(error)")
+        return try StudyDirectory(url)
       }
-    } catch {
-      Logger.console.warning("some tests on edited images are missing: \(error)")
+      results = try StudyDirectory(url)
     }
-    return true
+    return results
   }
 
   /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.
-  private func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest) {
+  /// - Returns: whether there may be new ones.
+  @discardableResult func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest = DeviceRequest()) -> Bool {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     do {
       let models = try pendingOcclusions()
-      guard !models.isEmpty else { return }
+      guard !models.isEmpty else { return false }
       Threads.setCount(AvailableCores.count)
       try device.infer {
         for (index, pending) in models.enumerated() {
@@ -86,6 +95,7 @@ extension StudyDirectory {
     } catch {
       Logger.console.warning("the report has no heatmaps by occlusion: \(error)")
     }
+    return true
   }
 
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the

@@ -52,10 +52,12 @@ extension Study {
     guard let prepared = try experiment.source.customDataset?.load(from: datasets) else { return nil }
     let count = prepared.foldCount ?? 1
     let folds = (0..<count).map { prepared.sets.fold($0, of: count).withoutUnselectedSlices }
-    return ExaminedImages(
+    var images = ExaminedImages(
       experiment: experiment.name, sets: prepared.sets,
       learned: folds.flatMap { [$0.training, $0.validation].map(used) },
       tests: folds.map { used($0.test) }, seed: seed)
+    images.productFormat = experiment.productFormat
+    return images
   }
 
   /// Returns a row per image. Its cells are empty if the image is outside the sample.

@@ -77,6 +77,13 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
     /// Returns the test that decides. No mitigation passes that on real images by construction.
     package func deciding(_ number: Int?) -> ConceptTest? { real(number) ?? pasted(number) }
 
+    /// Returns whether a stage of pasting a concept, or of zooming for `nil`, could change a finding.
+    package func needs(_ stage: Edit.Stage, of number: Int?) -> Bool {
+      guard number.flatMap(real)?.evidence != .misleading else { return false }
+      let zoomed = ConceptTest(.zoomed, from: unzoomed.mean(), to: estimate(.framingAccuracy))
+      return stage == .first || (number == nil ? zoomed : pasted(number))?.drop.size ?? 1 > Drop.tolerance
+    }
+
     /// The test of the framing; `nil` for a model that only guesses, since any edit changes its guesses.
     package var framing: ConceptTest? {
       guard let before = unzoomed.mean(testCount: count), before.interval?.lower ?? 0 > chance else { return nil }

@@ -93,7 +93,8 @@ struct ConceptFigure {
         Accuracy on real test images in which a concept agrees with the class → in which it points to another class, \
         which decides if at least \(ConceptRecord.minPatientCounts.total) patients have such images. Accuracy on \
         edited ones: with a control → with the concept pasted in, or unedited → zoomed in and out. A model follows \
-        what lowers its accuracy significantly, and by more than \(NumberText.short(100 * Drop.tolerance)) points.
+        what lowers its accuracy significantly, and by more than \(NumberText.short(100 * Drop.tolerance)) points. \
+        Edits are skipped or stopped if the answer is clear.
         """,
       columns: [.text("test"), .text("model"), .number("real images"), .number("edited images"), .text("follows it")],
       rows: ofConcepts + tests.compactMap { row("framing", $0.model, real: nil, edited: $0.all.framing) })

@@ -93,12 +93,12 @@ package struct ModelExamples: Sendable {
     return own
   }
 
-  /// Returns the heatmaps that the report would show next to an occlusion map: the heatmaps of the images that all arms
-  /// have in common, and of the misclassified images.
+  /// Returns the heatmaps that the report would show next to an occlusion map: those of the images that all arms
+  /// have in common. That is 100 passes per arm.
   package func mapsForOcclusion(in experiment: String) -> [ExampleMap] {
     let unranked = maps.filter { $0.experiment == experiment && $0.rank == nil }
     let common = Dictionary(grouping: unranked.filter { !$0.isError }, by: \.trialID)
-    return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) } + unranked.filter { $0.isError }
+    return common.values.flatMap { $0.prefix(TrialExamples.minCommonCount) }
   }
 
   /// Returns each arm's median model within a single fold, so that all arms show the same images. It uses the first of

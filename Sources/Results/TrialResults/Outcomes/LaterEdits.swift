@@ -6,6 +6,9 @@ package struct LaterEdits: Codable, Sendable {
   private struct Entry: Codable {
     var versions: [String: EditedPredictions] = [:]
     var obstacles: [String: Edit.Obstacle] = [:]
+
+    /// The last finished stage, by `Edit.Step.name`.
+    var stages: [String: Edit.Stage] = [:]
   }
 
   /// The entries by `TrialRecord.modelKey`.
@@ -13,10 +16,16 @@ package struct LaterEdits: Codable, Sendable {
 
   package init() {}
 
-  package mutating func add(_ result: EditResult, of edit: Edit, to record: TrialRecord) {
+  package mutating func add(_ result: EditResult, of step: Edit.Step, to record: TrialRecord) {
     guard let key = record.modelKey else { return }
-    entries[key, default: Entry()].versions.merge(result.versions) { $1 }
-    entries[key]?.obstacles[edit.name] = result.obstacle
+    entries[key, default: Entry()].versions.merge(result.versions) { $0.followed(by: $1) }
+    entries[key]?.obstacles[step.edit.name] = result.obstacle
+    entries[key]?.stages[step.name] = step.stage
+  }
+
+  /// Returns whether a model has taken the stages before a step, and not the step itself.
+  package func isNext(_ step: Edit.Step, for record: TrialRecord) -> Bool {
+    record.modelKey.flatMap { entries[$0]?.stages[step.name] } == (step.stage == .first ? nil : .first)
   }
 
   /// Returns a record with its later edits, unless these are damaged.

@@ -48,7 +48,7 @@ package struct TestResult: Codable, Sendable, Equatable {
   }
 
   package mutating func add(_ result: EditResult, of edit: Edit) {
-    versions.merge(result.versions) { $1 }
+    versions.merge(result.versions) { $0.followed(by: $1) }
     obstacles[edit.name] = result.obstacle
   }
 

@@ -87,7 +87,7 @@ package struct StudyGrowth {
       for field in Experiment.sourceFields.names { require(field, old.source == new.source) }
       require("images", old.images == new.images)
     }
-    require("precision", old.precision ?? .float32 == new.precision ?? .float32)
+    require("precision", old.productFormat == new.productFormat)
     require("trials_per_arm", old.trialsPerArm <= new.trialsPerArm)
     require("final_trials", old.finalTrials ?? 0 <= new.finalTrials ?? 0)
     require("min_validation_accuracy", old.minValidationAccuracy == new.minValidationAccuracy)

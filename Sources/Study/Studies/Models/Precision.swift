@@ -1,14 +1,18 @@
 import Kernels
 
-/// The precision of the operands of matrix products in frozen layers.
+/// The precision of the operands of matrix products in frozen layers, as a study file states it.
 package enum Precision: String, Codable, Sendable, CaseIterable {
-  case auto, float32, bfloat16
+  case auto, int16, float32, bfloat16
 
-  /// Whether a study that is started on this machine computes in bfloat16. `auto` means bfloat16 if the CPU supports
-  /// it.
-  package var usesBFloat16: Bool {
+  /// The format of a study that is started on this machine.
+  package var format: ProductFormat {
+    switch self {
+    case .int16: .int16
+    case .float32: .float32
+    case .bfloat16: .bfloat16
     // The CPU is queried directly, and not through oneDNN. oneDNN fixes its instruction set on first use, so that a
     // query would prevent limiting the instruction set later.
-    self == .bfloat16 || (self == .auto && InstructionSet.widest == .avx512 && Processor.hasBFloat16)
+    case .auto: InstructionSet.widest == .avx512 && Processor.hasBFloat16 ? .bfloat16 : .int16
+    }
   }
 }

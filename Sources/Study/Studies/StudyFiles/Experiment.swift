@@ -1,3 +1,5 @@
+import Kernels
+
 /// A dataset, and the arms that are compared on it.
 package struct Experiment: Codable, Sendable, Equatable {
   package var name: String
@@ -6,12 +8,11 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The number of images in each split. All trials of the experiment use the same images.
   package var images: ImageCounts
 
-  /// The precision that the study file requests for frozen layers; `nil` if it does not, which means Float32.
-  /// `usesBFloat16` is the precision actually used.
+  /// The precision that the study file requests for frozen layers; `nil` if it does not.
   package var precision: Precision?
 
-  /// Whether frozen layers compute in bfloat16. The value is decided when the study begins, and applies to all workers.
-  package var usesBFloat16 = false
+  /// The format in which frozen layers compute. It is decided when the study begins, and applies to all workers.
+  package var productFormat = ProductFormat.float32
 
   /// The number of trials (replicates) per arm. Trial k has the same seed in every arm.
   package var trialsPerArm: Int

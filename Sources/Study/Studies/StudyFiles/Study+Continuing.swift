@@ -1,20 +1,18 @@
+import Kernels
+
 extension Study {
-  /// Returns this study with `precision: auto` resolved, and validation scored, as when the study began.
+  /// Returns this study with the precision, and with validation scored, as when the study began.
   ///
-  /// `auto` depends on the CPU. Resolving it differently on another machine would invalidate the results of the arms
-  /// that use bfloat16. Before version 5, `auto` was also the default.
+  /// The default precision depends on the version of heatsweep, and `auto` on the CPU. Resolving them anew would
+  /// invalidate the results of the arms with frozen layers.
   /// - Parameter storedStudy: the study that is stored in the output directory.
   package func continuing(_ storedStudy: Study) -> Study {
     func continued(_ experiment: Experiment) -> Experiment {
       guard let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
       var experiment = experiment
       experiment.evaluation.validatesSwaps = stored.evaluation.validatesSwaps
-      if experiment.precision == nil, stored.precision == .auto { experiment.precision = .auto }
-      guard experiment.precision == .auto,
-        stored.arms.contains(where: stored.gainsFromBFloat16),
-        experiment.arms.contains(where: experiment.gainsFromBFloat16)
-      else { return experiment }
-      experiment.usesBFloat16 = stored.usesBFloat16
+      experiment.precision = experiment.precision ?? stored.precision
+      if [.auto, stored.precision].contains(experiment.precision) { experiment.productFormat = stored.productFormat }
       return experiment
     }
 
@@ -26,12 +24,13 @@ extension Study {
 }
 
 extension Experiment {
-  /// Returns whether an arm may have frozen layers that bfloat16 would speed up. Other arms ignore the precision.
-  package func gainsFromBFloat16(_ arm: Arm) -> Bool {
-    guard source.format.isResolved else { return false }
-    return arm.alternatives.contains { arm in
+  /// Returns the format of an arm's trials, which is Float32 unless it may have frozen layers that another speeds up.
+  func productFormat(of arm: Arm) -> ProductFormat {
+    guard source.format.isResolved, productFormat != .float32 else { return .float32 }
+    let gains = arm.alternatives.contains { arm in
       arm.isPretrained && arm.trainableLayers != .all
-        && (try? arm.backbone(for: source.format))?.gainsFromBFloat16 == true
+        && (productFormat == .int16 || (try? arm.backbone(for: source.format))?.isMostlyDense == true)
     }
+    return gains ? productFormat : .float32
   }
 }

@@ -6,7 +6,7 @@ extension Trial {
   /// - Precondition: the trial has no `rejectionReason`.
   package var network: Network { arm.network(from: baseNetwork, for: experiment.source.format) }
 
-  /// The network before any mitigation replaces its head. Its frozen layers may compute in bfloat16.
+  /// The network before any mitigation replaces its head. Its frozen layers may round their products.
   /// - Precondition: the trial has no `rejectionReason`.
   package var baseNetwork: Network {
     var network: Network
@@ -15,10 +15,8 @@ extension Trial {
     } catch {
       preconditionFailure("trial \(id) has not been validated: \(error)")
     }
-    guard experiment.usesBFloat16, arm.isPretrained, network.gainsFromBFloat16 else { return network }
-    let layerCountBeforeHead = network.featureLayerIndex + 1
-    let frozenLayerCount = arm.trainableLayers.firstIndex(in: network) ?? layerCountBeforeHead
-    network.bfloat16LayerCount = min(frozenLayerCount, layerCountBeforeHead)
+    guard experiment.productFormat != .float32, arm.isPretrained else { return network }
+    network.round(to: experiment.productFormat, before: arm.trainableLayers.firstIndex(in: network) ?? .max)
     return network
   }
 

@@ -6,6 +6,13 @@ extension StoreFormat {
   /// Migrates a store of heatsweep 4.0. Its datasets get no `rules`, so that they are prepared as before. All that a
   /// result says about test images moves into its `test`.
   static func migrateFromVersion4(_ database: Database) throws {
+    for (table, column) in [("study", "resolved"), ("trial", "payload")] {
+      try database.execute(
+        """
+        UPDATE \(table) SET \(column) = CAST(replace(replace(CAST(\(column) AS TEXT), '"usesBFloat16":false',
+          '"productFormat":"float32"'), '"usesBFloat16":true', '"productFormat":"bfloat16"') AS BLOB)
+        """)
+    }
     let rows = try database.rows(
       """
       SELECT number, instr(CAST(trial.payload AS TEXT), '"source":{"custom":') AS is_custom

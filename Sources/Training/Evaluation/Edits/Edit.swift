@@ -19,6 +19,9 @@ package struct Edit: Sendable {
   /// The metrics of the edit. It runs if an experiment evaluates the first, whose version also names the edit.
   package let quantities: [Quantity]
 
+  /// Whether the edit runs when all trials have ended, one `Stage` after the other.
+  package var isStaged = false
+
   /// Returns the number of edited images, by which durations are estimated. The edits whose work
   /// depends on the model are estimated by `TrialWork`.
   package var imageCount: @Sendable (_ sampleSize: Int, _ testCount: Int) -> Int = { _, _ in 0 }
@@ -46,10 +49,13 @@ package struct EditContext {
   /// This model's share of `maxSampleSize`.
   package var sampleSize = maxSampleSize
 
+  /// The part of its sample that a staged edit takes.
+  package var stage = Edit.Stage.first
+
   /// The training images that lend their irrelevant regions; `nil` if they are unknown.
   package var donors: RegionDonors?
 
-  /// The concepts to paste; `nil` in a trial, since they are found when all trials have ended.
+  /// The concept to paste, as the only one of these.
   package var concepts: Concepts?
 
   /// Finds the objects. Returns `nil` if nothing can.
@@ -88,6 +94,12 @@ package struct EditedPredictions: Codable, Sendable, Equatable {
     self.images = images
     self.classes = classes
     self.flips = flips
+  }
+
+  /// Returns the predictions of two stages.
+  package func followed(by rest: EditedPredictions) -> EditedPredictions {
+    EditedPredictions(
+      images: images + rest.images, classes: classes + rest.classes, flips: flips.map { $0 + (rest.flips ?? []) })
   }
 
   /// - Parameter unedited: the outcomes of all images of the test set.

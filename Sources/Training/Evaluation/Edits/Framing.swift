@@ -6,7 +6,8 @@ import Randomness
 extension Edit {
   /// Zooms in and out by a seventh. A model fails if the classes were framed differently, as by two cameras.
   package static let framing = Edit(
-    quantities: [.framingAccuracy, .framingFlipRate], imageCount: { min(max($0 / 2, 2), $1) * ImageFormat.zooms.count },
+    quantities: [.framingAccuracy, .framingFlipRate], isStaged: true,
+    imageCount: { min(max($0 / 2, 2), $1) * ImageFormat.zooms.count },
     run: { context in
       let images = context.images
       var random = RandomGenerator(seed: RandomGenerator.derive(context.seed, "framing"))
@@ -15,7 +16,11 @@ extension Edit {
         patients[$0][random.uniform(below: patients[$0].count)]
       }
       let byClass = Dictionary(grouping: shuffled) { images.classIndices[$0] }.valuesInKeyOrder
-      let sample = Array(ImageOrder.interleaved(byClass).prefix(max(context.sampleSize / 2, 2)))
+      // Even the first stage has all classes, without which there is no balanced accuracy.
+      let budget = max(context.sampleSize / 2, 3 * byClass.count)
+      let all = Array(ImageOrder.interleaved(byClass).prefix(budget))
+      let sample = Array(all[context.stage.positions(among: all.count, budget: budget)])
+      guard !sample.isEmpty else { return EditResult() }
       context.willEvaluate("zoomed test images")
       let byZoom = try ImageFormat.zooms.map { zoom in
         try context.classifier.decisions(count: sample.count) { images.image(sample[$0], zoomedBy: zoom) }

@@ -5,27 +5,25 @@ import Randomness
 import Statistics
 
 extension Edit {
-  /// Pastes each concept into test images of the classes that it does not point to. The control pastes the same place
+  /// Pastes a concept into test images of the classes that it does not point to. The control pastes the same place
   /// of an image without the concept, and so has the same seams.
-  package static let paste = Edit(quantities: [.pasted(), .pasteControl()]) { context in
-    guard let concepts = context.concepts else { return EditResult() }
+  package static let paste = Edit(quantities: [.pasted(), .pasteControl()], isStaged: true) { context in
+    guard let concepts = context.concepts, let concept = concepts.all.first else { return EditResult() }
     // Without training images, the test images lend their own concepts.
     let lenders = context.donors?.training.images ?? context.images
-    let byConcept = concepts.all.map { Paste.all(of: $0, among: concepts, from: lenders, in: context) }
-    let all = Array(byConcept.joined())
+    let all = Paste.all(of: concept, among: concepts, from: lenders, in: context)
+    guard !all.isEmpty else { return EditResult() }
     context.willEvaluate("test images with pasted concepts")
     let interventions = RegionInterventions(context.classifier, images: context.images, donors: lenders)
-    var classes = try interventions.decisions(on: all.flatMap { [$0.image, $0.image] }) { position in
+    let classes = try interventions.decisions(on: all.flatMap { [$0.image, $0.image] }) { position in
       let paste = all[position / 2]
       let source = position.isMultiple(of: 2) ? paste.donor : paste.control
       return [.paste(paste.ownRegion, from: paste.control), .paste(paste.region, from: source)]
-    }.map(\.classIndex)[...]
+    }.map(\.classIndex)
     var result = EditResult()
-    for (concept, pastes) in zip(concepts.all, byConcept) {
-      let pairs = pastes.map { _ in (pasted: classes.removeFirst(), control: classes.removeFirst()) }
-      result.add(.pasted(concept.number), images: pastes.map(\.image), classes: pairs.map(\.pasted))
-      result.add(.pasteControl(concept.number), images: pastes.map(\.image), classes: pairs.map(\.control))
-    }
+    result.add(.pasted(concept.number), images: all.map(\.image), classes: all.indices.map { classes[2 * $0] })
+    result.add(
+      .pasteControl(concept.number), images: all.map(\.image), classes: all.indices.map { classes[2 * $0 + 1] })
     return result
   }
 }
@@ -41,10 +39,9 @@ private struct Paste {
   let ownRegion: [Bool]
 
   /// Returns those of a concept, for test images of different patients, preferably for those that lack it.
-  static func all(of concept: Concept, among concepts: Concepts, from lenders: ImageDataset, in context: EditContext)
+  static func all(of concept: Concept, among own: Concepts, from lenders: ImageDataset, in context: EditContext)
     -> [Paste]
   {
-    let own = concepts.selecting([concept.number])
     var random = RandomGenerator(seed: RandomGenerator.derive(context.seed, "paste", "\(concept.number)"))
     func shuffled(_ images: ImageDataset, having has: Bool, where isSuitable: (_ classIndex: Int) -> Bool) -> [Int] {
       let presence = own.presence(at: images.positions)
@@ -54,16 +51,17 @@ private struct Paste {
         .uniqued { patients[$0] }
     }
     let patients = context.images.patients
+    let budget = max(context.sampleSize / Concept.numbers.count, 2)
     let recipients = [false, true].flatMap { shuffled(context.images, having: $0) { !concept.classes.contains($0) } }
-      .uniqued { patients[$0] }.prefix(max(context.sampleSize / Concept.numbers.count, 2))
+      .uniqued { patients[$0] }.prefix(budget)
     let donors = shuffled(lenders, having: true, where: concept.classes.contains).prefix(recipients.count)
     let controls = shuffled(lenders, having: false) { _ in true }
     guard !donors.isEmpty, !controls.isEmpty else { return [] }
     let marked = own.marking(lenders.subset(donors))
     let receiving = own.marking(context.images.subset(recipients))
-    return recipients.enumerated().map { index, image in
+    return context.stage.positions(among: recipients.count, budget: budget).map { index in
       Paste(
-        image: image, donor: donors[index % donors.count], control: controls[index % controls.count],
+        image: recipients[index], donor: donors[index % donors.count], control: controls[index % controls.count],
         region: marked.irrelevantPixels(of: index % donors.count), ownRegion: receiving.irrelevantPixels(of: index))
     }
   }

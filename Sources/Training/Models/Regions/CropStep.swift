@@ -18,7 +18,7 @@ package struct CropStep: ImageStep {
   package func apply(to batch: ImageBatch) throws -> [ChangedImage] {
     // Winograd's tiles span several images, so that the rounding of a convolution depends on the batch. A classifier
     // can amplify that in the edge of a crop, whose pixels therefore come from a map of the image alone.
-    let dependsOnBatch = !localizer.network.network.gainsFromBFloat16
+    let dependsOnBatch = !localizer.network.network.isMostlyDense
     return try zip(batch.separated(), localizer.maps(in: batch)).map { single, map in
       // The test of a frozen network needs the crops only for heatmaps.
       lazy var crop = RegionCrop(map)

@@ -52,8 +52,8 @@ struct FeatureExtractor: Sendable {
 
   /// Reads the input for at most `batchSize` images.
   func load(_ indices: [Int]) throws -> PendingTensor {
-    // Products in bfloat16 take each image alone, and so need no padding.
-    let isPadded = source.layer == Network.imagesIndex && network.bfloat16LayerCount == 0
+    // On the CPU, layers with rounded products take each image alone, and so need no padding.
+    let isPadded = source.layer == Network.imagesIndex && (network.rounding.format == .float32 || device != nil)
     let padding = repeatElement(indices[indices.count - 1], count: isPadded ? Self.batchSize - indices.count : 0)
     return try source.load(indices + padding)
   }

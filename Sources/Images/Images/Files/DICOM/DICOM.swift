@@ -33,8 +33,9 @@ enum DICOM: DecodableImageFormat {
       throw bytes.failure("\(problem)its lookup table is invalid")
     }
     image.dicom = header
+    if image.channels == 1 { image.whiteLevel = nil }
     guard image.channels == 1, header.kind == .image else { return image }
-    image.values = zip(header.frames, image.frames(of: image.values)).flatMap { $0.transform.intensities(of: $1) }
+    image.join(frames: zip(header.frames, image.frames(of: image.values)).map { $0.transform.intensities(of: $1) })
     return image
   }
 

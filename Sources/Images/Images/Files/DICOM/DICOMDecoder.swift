@@ -10,16 +10,14 @@ package final class DICOMDecoder: Sendable {
   static let shared = DICOMDecoder(program: CurrentExecutable.siblingPath("heatsweep-dicom"))
   private let program: String
 
-  /// The idle processes, by whether they read pixels. The others do not isolate files from each other, and so must
-  /// never read any.
-  private let idle = Mutex<[Bool: [DecoderProcess]]>([:])
+  private let idle = Mutex<[DecoderProcess]>([])
 
   package init(program: String) {
     self.program = program
   }
 
   deinit {
-    for process in idle.withLock({ $0 }).values.joined() {
+    for process in idle.withLock({ $0 }) {
       process.end()
     }
   }
@@ -45,14 +43,14 @@ package final class DICOMDecoder: Sendable {
         file: path, reason: "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason",
         cause: .decoder)
     }
-    idle.withLock { $0[includesPixels, default: []].append(process) }
+    idle.withLock { $0.append(process) }
     return answer
   }
 
   /// Uses a new process if none is idle.
   private func startDecoding(_ path: String, includesPixels: Bool) throws -> DecoderProcess {
     let request = (includesPixels ? "P" : "E") + path
-    while let process = idle.withLock({ $0[includesPixels]?.popLast() }) {
+    while let process = idle.withLock({ $0.popLast() }) {
       if process.send(request) { return process }
       // It was killed while it was idle.
       process.end()

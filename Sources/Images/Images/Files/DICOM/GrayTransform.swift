@@ -80,11 +80,12 @@ struct GrayTransform: Sendable {
   func intensities(of stored: [Float]) -> [Float] {
     let rescaled: [Float] =
       switch modality {
-      case .linear(let slope, let intercept): stored.map { Float(Double($0) * slope + intercept) }
+      case .linear(1, 0): stored
+      case .linear(let slope, let intercept): stored.vectorMap { Float(Double($0) * slope + intercept) }
       case .table(let table): stored.map { Float(table.entries.entry(at: Double($0) - table.first)) }
       }
     guard let mirrorSum else { return rescaled }
-    return rescaled.map { Float(mirrorSum - Double($0)) }
+    return rescaled.vectorMap { Float(mirrorSum - Double($0)) }
   }
 }
 

@@ -8,9 +8,9 @@ extension Experiment {
     Setting(
       "precision",
       """
-      The [precision](pretrained.md#precision) of matrix products in the frozen layers of a transformer: `float32` \
-      (default), `bfloat16`, or `auto`, which is `bfloat16` if the CPU on which the study begins has instructions for \
-      it.
+      The [precision](pretrained.md#precision) of matrix products in frozen layers: `int16` (default), `float32`, \
+      `bfloat16` for transformers, or `auto`, which is `bfloat16` if the CPU on which the study begins has \
+      instructions for it, and otherwise `int16`.
       """
     ) { $0.precision = try $1.choice(Precision.self) },
     Setting(
@@ -117,7 +117,7 @@ extension Experiment {
       throw field.error(
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
-    usesBFloat16 = arms.contains(where: gainsFromBFloat16) && precision?.usesBFloat16 == true
+    productFormat = precision?.format ?? .int16
     if runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
     roundTrialsUpToFolds()
   }

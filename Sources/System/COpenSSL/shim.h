@@ -1,0 +1,6 @@
+#ifndef HEATSWEEP_OPENSSL_SHIM_H
+#define HEATSWEEP_OPENSSL_SHIM_H
+
+#include <openssl/evp.h>
+
+#endif

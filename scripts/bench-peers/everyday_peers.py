@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""What everyday.py times, as users would write it without heatsweep. As a program, it evaluates a folder's baseline."""
+
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+import transformers
+from numpy.typing import NDArray
+from PIL import Image
+
+DINO = "facebook/dinov2-small"
+
+
+def pixels(file: Path) -> NDArray[Any]:
+    """Reads an image, and resizes it to 224 x 224."""
+    image: Image.Image
+    if file.suffix == ".dcm":
+        import pydicom
+
+        scan = pydicom.dcmread(file)
+        black = float(scan.WindowCenter - scan.WindowWidth / 2)
+        image = Image.fromarray(np.clip((scan.pixel_array.astype(np.float32) - black) / float(scan.WindowWidth), 0, 1))
+    else:
+        image = Image.open(file)
+    return np.asarray(image.resize((224, 224), Image.Resampling.BILINEAR))
+
+
+def normalized(image: NDArray[Any]) -> NDArray[np.float32]:
+    colors = (np.atleast_3d(image)[..., :3] / 255 - [0.485, 0.456, 0.406]) / [0.229, 0.224, 0.225]
+    return np.ascontiguousarray(colors.transpose(2, 0, 1)[None], np.float32)
+
+
+def dino() -> Any:
+    """DINOv2, whose positions are resized once, and not in every pass."""
+    network = transformers.AutoModel.from_pretrained(DINO).requires_grad_(False)
+    positions = network.embeddings.interpolate_pos_encoding(torch.zeros(1, 257, 384), 224, 224)
+    network.embeddings.interpolate_pos_encoding = lambda *_: positions
+    return network
+
+
+def pooled(tokens: torch.Tensor) -> torch.Tensor:
+    return torch.cat([tokens[:, 0], tokens[:, 1:].mean(1)], 1)
+
+
+def runtimes(model: str, image: NDArray[Any] | None = None) -> dict[str, Callable[[], object]]:
+    """A pass in each runtime, in Float32."""
+    import onnxruntime
+
+    # Without this module, OpenVINO sends no statistics.
+    sys.modules["openvino_telemetry"] = None  # type: ignore[assignment]
+    import openvino
+
+    network = dino() if model == "dinov2_small" else transformers.AutoModel.from_config(transformers.ResNetConfig())
+    x = torch.rand(1, 3, 224, 224)
+    torch.onnx.export(network.eval(), (x,), "peer.onnx", input_names=["x"], dynamo=False, opset_version=20)
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = 1
+    session = onnxruntime.InferenceSession("peer.onnx", options)
+    settings = {"INFERENCE_NUM_THREADS": 1, "INFERENCE_PRECISION_HINT": "f32"}
+    compiled = openvino.compile_model("peer.onnx", "CPU", settings)
+    return {
+        "ONNX Runtime": lambda: session.run(None, {"x": x.numpy() if image is None else normalized(image)}),
+        "OpenVINO": lambda: compiled(x.numpy()),
+    }
+
+
+def outputs(folder: Path) -> tuple[list[str], torch.Tensor, torch.Tensor]:
+    """The classes, the features, and the tokens."""
+    files, network = sorted(folder.glob("*/*")), dino()
+    tokens = []
+    for first in range(0, len(files), 8):
+        batch = torch.from_numpy(np.concatenate([normalized(pixels(file)) for file in files[first : first + 8]]))
+        tokens.append(network(batch).last_hidden_state)
+    return [file.parent.name for file in files], torch.cat([pooled(part) for part in tokens]), torch.cat(tokens)
+
+
+def probe(folder: Path) -> Callable[[], object]:
+    """Fits a head to stored features by L-BFGS, and computes the predictions and heatmaps for a fifth of the images."""
+    names, features, hidden = outputs(folder)
+    classes = torch.tensor([name != names[0] for name in names]).long()
+    is_tested = torch.arange(len(names)) % 5 == 0
+
+    def fit() -> torch.Tensor:
+        x = features[~is_tested]
+        mean, deviation = x.mean(0), x.std(0)
+        x = (x - mean) / deviation
+        head = torch.nn.Linear(x.shape[1], 2)
+        optimizer = torch.optim.LBFGS(head.parameters(), max_iter=300, line_search_fn="strong_wolfe")
+
+        def loss() -> torch.Tensor:
+            optimizer.zero_grad()
+            value = torch.nn.functional.cross_entropy(head(x), classes[~is_tested]) + head.weight.square().sum() / 2
+            torch.autograd.backward(value)
+            return value
+
+        optimizer.step(loss)
+        tokens = hidden[is_tested].requires_grad_()
+        logits = head((pooled(tokens) - mean) / deviation)
+        return (torch.autograd.grad(logits.amax(1).sum(), tokens)[0] * tokens).sum(2)
+
+    return fit
+
+
+if __name__ == "__main__":
+    from sklearn.linear_model import LogisticRegression
+    from sklearn.model_selection import cross_val_score
+    from sklearn.pipeline import make_pipeline
+    from sklearn.preprocessing import StandardScaler
+
+    labels, inputs, _ = outputs(Path(sys.argv[1]))
+    print(cross_val_score(make_pipeline(StandardScaler(), LogisticRegression(C=0.01)), inputs, labels).mean())
