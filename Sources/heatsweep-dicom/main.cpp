@@ -118,13 +118,16 @@ struct stored_samples {
   std::vector<char> buffer;
 };
 
-/* Whether the pixel data are gray values that need no decoding. GDCM would copy them several times. */
+bool is_plain(const gdcm::TransferSyntax &syntax) {
+  return syntax == gdcm::TransferSyntax::ImplicitVRLittleEndian || syntax == gdcm::TransferSyntax::ExplicitVRLittleEndian;
+}
+
+/* Whether the pixel data are gray words that need no decoding. GDCM would copy them several times. */
 bool is_plain_gray(const gdcm::Image &image) {
   const gdcm::PixelFormat &format = image.GetPixelFormat();
-  const gdcm::TransferSyntax &syntax = image.GetTransferSyntax();
-  return (syntax == gdcm::TransferSyntax::ImplicitVRLittleEndian || syntax == gdcm::TransferSyntax::ExplicitVRLittleEndian) &&
-         image.GetDataElement().GetByteValue() && format.GetSamplesPerPixel() == 1 && format.GetBitsAllocated() % 8 == 0 &&
-         format.GetHighBit() + 1 == format.GetBitsStored();
+  const gdcm::ByteValue *bytes = image.GetDataElement().GetByteValue();
+  return is_plain(image.GetTransferSyntax()) && bytes && bytes->GetLength() == image.GetBufferLength() && format.GetSamplesPerPixel() == 1 &&
+         format.GetBitsAllocated() == 16 && format.GetHighBit() + 1 == format.GetBitsStored();
 }
 
 bool decode(const gdcm::Image &image, stored_samples &samples) {
@@ -414,17 +417,18 @@ constexpr rlim_t max_memory = (rlim_t)2 << 30;
 constexpr unsigned int max_seconds = 100;
 
 /*
- * Whether a file needs a codec or a palette. GDCM writes beyond the buffers of these if some fields of a file contradict each other, as in
- * CVE-2024-22373 and CVE-2024-22391, which could change the next image of the same process.
+ * Whether a file has anything but uncompressed gray words. GDCM's codecs and palettes write beyond their buffers if some fields of a file
+ * contradict each other, as in CVE-2024-22373 and CVE-2024-22391, which could change the next image of the same process.
  */
 bool needs_own_process(const char *path) {
   alarm(max_seconds);
   try {
     gdcm::Reader reader;
-    if (!read_header(path, reader) || reader.GetFile().GetHeader().GetDataSetTransferSyntax().IsEncapsulated()) return true;
+    if (!read_header(path, reader) || !is_plain(reader.GetFile().GetHeader().GetDataSetTransferSyntax())) return true;
+    const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
     char colors[20] = {};
-    read_text(reader.GetFile().GetDataSet(), 0x0028, 0x0004, colors);
-    return std::strcmp(colors, "MONOCHROME1") != 0 && std::strcmp(colors, "MONOCHROME2") != 0 && std::strcmp(colors, "RGB") != 0;
+    read_text(dataset, 0x0028, 0x0004, colors);
+    return std::strncmp(colors, "MONOCHROME", 10) != 0 || read_word(dataset, 0x0100) != 16;
   } catch (...) {
     return true;
   }

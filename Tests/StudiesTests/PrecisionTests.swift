@@ -31,7 +31,7 @@ import Testing
   @Test func `default is int16, except in a study that began in Float32 when that was the default`() throws {
     let new = try Self.study(Self.frozen)
     var old = new
-    old.experiments[0].productFormat = .float32
+    old.experiments[0].usedPrecision = .float32
     #expect(new.trials()[0].network.rounding.format == .int16 && new.trials()[0].identity != old.trials()[0].identity)
     #expect(new.continuing(old) == old)
     let stated = try Self.study(Self.frozen, settings: "precision: int16").continuing(old)
@@ -56,7 +56,7 @@ import Testing
     let alone = try Self.study("model: compact", settings: "precision: bfloat16")
     let both = try Self.study("model: compact}, {name: frozen, \(Self.frozen)", settings: "precision: bfloat16")
     #expect(both.trials().first?.identity == alone.trials().first?.identity)
-    #expect(both.trials().last?.experiment.productFormat == .bfloat16)
+    #expect(both.trials().last?.experiment.usedPrecision == .bfloat16)
   }
 
   @Test(arguments: [true, false]) func `new first arm does not change the precision`(usesBFloat16: Bool) throws {

@@ -159,6 +159,26 @@ extension EndToEndTests {
       #expect(try value("auroc", of: "paired") > 0.85)
     }
 
+    @Test func `zooming stops after a third without a drop, and goes on for all arms once the framing is named`() throws
+    {
+      func zoomedImages() throws -> [[Int]] {
+        let file = try JSONSerialization.jsonObject(with: Data(contentsOf: sandbox.file("edits.json"))) as? NSDictionary
+        let entries = try #require(file?["entries"] as? [String: [String: [String: Any]]])
+        return try entries.values.map {
+          try #require(($0["versions"]?["framing"] as? NSDictionary)?["images"] as? [Int])
+        }
+      }
+
+      try writeStudy(arms: "")
+      try run("run study.yaml --output output")
+      #expect(try zoomedImages().map(\.count) == [42])
+      try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
+      for _ in 0..<2 {
+        try run("run study.yaml --output output")
+        #expect(try zoomedImages().map { $0.sorted() } == [Array(0..<64), Array(0..<64)])
+      }
+    }
+
     @Test func `study without DINOv2 runs and says so, unless it names a concept`() throws {
       try writeStudy(arms: ", {name: zoomed, mitigation: {ignore: framing}}")
       #expect(try run("run study.yaml --output output").contains("warning: the report has no concepts"))

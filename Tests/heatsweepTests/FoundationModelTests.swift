@@ -90,14 +90,14 @@ extension EndToEndTests {
       try expectSingleLineError(try sandbox.start(["check", "scans.yaml"]), ["model: no folder at"])
     }
 
-    @Test func `errors of a single arm are shown with occlusion, which is computed once`() throws {
+    @Test func `occlusion keeps to its budget of four images, and is computed once`() throws {
       try FileManager.default.copyItem(
         at: Self.models.appending(path: "tiny-vit"), to: sandbox.root.appending(path: "vit"))
       try GeneratedScans(contrast: 0).write(0..<40, to: sandbox.root.appending(path: "noise"))
       try sandbox.runStudy(
         data: "table: noise/images.csv, size: [32, 32], split: {folds: 3}", arms: "{name: probe}",
         settings: "model: ./vit\ntrainable_layers: head\ntrials_per_arm: 1")
-      #expect(sandbox.text("output/report.html").components(separatedBy: ">occlusion").count - 1 == 4 + 8)
+      #expect(sandbox.text("output/report.html").components(separatedBy: ">occlusion").count - 1 == 4)
       #expect(try StudyDirectory(sandbox.output).pendingOcclusions().isEmpty)
     }
 

@@ -123,6 +123,9 @@ def main() -> None:
     source = options.images and options.images.resolve()
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     execute("heatsweep", "fetch", peers.DINO)
+    # Neither side may spend time on downloads.
+    peers.dino()
+    os.environ["HF_HUB_OFFLINE"] = "1"
     print("| work | heatsweep | fastest peer | ratio |\n|---|---|---|---|")
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)

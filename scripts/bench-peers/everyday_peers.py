@@ -2,7 +2,7 @@
 """What everyday.py times, as users would write it without heatsweep. As a program, it evaluates a folder's baseline."""
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,8 @@ from numpy.typing import NDArray
 from PIL import Image
 
 DINO = "facebook/dinov2-small"
+
+torch.set_num_threads(1)
 
 
 def pixels(file: Path) -> NDArray[Any]:
@@ -68,21 +70,20 @@ def runtimes(model: str, image: NDArray[Any] | None = None) -> dict[str, Callabl
     }
 
 
-def outputs(folder: Path) -> tuple[list[str], torch.Tensor, torch.Tensor]:
-    """The classes, the features, and the tokens."""
-    files, network = sorted(folder.glob("*/*")), dino()
-    tokens = []
+def tokens_of(files: list[Path]) -> Iterator[torch.Tensor]:
+    network = dino()
     for first in range(0, len(files), 8):
-        batch = torch.from_numpy(np.concatenate([normalized(pixels(file)) for file in files[first : first + 8]]))
-        tokens.append(network(batch).last_hidden_state)
-    return [file.parent.name for file in files], torch.cat([pooled(part) for part in tokens]), torch.cat(tokens)
+        batch = np.concatenate([normalized(pixels(file)) for file in files[first : first + 8]])
+        yield network(torch.from_numpy(batch)).last_hidden_state
 
 
 def probe(folder: Path) -> Callable[[], object]:
     """Fits a head to stored features by L-BFGS, and computes the predictions and heatmaps for a fifth of the images."""
-    names, features, hidden = outputs(folder)
-    classes = torch.tensor([name != names[0] for name in names]).long()
-    is_tested = torch.arange(len(names)) % 5 == 0
+    files = sorted(folder.glob("*/*"))
+    hidden = torch.cat(list(tokens_of(files)))
+    features = pooled(hidden)
+    classes = torch.tensor([file.parent != files[0].parent for file in files]).long()
+    is_tested = torch.arange(len(files)) % 5 == 0
 
     def fit() -> torch.Tensor:
         x = features[~is_tested]
@@ -111,5 +112,6 @@ if __name__ == "__main__":
     from sklearn.pipeline import make_pipeline
     from sklearn.preprocessing import StandardScaler
 
-    labels, inputs, _ = outputs(Path(sys.argv[1]))
+    paths = sorted(Path(sys.argv[1]).glob("*/*"))
+    inputs, labels = torch.cat([pooled(batch) for batch in tokens_of(paths)]), [path.parent.name for path in paths]
     print(cross_val_score(make_pipeline(StandardScaler(), LogisticRegression(C=0.01)), inputs, labels).mean())

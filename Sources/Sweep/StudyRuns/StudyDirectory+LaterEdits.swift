@@ -18,7 +18,7 @@ extension StudyDirectory {
   /// Returns what each compared model lacks of a stage. Those of a fold follow each other, since they share images.
   package func pendingEdits(of stage: Edit.Stage) -> [PendingEdits] {
     let stored = LaterEdits(in: url)
-    let needed = neededSteps(of: stage)
+    let needed = neededSteps(of: stage, after: stored)
     let models = records.filter { $0.isIncluded && $0.modelKey != nil }.uniqued(by: \.modelKey)
     return models.sorted { $0.trial.fold ?? 0 < $1.trial.fold ?? 0 }.compactMap { original in
       guard let experiment = study.arm(of: original.trial)?.experiment, let test = original.result?.test else {
@@ -31,14 +31,14 @@ extension StudyDirectory {
         record.trial.runsSwapTest && test.versions[swap.name] == nil && test.obstacles[swap.name] == nil
         && test.totals[""]?[swap.quantities[0].rawValue] == nil
       let steps = ((lacksSwap ? [Edit.Step(swap)] : []) + needed[experiment.name, default: []]).filter {
-        stored.isNext($0, for: record)
+        stored.lastStage(of: $0, for: record) == ($0.stage == .first ? nil : .first)
       }
       return steps.isEmpty ? nil : (record, steps)
     }
   }
 
   /// Returns, by experiment, the steps that any arm needs. All arms take them, so that they get the same images.
-  private func neededSteps(of stage: Edit.Stage) -> [String: [Edit.Step]] {
+  private func neededSteps(of stage: Edit.Stage, after stored: LaterEdits) -> [String: [Edit.Step]] {
     guard study.experiments.contains(where: \.findsConcepts) else { return [:] }
     let found = study.storedConcepts(in: url)
     let steps = report().analysis.experiments.filter(\.settings.findsConcepts).map { experiment in
@@ -47,7 +47,11 @@ extension StudyDirectory {
       let concepts = found.first { $0.experiment == experiment.name }?.concepts
       let steps = Edit.Step.all(stage, concepts: concepts, named: named?.numbers ?? []).filter { step in
         let isNamed = step.number.map { named?.numbers.contains($0) } ?? named?.hasFraming
-        return isNamed == true || tests.contains { $0.needs(stage, of: step.number) }
+        // A stage that has begun is not decided again on its own results.
+        let hasBegun = experiment.arms.flatMap(\.included).contains {
+          [stage, .rest].contains(stored.lastStage(of: step, for: $0))
+        }
+        return isNamed == true || hasBegun || tests.contains { $0.needs(stage, of: step.number) }
       }
       return (experiment.name, steps)
     }

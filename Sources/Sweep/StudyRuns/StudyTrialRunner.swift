@@ -45,7 +45,7 @@ package struct StudyTrialRunner: TrialRunner {
     let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     try trial.pinInstructionSet()
-    if trial.experiment.productFormat == .bfloat16, !BFloat16Product.isFast {
+    if trial.experiment.usedPrecision == .bfloat16, !BFloat16Product.isFast {
       session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
     }
     var (trainer, imageLoadingTime) = try loadTrainer(for: trial, in: session)

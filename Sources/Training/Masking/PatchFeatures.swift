@@ -56,7 +56,7 @@ package struct PatchFeatures: Sendable {
   }
 
   /// Computes the features with DINOv2.
-  /// - Parameter format: see `Experiment.productFormat`.
+  /// - Parameter format: see `Experiment.usedPrecision`.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
   package init(_ sets: ImageSets, format: ProductFormat, cache: FeatureCache, report: (String) -> Void) throws {
     guard let architecture = Architecture(named: "dinov2_small"),

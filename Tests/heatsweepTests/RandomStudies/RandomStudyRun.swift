@@ -391,8 +391,9 @@ final class RandomStudyRun {
       !isKept || weights[0] == weights[1],
       "\(id) has other weights after it continued from \(checkpoint ?? "the start")")
     let results = try ["output", "moved"].map { name in
-      try StudyDirectory(sandbox.root.appending(path: name)).records.first { $0.trial.id == id }?.result?
-        .reproduciblePart
+      // Only the study that has ended has later edits.
+      let stored = try StudyDirectory(sandbox.root.appending(path: name)).stored.trials.first { $0.id == id }?.result
+      return try stored.map { try JSONDecoder().decode(TrialResult.self, from: $0).reproduciblePart }
     }
     try require(
       results[0] == results[1], "\(id) has another result after it continued from \(checkpoint ?? "the start")")

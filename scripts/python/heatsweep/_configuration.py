@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import pathlib
 from typing import TYPE_CHECKING, Any
 
@@ -39,22 +38,19 @@ class Configuration:
     loss: float | None
     trials: list[str]
     directory: pathlib.Path = dataclasses.field(repr=False)
+    _predictor: Predictor = dataclasses.field(default_factory=Predictor, repr=False, compare=False)
 
     @classmethod
-    def chosen_by(cls, choice: dict[str, Any], directory: pathlib.Path) -> Configuration:
+    def chosen_by(cls, choice: dict[str, Any], directory: pathlib.Path, predictor: Predictor) -> Configuration:
         """The model of an item of `choices` in the status of a study."""
         names = ["experiment", "label", "arm", "reason", "settings", "metric", "value", "loss", "trials"]
         fields: dict[str, Any] = {name: choice.get(name) for name in names}
-        return cls(directory=directory, **fields)
+        return cls(directory=directory, _predictor=predictor, **fields)
 
     @property
     def options(self) -> list[str]:
         """The options with which `heatsweep export` and `predict` use these models, even after the study has grown."""
         return [word for trial in self.trials for word in ("--trial", trial)]
-
-    @functools.cached_property
-    def _predictor(self) -> Predictor:
-        return Predictor()
 
     def predict(self, images: Images, heatmaps: bool = False, **options: Any) -> pandas.DataFrame:
         """Does what `Study.predict` does, with this model."""

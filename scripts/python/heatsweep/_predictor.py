@@ -20,7 +20,8 @@ class Predictor:
     """Sends requests to `heatsweep predictor`, which starts with the first one, and ends with this object."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        # By process ID, since a fork would inherit a lock that is held.
+        self._locks: dict[int, threading.Lock] = {}
         self._connection: Connection | None = None
         self._shown: set[str] = set()
 
@@ -33,7 +34,7 @@ class Predictor:
     ) -> tuple[list[dict[str, Any]], list[int]]:
         """Runs `predict` for some `images` and their `mask`. Returns the rows, and their number for each input."""
         request = {"arguments": [*option_arguments(options), "--", os.fspath(model)], **paths}
-        with self._lock:
+        with self._locks.setdefault(os.getpid(), threading.Lock()):
             connection, self._connection = self._connection, None
             if connection is None or not connection.is_usable():
                 connection = Connection()

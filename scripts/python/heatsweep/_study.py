@@ -96,7 +96,7 @@ class Study:
     def best_by_experiment(self) -> dict[str, Configuration]:
         """The chosen model of each experiment that has a model. Those of different experiments are not comparable."""
         choices = status(self.directory)["choices"]
-        return {choice["experiment"]: Configuration.chosen_by(choice, self.directory) for choice in choices}
+        return {item["experiment"]: Configuration.chosen_by(item, self.directory, self._predictor) for item in choices}
 
     @property
     def summary(self) -> dict[str, Any]:

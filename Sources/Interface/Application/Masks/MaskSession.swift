@@ -114,7 +114,7 @@ package struct MaskSession {
     defer { progress.update(nil) }
     let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
     return try device.infer {
-      try PatchFeatures(job.images, format: job.experiment.productFormat, cache: featureCache) { progress.update($0) }
+      try PatchFeatures(job.images, format: job.experiment.usedPrecision, cache: featureCache) { progress.update($0) }
     }
   }
 

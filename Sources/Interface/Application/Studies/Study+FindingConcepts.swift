@@ -56,7 +56,7 @@ extension Study {
       experiment: experiment.name, sets: prepared.sets,
       learned: folds.flatMap { [$0.training, $0.validation].map(used) },
       tests: folds.map { used($0.test) }, seed: seed)
-    images.productFormat = experiment.productFormat
+    images.usedPrecision = experiment.usedPrecision
     return images
   }
 

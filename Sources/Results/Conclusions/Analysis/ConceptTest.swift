@@ -79,7 +79,8 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
 
     /// Returns whether a stage of pasting a concept, or of zooming for `nil`, could change a finding.
     package func needs(_ stage: Edit.Stage, of number: Int?) -> Bool {
-      guard number.flatMap(real)?.evidence != .misleading else { return false }
+      // Real images decide alone, but a reversal rests on which of all concepts pasting confirms.
+      if let evidence = number.flatMap(real)?.evidence { return evidence == .reversed }
       let zoomed = ConceptTest(.zoomed, from: unzoomed.mean(), to: estimate(.framingAccuracy))
       return stage == .first || (number == nil ? zoomed : pasted(number))?.drop.size ?? 1 > Drop.tolerance
     }

@@ -23,9 +23,9 @@ package struct LaterEdits: Codable, Sendable {
     entries[key]?.stages[step.name] = step.stage
   }
 
-  /// Returns whether a model has taken the stages before a step, and not the step itself.
-  package func isNext(_ step: Edit.Step, for record: TrialRecord) -> Bool {
-    record.modelKey.flatMap { entries[$0]?.stages[step.name] } == (step.stage == .first ? nil : .first)
+  /// Returns the last stage that a model has taken of a step's edit; `nil` for none.
+  package func lastStage(of step: Edit.Step, for record: TrialRecord) -> Edit.Stage? {
+    record.modelKey.flatMap { entries[$0]?.stages[step.name] }
   }
 
   /// Returns a record with its later edits, unless these are damaged.

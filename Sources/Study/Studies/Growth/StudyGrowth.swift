@@ -87,7 +87,7 @@ package struct StudyGrowth {
       for field in Experiment.sourceFields.names { require(field, old.source == new.source) }
       require("images", old.images == new.images)
     }
-    require("precision", old.productFormat == new.productFormat)
+    require("precision", old.arms.allSatisfy { old.usedPrecision(of: $0) == new.usedPrecision(of: $0) })
     require("trials_per_arm", old.trialsPerArm <= new.trialsPerArm)
     require("final_trials", old.finalTrials ?? 0 <= new.finalTrials ?? 0)
     require("min_validation_accuracy", old.minValidationAccuracy == new.minValidationAccuracy)

@@ -12,7 +12,7 @@ package struct Experiment: Codable, Sendable, Equatable {
   package var precision: Precision?
 
   /// The format in which frozen layers compute. It is decided when the study begins, and applies to all workers.
-  package var productFormat = ProductFormat.float32
+  package var usedPrecision = ProductFormat.float32
 
   /// The number of trials (replicates) per arm. Trial k has the same seed in every arm.
   package var trialsPerArm: Int

@@ -11,8 +11,8 @@ extension Study {
       guard let stored = storedStudy.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
       var experiment = experiment
       experiment.evaluation.validatesSwaps = stored.evaluation.validatesSwaps
+      if experiment.precision ?? .auto == .auto { experiment.usedPrecision = stored.usedPrecision }
       experiment.precision = experiment.precision ?? stored.precision
-      if [.auto, stored.precision].contains(experiment.precision) { experiment.productFormat = stored.productFormat }
       return experiment
     }
 
@@ -25,12 +25,12 @@ extension Study {
 
 extension Experiment {
   /// Returns the format of an arm's trials, which is Float32 unless it may have frozen layers that another speeds up.
-  func productFormat(of arm: Arm) -> ProductFormat {
-    guard source.format.isResolved, productFormat != .float32 else { return .float32 }
+  func usedPrecision(of arm: Arm) -> ProductFormat {
+    guard source.format.isResolved, usedPrecision != .float32 else { return .float32 }
     let gains = arm.alternatives.contains { arm in
       arm.isPretrained && arm.trainableLayers != .all
-        && (productFormat == .int16 || (try? arm.backbone(for: source.format))?.isMostlyDense == true)
+        && (usedPrecision == .int16 || (try? arm.backbone(for: source.format))?.isMostlyDense == true)
     }
-    return gains ? productFormat : .float32
+    return gains ? usedPrecision : .float32
   }
 }

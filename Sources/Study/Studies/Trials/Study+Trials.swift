@@ -13,12 +13,12 @@ extension Study {
     for experiment in experiments {
       for arm in experiment.arms {
         let digest = arm.alternativesDigest
-        let productFormat = experiment.productFormat(of: arm)
+        let usedPrecision = experiment.usedPrecision(of: arm)
         for replicate in 0..<experiment.searchTrialCount(of: arm) {
           let id = trialID(replicate: replicate, of: arm, in: experiment)
           var trial = trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment)
           trial.alternativesDigest = digest
-          trial.experiment.productFormat = productFormat
+          trial.experiment.usedPrecision = usedPrecision
           trials.append(trial)
         }
         for index in 0..<experiment.finalTrialCount(of: arm) where !arm.samplesTunedHyperparameters {
@@ -111,7 +111,7 @@ extension Study {
     trial.replicate += fullTrialsPerArm(in: experiment)
     trial.seed = RandomGenerator.derive(seed, "experiment", experiment.name, "final", "\(index)")
     trial.arm.pruner = .none
-    trial.experiment.productFormat = experiment.productFormat(of: arm)
+    trial.experiment.usedPrecision = experiment.usedPrecision(of: arm)
     return trial
   }
 

@@ -25,9 +25,9 @@ extension Trial {
       imageSourceInput,
       TrainingInput(field: "group", value: groupDigest),
       TrainingInput(field: "images", value: experiment.images),
-      experiment.productFormat == .int16
-        ? TrainingInput(field: "precision", value: experiment.productFormat)
-        : TrainingInput(field: "precision", value: experiment.productFormat == .bfloat16),
+      experiment.usedPrecision == .int16
+        ? TrainingInput(field: "precision", value: experiment.usedPrecision)
+        : TrainingInput(field: "precision", value: experiment.usedPrecision == .bfloat16),
       TrainingInput(field: "instruction_set", value: instructionSet),
       // The values of a Bayesian sampler are unknown until the trial begins, so its search space is hashed.
       TrainingInput(field: "sampler", value: arm.isAdaptive ? arm.searchSpace : SearchSpace()),

@@ -15,8 +15,8 @@ extension Trial {
     } catch {
       preconditionFailure("trial \(id) has not been validated: \(error)")
     }
-    guard experiment.productFormat != .float32, arm.isPretrained else { return network }
-    network.round(to: experiment.productFormat, before: arm.trainableLayers.firstIndex(in: network) ?? .max)
+    guard experiment.usedPrecision != .float32, arm.isPretrained else { return network }
+    network.round(to: experiment.usedPrecision, before: arm.trainableLayers.firstIndex(in: network) ?? .max)
     return network
   }
 

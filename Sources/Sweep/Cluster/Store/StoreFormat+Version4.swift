@@ -10,7 +10,7 @@ extension StoreFormat {
       try database.execute(
         """
         UPDATE \(table) SET \(column) = CAST(replace(replace(CAST(\(column) AS TEXT), '"usesBFloat16":false',
-          '"productFormat":"float32"'), '"usesBFloat16":true', '"productFormat":"bfloat16"') AS BLOB)
+          '"usedPrecision":"float32"'), '"usesBFloat16":true', '"usedPrecision":"bfloat16"') AS BLOB)
         """)
     }
     let rows = try database.rows(

@@ -29,7 +29,7 @@ package struct ExaminedImages {
   let tests: [ImageDataset]
 
   /// The format in which DINOv2 computes.
-  package var productFormat = ProductFormat.int16
+  package var usedPrecision = ProductFormat.int16
 
   /// The whole dataset if the sample is all of it, so that its features are shared with the trials.
   private let whole: ImageSets?
@@ -88,7 +88,7 @@ package struct ExaminedImages {
       let resized = images.resized(shared == nil ? own : [], to: size, channels: images.format.channels)
       let features = try PatchFeatures(
         shared ?? ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([])),
-        format: productFormat, cache: shared == nil ? FeatureCache(directory: nil) : cache
+        format: usedPrecision, cache: shared == nil ? FeatureCache(directory: nil) : cache
       ) { report(shared == nil ? "\(chunk.lowerBound) of \(indices.count) images" : $0) }
       let positions = shared == nil ? Array(own.indices) : images.subset(own).positions
       for range in ImageBatch.ranges(own.count) {

@@ -117,7 +117,7 @@ extension Experiment {
       throw field.error(
         "no arm of `\(name)` searches; give a setting a range or a `{choice: [...]}`, or use `trials_per_arm`")
     }
-    productFormat = precision?.format ?? .int16
+    usedPrecision = precision?.format ?? .int16
     if runsSwapTest, evaluation.metric == .score { evaluation.validatesSwaps = true }
     roundTrialsUpToFolds()
   }
