@@ -16,10 +16,11 @@ import TrialTestKit
     var guided = plain
     guided.name = "b"
     guided.mitigation = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
-    let one = Experiment(
+    var one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
       images: ImageCounts(training: 16, validation: 8, test: 4), trialsPerArm: 3,
       minValidationAccuracy: 0, arms: [plain, guided])
+    one.usedPrecision = .int16
     var two = one
     two.name = "two"
     two.source = .synthetic(.tag, shortcutStrength: nil)

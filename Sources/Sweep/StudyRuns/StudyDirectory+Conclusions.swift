@@ -147,7 +147,7 @@ extension StudyDirectory {
 
 extension StudyPaths {
   /// Creates the paths of an output directory and of the study file that was last run in it.
-  init(in directory: URL) {
+  package init(in directory: URL) {
     let file = try? String(contentsOf: OutputEntry.studyFilePath.url(in: directory), encoding: .utf8)
     let parent = directory.standardizedFileURL.deletingLastPathComponent()
     let path = file.map { URL(filePath: $0, relativeTo: parent).standardizedFileURL.path }

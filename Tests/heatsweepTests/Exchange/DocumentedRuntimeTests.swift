@@ -151,16 +151,19 @@ extension EndToEndTests {
       ("resampled", "volumes", "masks: none, spacing: 1.5, crop: {size: [40, 60]}", "mitigation: recommended"),
       ("dicom", "dicom", "", ""),
       ("repeated", "gray", "", "model: mobilenet_v2, epochs: 1"),
-      ("regions", "gray", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen)"),
+      ("regions", "gray", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen), \(exact)"),
       ("pooled", "gray", "", "mitigation: cam_variance, \(frozen)"),
       ("tuned", "gray", "", "mitigation: recommended, weights: start.safetensors, trainable_layers: all"),
       ("views", "views", "", "trials_per_arm: 2, model: {layers: [conv 3x3x4, pool 4, dense 2]}"),
-      ("volumes", "volumes", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen)"),
+      ("volumes", "volumes", "", "trials_per_arm: 2, mitigation: region_ensemble, \(frozen), \(exact)"),
       ("masked", "volumes", "spacing: 1.5, crop: {size: [40, 44], center: mask}", ""),
       ("middle", "volumes", "slices: middle, intensities: full", ""),
     ]
 
     private static let frozen = "weights: start.safetensors, trainable_layers: head"
+
+    /// The edge of a crop moves with the rounding of `int16`, which would hide a wrong operator in the heatmap.
+    private static let exact = "precision: float32"
 
     private static func study(of experiments: some Sequence<Case>) -> String {
       let lines = experiments.map { name, folder, data, settings in

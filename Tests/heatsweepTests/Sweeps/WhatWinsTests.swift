@@ -3,6 +3,7 @@ import Dashboard
 import Documents
 import Foundation
 import Report
+import StudyRuns
 import TestKit
 import Testing
 
@@ -202,7 +203,7 @@ extension EndToEndTests {
       )
       #expect(
         try browser.evaluate("document.querySelector('#next-step:not([hidden]) code:last-child').textContent")
-          == screen.command(with: StudyPaths()))
+          == screen.command(with: StudyPaths(in: sandbox.output)))
       #expect(browser.consoleErrors == [])
 
       let other = try BrowserPage(width: 1280)

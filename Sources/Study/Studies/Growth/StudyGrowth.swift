@@ -87,7 +87,9 @@ package struct StudyGrowth {
       for field in Experiment.sourceFields.names { require(field, old.source == new.source) }
       require("images", old.images == new.images)
     }
-    require("precision", old.arms.allSatisfy { old.usedPrecision(of: $0) == new.usedPrecision(of: $0) })
+    // Version 4 stored Float32 for a study that asked for bfloat16, but had no arm that gains from it.
+    require(
+      "precision", old.usedPrecision == new.usedPrecision || old.precision == .bfloat16 && new.precision == .bfloat16)
     require("trials_per_arm", old.trialsPerArm <= new.trialsPerArm)
     require("final_trials", old.finalTrials ?? 0 <= new.finalTrials ?? 0)
     require("min_validation_accuracy", old.minValidationAccuracy == new.minValidationAccuracy)
