@@ -201,9 +201,12 @@ extension EndToEndTests {
       #expect(
         try browser.evaluate("document.querySelectorAll('#verdict:not([hidden]) tr').length") == screen.table.rows.count
       )
-      #expect(
-        try browser.evaluate("document.querySelector('#next-step:not([hidden]) code:last-child').textContent")
-          == screen.command(with: StudyPaths(in: sandbox.output)))
+      let command = try browser.evaluate(
+        "document.querySelector('#next-step:not([hidden]) code:last-child').textContent", as: String.self)
+      // The path of the study file is relative to the folder of each process.
+      let commands = [command, screen.command(with: StudyPaths(in: sandbox.output))]
+        .map { $0.replacing(sandbox.root.path + "/", with: "") }
+      #expect(commands[0] == commands[1] && !command.contains(/STUDY|DIRECTORY/))
       #expect(browser.consoleErrors == [])
 
       let other = try BrowserPage(width: 1280)
