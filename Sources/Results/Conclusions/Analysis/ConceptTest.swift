@@ -27,7 +27,11 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
   package private(set) var isFollowed: Bool
 
   private init?(_ evidence: Evidence, from before: Estimate?, to after: Estimate?) {
-    guard let drop = Drop(from: before, to: after) else { return nil }
+    self.init(evidence, Drop(from: before, to: after))
+  }
+
+  private init?(_ evidence: Evidence, _ drop: Drop?) {
+    guard let drop else { return nil }
     self.evidence = evidence
     self.drop = drop
     isFollowed = drop.size > Drop.tolerance && drop.interval?.lower ?? 0 > 0
@@ -71,7 +75,8 @@ package struct ConceptTest: Encodable, Sendable, Equatable {
     }
 
     package func pasted(_ number: Int?) -> ConceptTest? {
-      ConceptTest(.pasted, from: estimate(.pasteControl(number)), to: estimate(.pasted(number)))
+      ConceptTest(
+        .pasted, Drop(pairing: scores(.pasteControl(number)), with: scores(.pasted(number)), testCount: count))
     }
 
     /// Returns the test that decides. No mitigation passes that on real images by construction.

@@ -33,7 +33,8 @@ extension NextStep {
         "--output DIRECTORY --ignore \(names.joined(separator: ","))",
       ]
       return (
-        "\(purpose), for example", ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " ")
+        "\(purpose), with commas between several. For example",
+        ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " ")
       )
     case .makeMasks:
       return ("click on the organ or object, to test all that lies outside it", "heatsweep masks STUDY --web 8080")
