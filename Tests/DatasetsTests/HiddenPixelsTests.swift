@@ -95,6 +95,23 @@ import Testing
     }
   }
 
+  @Test func `line that spans a bar does not move the center`() throws {
+    let files = [[], [3, 4], [0, 58], [10, 53]].map { lines in
+      Self.scan(rows: 64, columns: 64, scale: 1) { row, _ in
+        lines.contains(row) ? 255 : (12..<52).contains(row) ? nil : 0
+      }
+    }
+    try withModel(trainedOn: [files[0]], "npy") { model in
+      let centers = try Set(files.map { try center(of: model.read($0, "npy")) })
+      #expect(centers.count == 1)
+    }
+  }
+
+  @Test func `panel beside a black gap is no mark`() {
+    let isLit = (0..<64 * 64).map { (4..<16).contains($0 / 64) || (20..<60).contains($0 / 64) }
+    #expect(PixelRectangle(scanIn: isLit, width: 64) == PixelRectangle(rows: 4..<60, columns: 0..<64))
+  }
+
   @Test func `bars that reveal a rare class stay`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])

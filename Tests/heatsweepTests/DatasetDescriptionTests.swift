@@ -1,6 +1,7 @@
 import Foundation
 import Images
 import Randomness
+import StudyTestKit
 import TestKit
 import Testing
 
@@ -43,6 +44,47 @@ extension EndToEndTests {
       try writeNoise(to: photos.map { "eyes/photos/\($1)" })
       let rows = photos.map { "\($0),\($1),\($0.isMultiple(of: 3) ? "ill" : "healthy")\n" }
       try sandbox.write("ID,photo,grade\n" + rows.joined(), to: "eyes/grades.csv")
+    }
+
+    @Test func `masks beside their images stop a run, until patterns tell them apart`() throws {
+      try writePhotos()
+      for number in 20..<60 {
+        let pixels = (0..<32 * 32).map { $0 < 8 * number ? UInt8.max : 0 }
+        let path = "photos/\(number < 40 ? "healthy" : "ill")/p\(number / 2)_\(number % 2)_mask.png"
+        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: url(path))
+      }
+      try expectRefusal(saying: "40 images look like the mask of another one")
+      try expectRun(on: "images: 'photos/{label}/{id}.png', masks: 'photos/{label}/{id}_mask*.png'")
+    }
+
+    @Test func `many files of 8 bits beside many of 12 stop a run, until one scaling is stated`() throws {
+      try writePhotos()
+      var random = RandomGenerator(seed: 2)
+      for number in 0..<10 {
+        let values = (0..<32 * 32).map { _ in UInt16(random.uniform(below: 4096)) }
+        try NumPyWriter.npy(shape: [32, 32], uint16: values).write(to: url("photos/ill/q\(number)_0.npy"))
+      }
+      try expectRefusal(saying: "40 images have 8 bits and 10 a different type")
+      try expectRun(on: "folder: photos, intensities: {percentiles: [0.5, 99.5]}")
+    }
+
+    private func expectRefusal(saying problem: String) throws {
+      let refusal = try sandbox.start(Self.run + Self.patients)
+      #expect(try refusal.waitForExit() == 1)
+      let last = try #require(refusal.messages.split(separator: "\n").last)
+      #expect(last.hasPrefix("Error: ") && last.contains("photos.yaml: \(problem)"))
+    }
+
+    private func expectRun(on data: String) throws {
+      let study = """
+        name: stated
+        epochs: 1
+        trials_per_arm: 1
+        evaluation: {concepts: false}
+        experiments: [{name: photos, data: {\(data), patients: none}, arms: [{name: baseline}]}]
+        """
+      try sandbox.write(study, to: "stated.yaml")
+      #expect(try sandbox.run("run", "stated.yaml", "--workers", "1", "--output", "stated").waitForExit() == 0)
     }
 
     @Test func `other layout is listed, and is read once it is described, as the manual shows`() throws {

@@ -1,13 +1,17 @@
 /// Finds the scan between the black bars with which an image was padded.
 ///
 /// A bar ends at a straight edge, where three quarters of the scan's width are lit, and a quarter more than a line
-/// before. The black around a round object has no such edge, and a narrower caption in a bar does not move it.
+/// before. The black around a round object has no such edge, and a narrower caption in a bar does not move it. Nor
+/// does a wider mark, if a dark line lies between it and the scan.
 extension PixelRectangle {
   /// The level, from 0 to 1, up to which a pixel counts as black. Compression leaves some noise in the bars.
   package static let maxBlackLevel: Float = 1 / 32
 
   /// The fraction of an image that a scan covers at least. A smaller rectangle is an object on a black background.
   package static let minScanArea = 0.25
+
+  /// The fraction of all lit pixels below which those beyond a dark line are a mark, and not a part of the scan.
+  package static let maxMarkShare = 0.1
 
   /// Creates the rectangle within the bars, which is the whole image if it has none.
   /// - Parameter isLit: whether each pixel is brighter than black, rows x `width`.
@@ -36,9 +40,16 @@ extension PixelRectangle {
   /// - Parameter counts: the number of lit pixels in each line.
   private static func linesWithinBars(_ counts: [Int]) -> Range<Int> {
     let widest = counts.max() ?? 0
+    let maxMarkCount = maxMarkShare * Double(counts.reduce(0, +))
 
     func barWidth(before counts: [Int]) -> Int {
-      guard let first = counts.firstIndex(where: { 4 * $0 > 3 * widest }), first > 0 else { return 0 }
+      var litCount = 0
+      let outer = counts.prefix { count in
+        litCount += count
+        return Double(litCount) < maxMarkCount
+      }
+      let gap = outer.lastIndex { 4 * $0 < widest } ?? 0
+      guard let first = counts[gap...].firstIndex(where: { 4 * $0 > 3 * widest }), first > 0 else { return 0 }
       return 4 * (counts[first] - counts[first - 1]) > widest ? first : 0
     }
 

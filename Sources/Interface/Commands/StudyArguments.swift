@@ -29,7 +29,7 @@ struct StudyArgument: ParsableArguments {
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, output: output, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let studyRun = try source.load(file, output: output, datasets: datasets)
-    try source.requireNewTestImages(in: studyRun, draft: folder.options)
+    try source.requireValidTests(in: studyRun, draft: folder.options)
     let session = try StudySession(
       studyRun: source.resolvingConcepts(of: studyRun, file: file, launch: launch), launch: launch,
       allowsMixedTrainingVersions: versionOption.mixTrainingVersions)

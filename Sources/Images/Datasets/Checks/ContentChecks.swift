@@ -5,11 +5,6 @@ import PixelProcessing
 
 /// Checks for image content that is lost when the images are prepared.
 extension DatasetChecks {
-  /// Returns whether `count` is more than 10 % of the dataset's files, which is enough to affect the results.
-  private func areMany(_ count: Int) -> Bool {
-    10 * count > images.files.count
-  }
-
   func checkLosses() {
     let losses = images.remarks.filter(\.isLoss)
     for line in losses.messages {
@@ -23,6 +18,20 @@ extension DatasetChecks {
     let masks = files.filter(\.file.hasFewValues)
     // The images themselves may be drawings or segmentations.
     guard let first = masks.first, masks.count < files.count else { return }
+    let stems = Set(files.filter { !$0.file.hasFewValues }.map { ImageFileName($0.fileName).stem })
+    let named = masks.filter { mask in
+      let stem = ImageFileName(mask.fileName).stem
+      return stem.indices.contains { "_-. ".contains(stem[$0]) && stems.contains(stem[..<$0]) }
+    }
+    if let first = named.first, 100 * named.count > files.count {
+      return warn(
+        isSerious: true, named.count, "image looks", "images look",
+        DatasetMessage("like the mask of another one, by name and by pixels", suchAs: quoted(first.fileName)),
+        details: """
+          In `data` of the study file, replace `folder` by patterns that tell them apart, such as `images: \
+          "scans/{label}/{id}.png"` and `masks: "scans/{label}/{id}_mask*.png"`.
+          """, topic: .misreading)
+    }
     warn(
       isSerious: 100 * masks.count > files.count, masks.count, "image has", "images have",
       DatasetMessage("at most \(SourceFile.maxMaskValues) pixel values, as masks do", suchAs: quoted(first.fileName)),

@@ -54,10 +54,16 @@ final class DatasetChecks {
   /// Adds a warning that starts with a count, such as `3 images have …`. Does nothing if `count` is 0.
   func warn(
     isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: DatasetMessage,
-    details: String? = nil
+    details: String? = nil, topic: DatasetWarning.Topic? = nil
   ) {
     guard count > 0 else { return }
-    warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) " + text, details: details)
+    let problem = "\(count) \(count == 1 ? singular : plural) " + text
+    warn(DatasetWarning(problem, details: details, canOverturnConclusion: isSerious, topic: topic))
+  }
+
+  /// Returns whether `count` is more than 10 % of the dataset's files, which is enough to affect the results.
+  func areMany(_ count: Int) -> Bool {
+    10 * count > images.files.count
   }
 }
 
@@ -100,12 +106,18 @@ extension DatasetChecks {
     let count = samples.count { $0.file.stack.bitDepth == .uint8 }
     let total = samples.count
     if settings.intensities == nil, count < total {
+      // A window shows a file as 8 bits would.
+      let others = images.files.filter { $0.stack.displayWindows(settings) == nil }
+      let areMixed = [true, false].allSatisfy { isOfBytes in
+        areMany(others.count { ($0.stack.bitDepth == .uint8) == isOfBytes })
+      }
       warn(
         isSerious: true, count, "image has", "images have",
         """
         8 bits and \(total - count) a different type, which is scaled to gray levels in another way: the \
         difference may reveal the class.
-        """, details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
+        """, details: "In `data` of the study file, set `intensities`, such as `{percentiles: [0.5, 99.5]}`.",
+        topic: areMixed ? .misreading : nil)
     }
     let uniformCount = images.files.count { $0.minIntensity == $0.maxIntensity }
     warn(uniformCount, "image or volume has", "images or volumes have", "a constant intensity.")

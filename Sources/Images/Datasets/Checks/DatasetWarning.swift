@@ -10,6 +10,9 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
 
     case unstatedPatients
 
+    /// The files are read in a way that makes the results wrong, so that no study begins.
+    case misreading
+
     /// Rows of a table have no image. That is only a note, since people use samples of datasets on purpose.
     case absentImages
   }

@@ -7,12 +7,16 @@ import StudyRuns
 
 extension StudySource {
   /// Throws `HeatsweepError` if the test images of an experiment may not be new to its models: if nothing states their
-  /// patients, if they are copies, or if the initial weights know them. An experiment that has begun is not checked.
-  package func requireNewTestImages(in run: StudyRun, draft options: StudyDraft.Options) throws {
+  /// patients, if they are copies, or if the initial weights know them. It also throws if files are misread. An
+  /// experiment that has begun is not checked.
+  package func requireValidTests(in run: StudyRun, draft options: StudyDraft.Options) throws {
     let begun = StudyRun.storedStudy(in: run.directory)?.experiments.map(\.name) ?? []
     for experiment in run.study.experiments where !begun.contains(experiment.name) {
       guard let dataset = experiment.source.customDataset else { continue }
       let images = try dataset.load(from: run.datasets)
+      if let misreading = images.summary.warnings.first(where: { $0.topic == .misreading }) {
+        throw HeatsweepError("\(run.file ?? path): \(misreading.text)")
+      }
       guard images.summary.arePatientsStated else {
         let all = images.sets.all
         let unnamed = all.names.indices.filter { all.patientHashes.isEmpty || all.patientHashes[$0].isEmpty }

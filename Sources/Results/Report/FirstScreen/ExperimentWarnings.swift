@@ -169,7 +169,10 @@ struct ExperimentWarnings {
     var texts: [String] = []
     let reliance = Reliance(of: chosenArm)
     if reliance?.isFromSpreadEvidence == true {
-      texts.append(BorderText.spreadEvidence(usedBy: chosenArm.quotedName))
+      // A model that guesses has found no evidence anywhere.
+      if experiment.isAboveChance(chosenArm.name, on: testSets[0]) {
+        texts.append(BorderText.spreadEvidence(usedBy: chosenArm.quotedName))
+      }
     } else if let reliance, reliance.drop.isUndecided {
       texts.append(
         """
@@ -238,7 +241,7 @@ extension DatasetWarning {
     switch topic {
     case .leak: .leak
     case .unstatedPatients: .patients
-    case .absentImages, nil: nil
+    case .misreading, .absentImages, nil: nil
     }
   }
 }
