@@ -65,8 +65,8 @@ import TrialTestKit
       convolutionCount: counts.all)
   }
 
-  private func savedModel(of run: Run) throws -> TrainedModel {
-    let file = try Safetensors(data: run.weights, name: "weights")
+  private func savedModel(in weights: Data) throws -> TrainedModel {
+    let file = try Safetensors(data: weights, name: "weights")
     return try TensorTable.model(TrainedModel.self, in: file, name: "weights", pretrained: pretrained)
   }
 
@@ -86,6 +86,30 @@ import TrialTestKit
     #expect(alone.result == second.result && alone.weights == second.weights)
   }
 
+  @Test func `heads share a detector and zoomed images only if they have the same images`() throws {
+    let trial = Self.trials(.head)[0]
+    let sets = ImageSets(training: Self.images.training, validation: Self.images.test, test: Self.images.training)
+    let swapped = ImageSets(training: sets.training, validation: sets.test, test: sets.validation)
+    let halves = try [1, 2].map { try #require(sets.halvingValidation(seed: $0)).others }
+
+    func outcome(on sets: ImageSets, _ cache: FeatureCache) throws -> (weights: Data, zoomed: [EditedPredictions]) {
+      let directory = try TrialDirectory()
+      var trainer = TrialTrainer(
+        trial: trial, images: TrialImages(sets), pretrained: pretrained, directory: directory.url)
+      trainer.featureCache = cache
+      let unedited = try #require(trainer.run().test)
+      let model = try savedModel(in: directory.weights())
+      try #require(model.oodDetector != nil)
+      let steps = Edit.Stage.allCases.map { Edit.Step(.framing, stage: $0) }
+      return (try directory.weights(), try trainer.run(steps, on: model, unedited: unedited).flatMap(\.versions.values))
+    }
+
+    let cache = sandbox.cache()
+    for images in [sets, sets, swapped] + halves {
+      #expect(try outcome(on: images, cache) == outcome(on: images, FeatureCache(directory: nil)))
+    }
+  }
+
   @Test func `head of another arm in another process only checks how its machine rounds`() throws {
     _ = try run(Self.trials(.head)[0], sandbox.cache())
     #expect(try run(Self.trials(.head, [.paper])[1], sandbox.cache()).imageCount == 10)
@@ -96,7 +120,7 @@ import TrialTestKit
     var trial = Self.trials(.head)[0]
     trial.arm.epochs = 6
     let run = try run(trial, sandbox.cache())
-    let model = try savedModel(of: run)
+    let model = try savedModel(in: run.weights)
     let test = Self.images.test
     for variant in try #require(test.variants).all {
       let input = BatchedImages(try #require(test.applying(variant)))
@@ -119,7 +143,7 @@ import TrialTestKit
     trial.arm.keep = keep
     trial.arm.learningRate = 1e-5
     let run = try run(trial)
-    let model = try savedModel(of: run)
+    let model = try savedModel(in: run.weights)
     let validation = Self.images.validation
     let decisions = try Predictions.all(of: [model], for: BatchedImages(validation))[0].images
     #expect(run.result.selectedEpoch?.validationAccuracy == Self.accuracy(decisions, on: validation))

@@ -19,6 +19,8 @@ from pathlib import Path
 
 import everyday_files as files
 import everyday_peers as peers
+import numpy as np
+from everyday_runtime import pixels
 
 # Returns the seconds of one unit of work.
 Timer = Callable[[], float]
@@ -76,11 +78,32 @@ def predictions(source: Path | None) -> Iterator[Row]:
 
     warm("run", files.study(source, arms=1))
     study = heatsweep.load("output")
-    image = peers.pixels(files.listing(files.images(source, 120))[0])
+    image = pixels(files.listing(files.images(source, 120))[0])
     study.predict(image)
     peer = peers.runtimes("dinov2_small", image)["ONNX Runtime"]
     own = partial(seconds, partial(study.predict, image), 10)
     yield "`predict` from Python, one image", own, {"ONNX Runtime": partial(seconds, peer, 10)}
+
+
+def commands(source: Path | None) -> Iterator[Row]:
+    """The commands that use a model, each against a script that starts ONNX Runtime."""
+    import heatsweep
+
+    warm("run", files.study(source, arms=1))
+    study = heatsweep.load("output")
+    folder = files.images(source, 120)
+    images = [pixels(file) for file in files.listing(folder)]
+    peer = peers.runtimes("dinov2_small", images[0])["ONNX Runtime"]
+    study.predict(images[0])
+    own = partial(seconds, partial(study.predict, np.stack(images)))
+    yield "`predict` from Python, 120 images", own, {"ONNX Runtime": lambda: 120 * seconds(peer, 30)}
+    script = Path(__file__).with_name("everyday_runtime.py")
+    for title, path in [("one image", files.listing(folder)[0]), ("120 images", folder)]:
+        own = partial(seconds, partial(execute, "heatsweep", "predict", "output", path))
+        other = partial(seconds, partial(execute, sys.executable, script, "peer.onnx", path))
+        yield f"`heatsweep predict`, {title}", own, {"ONNX Runtime": other}
+    own = partial(seconds, partial(execute, "heatsweep", "export", "output", "--output", "own.onnx"))
+    yield "`heatsweep export`", own, {"`torch.onnx.export`": partial(seconds, partial(peers.export, peers.dino()))}
 
 
 def probes(source: Path | None) -> Iterator[Row]:
@@ -94,13 +117,15 @@ def checks(_: Path | None) -> Iterator[Row]:
     def own(few: Path, many: Path) -> float:
         return (cold("check", many, "--patients", "none") - cold("check", few, "--patients", "none")) / 60
 
-    for title, suffix, peer in [("DICOM file of 5", "dcm", "pydicom"), ("PNG file of 4", "png", "Pillow")]:
+    kinds = [("DICOM file of 5", "dcm"), ("PNG file of 4", "png"), ("JPEG photograph of 12", "jpg")]
+    for title, suffix in kinds:
+        peer = "pydicom" if suffix == "dcm" else "Pillow"
         few, many = (files.scans(suffix, count) for count in (40, 100))
-        timer = partial(seconds, partial(peers.pixels, files.listing(few)[0]), 10)
+        timer = partial(seconds, partial(pixels, files.listing(few)[0]), 10)
         yield f"`check`, a further {title} megapixels", partial(own, few, many), {peer: timer}
 
 
-GROUPS = {"pass": passes, "run": runs, "predict": predictions, "probe": probes, "check": checks}
+GROUPS = {"pass": passes, "run": runs, "predict": predictions, "use": commands, "probe": probes, "check": checks}
 
 
 def line(row: Row, rounds: int) -> str:

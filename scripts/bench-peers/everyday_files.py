@@ -55,13 +55,17 @@ experiments:
 
 
 def scans(suffix: str, count: int) -> Path:
-    """Uncompressed DICOM files of 12 bits with a window, or gray PNG files of 8 bits."""
+    """Uncompressed DICOM files of 12 bits with a window, gray PNG files of 8 bits, or JPEG files in color."""
     folder = Path(f"{suffix}{count}")
     for number in range(count):
         file = folder / f"class{number % 2}" / f"{number}.{suffix}"
         file.parent.mkdir(parents=True, exist_ok=True)
         if suffix == "png":
             Image.fromarray((texture(number, 2000, 2000) * 255).astype(np.uint8)).save(file, compress_level=1)
+            continue
+        if suffix == "jpg":
+            gray = (texture(number, 3000, 4000) * 255).astype(np.uint8)
+            Image.fromarray(np.dstack([gray, gray[::-1], gray[:, ::-1]])).save(file, quality=90)
             continue
         scan = pydicom.Dataset()
         scan.SOPClassUID, scan.Modality = pydicom.uid.ComputedRadiographyImageStorage, "CR"

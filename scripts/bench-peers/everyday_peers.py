@@ -9,31 +9,12 @@ from typing import Any
 import numpy as np
 import torch
 import transformers
+from everyday_runtime import normalized, pixels, session
 from numpy.typing import NDArray
-from PIL import Image
 
 DINO = "facebook/dinov2-small"
 
 torch.set_num_threads(1)
-
-
-def pixels(file: Path) -> NDArray[Any]:
-    """Reads an image, and resizes it to 224 x 224."""
-    image: Image.Image
-    if file.suffix == ".dcm":
-        import pydicom
-
-        scan = pydicom.dcmread(file)
-        black = float(scan.WindowCenter - scan.WindowWidth / 2)
-        image = Image.fromarray(np.clip((scan.pixel_array.astype(np.float32) - black) / float(scan.WindowWidth), 0, 1))
-    else:
-        image = Image.open(file)
-    return np.asarray(image.resize((224, 224), Image.Resampling.BILINEAR))
-
-
-def normalized(image: NDArray[Any]) -> NDArray[np.float32]:
-    colors = (np.atleast_3d(image)[..., :3] / 255 - [0.485, 0.456, 0.406]) / [0.229, 0.224, 0.225]
-    return np.ascontiguousarray(colors.transpose(2, 0, 1)[None], np.float32)
 
 
 def dino() -> Any:
@@ -48,24 +29,25 @@ def pooled(tokens: torch.Tensor) -> torch.Tensor:
     return torch.cat([tokens[:, 0], tokens[:, 1:].mean(1)], 1)
 
 
+def export(network: Any) -> None:
+    example = torch.rand(1, 3, 224, 224)
+    torch.onnx.export(network.eval(), (example,), "peer.onnx", input_names=["x"], dynamo=False, opset_version=20)
+
+
 def runtimes(model: str, image: NDArray[Any] | None = None) -> dict[str, Callable[[], object]]:
     """A pass in each runtime, in Float32."""
-    import onnxruntime
-
     # Without this module, OpenVINO sends no statistics.
     sys.modules["openvino_telemetry"] = None  # type: ignore[assignment]
     import openvino
 
     network = dino() if model == "dinov2_small" else transformers.AutoModel.from_config(transformers.ResNetConfig())
     x = torch.rand(1, 3, 224, 224)
-    torch.onnx.export(network.eval(), (x,), "peer.onnx", input_names=["x"], dynamo=False, opset_version=20)
-    options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads = 1
-    session = onnxruntime.InferenceSession("peer.onnx", options)
+    export(network)
+    runtime = session("peer.onnx")
     settings = {"INFERENCE_NUM_THREADS": 1, "INFERENCE_PRECISION_HINT": "f32"}
     compiled = openvino.compile_model("peer.onnx", "CPU", settings)
     return {
-        "ONNX Runtime": lambda: session.run(None, {"x": x.numpy() if image is None else normalized(image)}),
+        "ONNX Runtime": lambda: runtime.run(None, {"x": x.numpy() if image is None else normalized(image)}),
         "OpenVINO": lambda: compiled(x.numpy()),
     }
 

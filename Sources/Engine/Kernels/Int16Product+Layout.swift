@@ -23,7 +23,8 @@ extension Int16Product {
     /// Writes the words of a run of a row, and returns their scale.
     @inline(__always)
     func round(_ run: Int, of row: UnsafePointer<Float>, into words: UnsafeMutablePointer<Float>) -> Float {
-      let (start, count) = (row + numbers(of: run).lowerBound, numbers(of: run).count)
+      let start = row + numbers(of: run).lowerBound
+      let count = numbers(of: run).count
       let whole = count / 16 * 16
       let last =
         whole < count
@@ -112,7 +113,8 @@ extension Int16Product {
     /// Rounds two numbers per lane to the halves of a word.
     @inline(__always) private static func store(_ low: Lanes, _ high: Lanes, to words: UnsafeMutablePointer<Float>) {
       // After adding 1.5 * 2^23, the lowest bits of a float are those of the nearest integer.
-      let (low, high) = ((low + 0x1.8p23).bits, (high + 0x1.8p23).bits)
+      let low = (low + 0x1.8p23).bits
+      let high = (high + 0x1.8p23).bits
       unsafeBitCast(low & 0xFFFF | high &<< 16, to: Lanes.self).store(to: words)
     }
   }

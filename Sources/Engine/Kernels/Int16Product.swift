@@ -15,7 +15,9 @@ package enum Int16Product {
   /// - Precondition: the convolution has a single group.
   package static func convolution(_ x: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer {
     defer { extendLifetime(x) }
-    let (rows, columns, channels) = (shape.window.rows, shape.window.columns, shape.inputChannels)
+    let rows = shape.window.rows
+    let columns = shape.window.columns
+    let channels = shape.inputChannels
     let inner = shape.window.elementCount * channels
     let pixelCount = shape.outputCount / shape.outputChannels
     return multiply(rows: pixelCount, by: weights, bias: bias, inner: inner) { pixel, copy in

@@ -3,6 +3,9 @@
 package enum LBFGS {
   package typealias Evaluation = (value: Float, gradient: [Float])
 
+  /// A step, the change of the gradient along it, and their dot product.
+  private typealias Update = (step: [Float], gradientChange: [Float], curvature: Float)
+
   private static let historyLength = 10
 
   /// Minimizes a function, and returns the best point that was found. Stops after `maxIterations`, or when the line
@@ -11,7 +14,7 @@ package enum LBFGS {
   {
     var point = start
     var current = function(point)
-    var history: [(step: [Float], gradientChange: [Float])] = []
+    var history: [Update] = []
     for _ in 0..<maxIterations {
       let direction = descentDirection(gradient: current.gradient, history: history)
       guard let next = lineSearch(from: point, current, along: direction, function) else { break }
@@ -19,7 +22,8 @@ package enum LBFGS {
       let gradientChange = adding(current.gradient, times: -1, to: next.evaluation.gradient)
       // Steps without positive curvature are not added to the history. Near the minimum, rounding errors can cause
       // them.
-      if dot(step, gradientChange) > 0 { history.append((step, gradientChange)) }
+      let curvature = dot(step, gradientChange)
+      if curvature > 0 { history.append((step, gradientChange, curvature)) }
       if history.count > historyLength { history.removeFirst() }
       point = next.point
       current = next.evaluation
@@ -44,22 +48,20 @@ package enum LBFGS {
   }
 
   /// Returns the direction of the next step, by the two-loop recursion.
-  private static func descentDirection(
-    gradient: [Float], history: [(step: [Float], gradientChange: [Float])]
-  ) -> [Float] {
+  private static func descentDirection(gradient: [Float], history: [Update]) -> [Float] {
     var direction = gradient.map { -$0 }
     var coefficients: [Float] = []
-    for (step, change) in history.reversed() {
-      let coefficient = dot(step, direction) / dot(step, change)
+    for (step, change, curvature) in history.reversed() {
+      let coefficient = dot(step, direction) / curvature
       direction = adding(change, times: -coefficient, to: direction)
       coefficients.append(coefficient)
     }
-    if let (step, change) = history.last {
-      let scale = dot(step, change) / dot(change, change)
+    if let (_, change, curvature) = history.last {
+      let scale = curvature / dot(change, change)
       direction = direction.map { $0 * scale }
     }
-    for ((step, change), coefficient) in zip(history, coefficients.reversed()) {
-      let correction = dot(change, direction) / dot(step, change)
+    for ((step, change, curvature), coefficient) in zip(history, coefficients.reversed()) {
+      let correction = dot(change, direction) / curvature
       direction = adding(step, times: coefficient - correction, to: direction)
     }
     return direction
@@ -70,6 +72,10 @@ package enum LBFGS {
   }
 
   private static func adding(_ vector: [Float], times factor: Float, to base: [Float]) -> [Float] {
-    zip(base, vector).map { $0 + factor * $1 }
+    var sum = base
+    for index in sum.indices {
+      sum[index] += factor * vector[index]
+    }
+    return sum
   }
 }

@@ -58,12 +58,14 @@ extension StudyDirectory {
     return Dictionary(steps) { first, _ in first }
   }
 
-  /// Runs the edits, and stores the result of each model as soon as it is known.
+  /// Runs the edits, and stores their results as they become known.
   /// - Parameter willTest: receives the index of each model.
   package func run(_ pending: [PendingEdits], datasets: DatasetStore, features: FeatureCache, willTest: (Int) -> Void)
     throws
   {
     var stored = LaterEdits(in: url)
+    // The file has all models, so that writing it after each would take quadratic time.
+    var throttle = Throttle()
     for (index, (record, steps)) in pending.enumerated() {
       guard let unedited = record.result?.test else { continue }
       willTest(index)
@@ -74,7 +76,12 @@ extension StudyDirectory {
       trainer.featureCache = features
       let results = try trainer.run(steps, on: model(of: record), unedited: unedited)
       for (step, result) in zip(steps, results) { stored.add(result, of: step, to: record) }
-      try DurableFile.write(JSONEncoder.stable.encode(stored), to: OutputEntry.laterEdits.url(in: url).path)
+      if throttle.isReady || index == pending.count - 1 {
+        let duration = try ContinuousClock().measure {
+          try DurableFile.write(JSONEncoder.stable.encode(stored), to: OutputEntry.laterEdits.url(in: url).path)
+        }
+        throttle.recordWork(lasting: duration)
+      }
       let file = record.examplesFile(in: OutputEntry.models.url(in: url))
       let shown = results.flatMap(\.examples)
       guard !shown.isEmpty, var examples = try? TrialExamples(contentsOf: file, of: trial),

@@ -26,8 +26,23 @@ struct OODDetectorFitting {
   /// Returns `nil` if there are too few patients, or if the network has no features.
   /// - Throws: `CancellationError`.
   func detector(for model: TrainedModel) throws -> OODDetector? {
+    let network = model.firstNetwork.network
+    guard let source = PooledFeatures(of: network) else { return nil }
+    guard trial.sharesEvaluation, model.singleStageNetwork != nil, let layer = source.layerIndex(in: network) else {
+      return try detector(of: source, for: model)
+    }
+    // All heads on the same frozen layers and images have the same detector.
+    let sets = images.withWholeVolumes
+    let parts = [
+      "detector \(source)", features.cache.key(ofLayer: layer, in: network), trial.arm.weights?.digest ?? "",
+      sets.original.digest, "\(trial.imageSeed) \(images.validation.count) \(trial.featurePlan)",
+      "\(sets.positions(of: .training)) \(sets.positions(of: .validation))",
+    ]
+    return try features.cache.shared(parts.joined(separator: " ")) { try detector(of: source, for: model) }
+  }
+
+  private func detector(of source: PooledFeatures, for model: TrainedModel) throws -> OODDetector? {
     let network = model.firstNetwork
-    guard let source = PooledFeatures(of: network.network) else { return nil }
     let sets = images.withWholeVolumes
     // New volumes have all their slices, and the training volumes only those that show the region.
     let hasAllSlices = sets.validation.count == images.validation.count

@@ -84,7 +84,7 @@ package struct Network: Sendable {
     _ name: String, _ operation: some LayerOperation, _ inputs: [Int] = [], aliases: [String] = []
   ) throws -> Int {
     let inputs = inputs.isEmpty ? [layers.count - 1] : inputs
-    guard !name.isEmpty, !layers.contains(where: { $0.name == name }) else {
+    guard !name.isEmpty, !layers.indices.contains(where: { layers[$0].name == name }) else {
       throw NetworkError("layer `\(name)`: the name is empty or not unique")
     }
     guard layers.count < Self.limits.layers, inputs.allSatisfy({ (-1..<layers.count).contains($0) }) else {

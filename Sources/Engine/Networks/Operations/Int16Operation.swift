@@ -22,7 +22,8 @@ extension MatrixMultiplication: Int16Operation {
   func int16Output(_ inputs: [Tensor], _ parameters: [Tensor], shape: Shape) -> Tensor? {
     guard !transposesLeft else { return nil }
     let left = inputs[0].shape
-    let (rows, inner) = (left[left.rank - 2], left[left.rank - 1])
+    let rows = left[left.rank - 2]
+    let inner = left[left.rank - 1]
     let output = Int16Product.multiply(
       inputs[0].buffer, inputs[1].buffer, isTransposed: transposesRight, factor: scale ?? 1,
       batch: left.count / (rows * inner), rows: rows, columns: shape[shape.rank - 1], inner: inner)

@@ -133,6 +133,7 @@ package enum ImageDecoder {
     let isOnWhite = image.backdrop == .white
     let opaque = Double(image.whiteLevel ?? 1)
     return image.withoutAlpha { value, alpha in
+      if Double(alpha) == opaque { return value }
       let blended = Double(value) * (Double(alpha) / opaque) + (isOnWhite ? opaque - Double(alpha) : 0)
       // The result is rounded to the values that the type can store.
       return Float(image.whiteLevel == nil ? blended : blended.rounded())
@@ -209,17 +210,23 @@ extension DecodedImage {
 
   /// - Parameter blend: returns a channel's value for its stored value and alpha, the last of two or four
   ///   channels.
-  fileprivate func withoutAlpha(_ blend: (_ value: Float, _ alpha: Float) -> Float) -> DecodedImage {
+  @inline(__always) fileprivate func withoutAlpha(_ blend: (_ value: Float, _ alpha: Float) -> Float) -> DecodedImage {
     guard channels == 2 || channels == 4 else { return self }
     var blended = self
     blended.channels = channels - 1
-    blended.values = []
-    blended.values.reserveCapacity(values.count / channels * blended.channels)
-    for pixel in stride(from: 0, to: values.count, by: channels) {
-      let alpha = values[pixel + channels - 1]
-      for value in values[pixel..<pixel + channels - 1] {
-        blended.values.append(blend(value, alpha))
+    let colors = blended.channels
+    let pixelCount = values.count / channels
+    // Every element is initialized, without the checks that would take most of the time.
+    blended.values = [Float](unsafeUninitializedCapacity: pixelCount * colors) { target, count in
+      values.withUnsafeBufferPointer { [channels, target] source in
+        for pixel in 0..<pixelCount {
+          let alpha = source[pixel &* channels &+ colors]
+          for color in 0..<colors {
+            target[pixel &* colors &+ color] = blend(source[pixel &* channels &+ color], alpha)
+          }
+        }
       }
+      count = pixelCount * colors
     }
     return blended
   }

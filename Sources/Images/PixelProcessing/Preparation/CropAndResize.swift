@@ -75,56 +75,58 @@ package enum BilinearResize {
   package typealias Isolation = (source: PixelRectangle, target: PixelRectangle)
 
   /// Values are rows x columns x `channels`; all sides are at least 1.
-  package static func resize(
-    _ values: [Float], from: PixelSize, channels: Int, to size: PixelSize, isolating part: Isolation? = nil
-  ) -> [Float] {
-    // The functions below do not check indices.
-    precondition(values.count == from.rows * from.columns * channels, "the number of values does not match the size")
-    var values = values
-    if size.columns != from.columns {
-      let filter = Filter(from: from.columns, to: size.columns, isolating: part.map { ($0.columns, $1.columns) })
-      values = resizeColumns(values, from: from, channels: channels, by: filter)
-    }
-    guard size.rows != from.rows else { return values }
-    let filter = Filter(from: from.rows, to: size.rows, isolating: part.map { ($0.rows, $1.rows) })
-    return resizeRows(values, rowLength: size.columns * channels, by: filter)
+  package static func resize(_ values: [Float], from: PixelSize, channels: Int, to size: PixelSize) -> [Float] {
+    resize(ImageRows(values, size: from, channels: channels), to: size, isolating: nil)
   }
 
-  private static func resizeColumns(_ values: [Float], from: PixelSize, channels: Int, by filter: Filter) -> [Float] {
-    let inputLength = from.columns * channels
+  static func resize(_ image: ImageRows, to size: PixelSize, isolating part: Isolation?) -> [Float] {
+    let from = image.size
+    let values =
+      size.columns == from.columns
+      ? image.values
+      : resizeColumns(
+        of: image, by: Filter(from: from.columns, to: size.columns, isolating: part.map { ($0.columns, $1.columns) }))
+    guard size.rows != from.rows else { return values }
+    let filter = Filter(from: from.rows, to: size.rows, isolating: part.map { ($0.rows, $1.rows) })
+    return resizeRows(values, rowLength: size.columns * image.channels, by: filter)
+  }
+
+  private static func resizeColumns(of image: ImageRows, by filter: Filter) -> [Float] {
+    let channels = image.channels
+    let inputLength = image.size.columns * channels
     let outputLength = filter.taps.count * channels
     // Resizes four rows at a time: a vector has the values at one position of all four.
     typealias Vector = SIMD4<Double>
     var rows = [Vector](repeating: .zero, count: inputLength)
-    let count = from.rows * outputLength
+    let count = image.size.rows * outputLength
     // Unsafe buffers and wrapping operators, since checks would take most of the time. `Filter` has only valid columns.
     return [Float](unsafeUninitializedCapacity: count) { result, resultCount in
-      values.withUnsafeBufferPointer { source in
-        rows.withUnsafeMutableBufferPointer { rows in
-          for firstRow in stride(from: 0, to: from.rows, by: Vector.scalarCount) {
-            let rowCount = min(Vector.scalarCount, from.rows - firstRow)
+      rows.withUnsafeMutableBufferPointer { rows in
+        for firstRow in stride(from: 0, to: image.size.rows, by: Vector.scalarCount) {
+          let rowCount = min(Vector.scalarCount, image.size.rows - firstRow)
+          image.read(firstRow..<firstRow + rowCount).withUnsafeBufferPointer { source in
             // A last, incomplete group repeats its last row.
-            let starts = (0..<Vector.scalarCount).map { (firstRow + min($0, rowCount - 1)) * inputLength }
+            let starts = (0..<Vector.scalarCount).map { min($0, rowCount - 1) * inputLength }
             let (a, b, c, d, target) = (starts[0], starts[1], starts[2], starts[3], rows)
             for position in 0..<inputLength {
               target[position] = Vector(
                 Double(source[a &+ position]), Double(source[b &+ position]), Double(source[c &+ position]),
                 Double(source[d &+ position]))
             }
-            var output = firstRow * outputLength
-            for tap in filter.taps {
-              for channel in 0..<channels {
-                var sum = Vector.zero
-                var input = tap.start &* channels &+ channel
-                for weight in filter.weights[tap.weightIndices] {
-                  sum += rows[input] * weight
-                  input &+= channels
-                }
-                for row in 0..<rowCount {
-                  result[output &+ row &* outputLength] = Float(sum[row])
-                }
-                output &+= 1
+          }
+          var output = firstRow * outputLength
+          for tap in filter.taps {
+            for channel in 0..<channels {
+              var sum = Vector.zero
+              var input = tap.start &* channels &+ channel
+              for weight in filter.weights[tap.weightIndices] {
+                sum += rows[input] * weight
+                input &+= channels
               }
+              for row in 0..<rowCount {
+                result[output &+ row &* outputLength] = Float(sum[row])
+              }
+              output &+= 1
             }
           }
         }

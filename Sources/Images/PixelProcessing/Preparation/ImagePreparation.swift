@@ -99,17 +99,9 @@ package struct ImagePreparation {
   }
 
   package func image(of slice: Int) -> PreparedImage {
-    var values = stack.slices[slice]
-    var channels = stack.channels
-    if let intensityWindows { values = intensityWindows[slice].apply(to: values) }
-    if let padding = stack.padding(ofSlice: slice) {
-      values = zip(stack.slices[slice], values).map { padding.contains($0) ? 0 : $1 }
-    }
-    if convertsToGray {
-      values = Self.luma(values)
-      channels = 1
-    }
-    values = resized(values, channels: channels)
+    let channels = convertsToGray ? 1 : stack.channels
+    let stored = ImageRows(stack.slices[slice], size: stack.size, channels: stack.channels)
+    let values = resized(stored.mapping(channels: channels) { levels(of: $0, inSlice: slice) })
     let croppedMask = masks.map { cropWindow.crop($0[slice], from: resampledSize) }
     let maskValues = croppedMask.map {
       coveringArtifacts(of: slice, NearestResize.resize($0, from: cropWindow.size, to: preparedSize))
@@ -144,19 +136,26 @@ package struct ImagePreparation {
       contentLoss: contentLoss(in: values, channels: channels))
   }
 
-  /// Brings the values of a slice to the prepared size.
-  private func resized(_ values: [Float], channels: Int) -> [Float] {
+  /// Returns the levels that some pixels of a slice are shown with.
+  private func levels(of stored: [Float], inSlice slice: Int) -> [Float] {
+    var values = intensityWindows?[slice].apply(to: stored) ?? stored
+    if let padding = stack.padding(ofSlice: slice) {
+      values = zip(stored, values).map { padding.contains($0) ? 0 : $1 }
+    }
+    return convertsToGray ? Self.luma(values) : values
+  }
+
+  /// Brings a slice to the prepared size.
+  private func resized(_ slice: ImageRows) -> [Float] {
     let box = settings.rules?.centerBox
     let center = box?.pixels(in: cropWindow.rectangle)
-    var values = BilinearResize.resize(
-      values, from: stack.size, channels: channels, to: resampledSize,
-      isolating: center.map { ($0.scaled(from: resampledSize, to: stack.size), $0) })
-    values = cropWindow.crop(values, from: resampledSize, channels: channels)
-    for (old, new) in [(cropWindow.size, reducedSize), (reducedSize, preparedSize)] {
-      let centers = box.map { ($0.pixels(in: PixelRectangle(old)), $0.pixels(in: PixelRectangle(new))) }
-      values = BilinearResize.resize(values, from: old, channels: channels, to: new, isolating: centers)
-    }
-    return values
+    let resampled = slice.resized(
+      to: resampledSize, isolating: center.map { ($0.scaled(from: resampledSize, to: stack.size), $0) })
+    return [reducedSize, preparedSize].reduce(resampled.cropped(to: cropWindow)) { image, size in
+      image.resized(
+        to: size,
+        isolating: box.map { ($0.pixels(in: PixelRectangle(image.size)), $0.pixels(in: PixelRectangle(size))) })
+    }.values
   }
 
   /// Returns a prepared mask that also marks the pixels into which resizing has blurred a marked artifact or box.
@@ -168,7 +167,7 @@ package struct ImagePreparation {
     guard settings.rules != nil, values.areSoft != true, let original = stack.masks?[slice],
       let artifact = mask.first(where: { isArtifact[Int($0)] })
     else { return mask }
-    let traces = resized(original.map { isArtifact[Int($0)] ? 1 : 0 }, channels: 1)
+    let traces = resized(ImageRows(original.map { isArtifact[Int($0)] ? 1 : 0 }, size: stack.size, channels: 1))
     return zip(mask, traces).map { $1 > 0 && isInside[Int($0)] ? artifact : $0 }
   }
 

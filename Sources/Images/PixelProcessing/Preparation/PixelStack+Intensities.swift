@@ -53,7 +53,9 @@ extension PixelStack {
         ?? values.vectorMap { $0 != 0 && $0 != lowest }
       if let padding = padding(ofSlice: index) { isBright = zip(isBright, values).map { $0 && !padding.contains($1) } }
       if channels == 3 {
-        isBright = stride(from: 0, to: values.count, by: 3).map { isBright[$0] || isBright[$0 + 1] || isBright[$0 + 2] }
+        isBright = isBright.withUnsafeBytes {
+          $0.bindMemory(to: (UInt8, UInt8, UInt8).self).vectorMap { $0 | $1 | $2 != 0 }
+        }
       }
       isLit = index == 0 ? isBright : zip(isLit, isBright).map { $0 || $1 }
     }
@@ -73,19 +75,33 @@ extension PixelStack {
     return values.allSatisfy(\.isEmpty) ? slices : values
   }
 
-  var intensityBounds: (lowest: Float, highest: Float) {
+  var intensityBounds: (lowest: Float, highest: Float) { Self.bounds(of: slicesWithoutPadding.map { $0[...] }) }
+
+  /// The highest intensity in the standard center.
+  var centerPeak: Float {
+    guard slices.indices.allSatisfy({ padding(ofSlice: $0) == nil }) else { return center.intensityBounds.highest }
+    let part = CenterBox.standard.pixels(in: PixelRectangle(size))
+    let rows = slices.flatMap { slice in
+      part.rows.map { row in
+        slice.dropFirst((row * size.columns + part.columns.lowerBound) * channels).prefix(part.columns.count * channels)
+      }
+    }
+    return Self.bounds(of: rows).highest
+  }
+
+  private static func bounds(of runs: [ArraySlice<Float>]) -> (lowest: Float, highest: Float) {
     typealias Vector = SIMD16<Float>
     var lowest = Vector(repeating: .infinity)
     var highest = Vector(repeating: -.infinity)
-    for slice in slicesWithoutPadding {
-      slice.withUnsafeBytes { bytes in
-        let vectorCount = slice.count / Vector.scalarCount
+    for run in runs {
+      run.withUnsafeBytes { bytes in
+        let vectorCount = run.count / Vector.scalarCount
         for index in 0..<vectorCount {
           let values = bytes.loadUnaligned(fromByteOffset: index * MemoryLayout<Vector>.size, as: Vector.self)
           lowest.replace(with: values, where: values .< lowest)
           highest.replace(with: values, where: values .> highest)
         }
-        for value in slice[(vectorCount * Vector.scalarCount)...] {
+        for value in run.dropFirst(vectorCount * Vector.scalarCount) {
           lowest[0] = min(lowest[0], value)
           highest[0] = max(highest[0], value)
         }
@@ -128,24 +144,31 @@ package struct PercentileHistogram {
   package func percentile(_ percent: Double) -> Double {
     let position = percent / 100 * Double(count - 1)
     let rank = min(Int(position), count - 1)
-    let low = Double(value(rank))
-    let high = Double(value(min(rank + 1, count - 1)))
-    return low + (high - low) * (position - Double(rank))
+    let low = Self.bin(of: rank, in: bins)
+    let high = Self.bin(of: min(rank + 1, count - 1), in: bins)
+    let counts = lowerBins(of: low.index)
+    let first = Self.value(low, lowerBins: counts)
+    let second = Self.value(high, lowerBins: high.index == low.index ? counts : lowerBins(of: high.index))
+    return first + (second - first) * (position - Double(rank))
   }
 
-  /// The value at this index in sorted order.
-  private func value(_ rank: Int) -> Float {
-    let (upper, remainder) = Self.bin(of: rank, in: bins)
-    var lowerBins = [Int](repeating: 0, count: 1 << 16)
+  /// Returns the histogram of the values within one of `bins`.
+  private func lowerBins(of upper: Int) -> [Int] {
+    var counts = [Int](repeating: 0, count: 1 << 16)
     for slice in slices {
       for value in slice {
         let key = Self.key(value)
-        if key >> 16 == upper { lowerBins[Int(key & 0xFFFF)] += 1 }
+        if key >> 16 == upper { counts[Int(key & 0xFFFF)] += 1 }
       }
     }
-    let key = UInt32(upper) << 16 | UInt32(Self.bin(of: remainder, in: lowerBins).index)
+    return counts
+  }
+
+  /// Returns the value with a rank within one of `bins`.
+  private static func value(_ upper: (index: Int, rank: Int), lowerBins: [Int]) -> Double {
+    let key = UInt32(upper.index) << 16 | UInt32(bin(of: upper.rank, in: lowerBins).index)
     // This inverts `key(_:)`.
-    return Float(bitPattern: key >> 31 == 0 ? ~key : key ^ 0x8000_0000)
+    return Double(Float(bitPattern: key >> 31 == 0 ? ~key : key ^ 0x8000_0000))
   }
 
   /// The bin that contains a rank, and the rank within it.

@@ -43,7 +43,7 @@ package final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = stack.intensityBounds
-    centerPeak = stack.center.intensityBounds.highest
+    centerPeak = stack.centerPeak
     hasFewValues = minIntensity < maxIntensity && stack.hasAtMost(values: Self.maxMaskValues)
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
@@ -113,10 +113,19 @@ extension PixelStack {
     // Lossy compression and scanners tint gray pixels slightly.
     let tolerance = max(span / 32, bitDepth == .unknown ? 0 : 2)
     var count = 0
-    for values in slices {
-      for start in stride(from: 0, to: values.count, by: 3) {
-        let (red, green, blue) = (values[start], values[start + 1], values[start + 2])
-        if max(red, max(green, blue)) - min(red, min(green, blue)) > tolerance { count += 1 }
+    for slice in slices {
+      // Without checks and branches, the loop is vectorized.
+      count += slice.withUnsafeBufferPointer { values in
+        var count = 0
+        for pixel in 0..<values.count / 3 {
+          let red = values[3 &* pixel]
+          let green = values[3 &* pixel &+ 1]
+          let blue = values[3 &* pixel &+ 2]
+          // Numbers without a sign have the order of their bits.
+          let spread = max(abs(red - green).bitPattern, max(abs(green - blue).bitPattern, abs(blue - red).bitPattern))
+          count &+= spread > tolerance.bitPattern ? 1 : 0
+        }
+        return count
       }
     }
     return Double(count) / Double(slices.count * size.rows * size.columns)

@@ -23,7 +23,9 @@ extension Edit {
       guard !sample.isEmpty else { return EditResult() }
       context.willEvaluate("zoomed test images")
       let byZoom = try ImageFormat.zooms.map { zoom in
-        try context.classifier.decisions(count: sample.count) { images.image(sample[$0], zoomedBy: zoom) }
+        try context.classifier.decisions(count: sample.count, name: "zoom \(zoom) \(sample)") {
+          images.image(sample[$0], zoomedBy: zoom)
+        }
       }
       let answers = sample.indices.map { position in byZoom.map { $0[position].classIndex } }
       let worst = zip(answers, images.classIndices(sample)).map { all, own in all.first { $0 != own } ?? own }

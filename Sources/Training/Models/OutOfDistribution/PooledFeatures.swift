@@ -23,10 +23,15 @@ package struct PooledFeatures: Codable, Sendable {
     count = (isFlattened ? layer.inputShapes[0] : layer.shape).sizes.last ?? 1
   }
 
+  /// Returns the index of the layer whose output is pooled; `nil` unless the features `fit` the network.
+  package func layerIndex(in network: Network) -> Int? {
+    network.inputIndex(ofLayer: consumer)
+  }
+
   /// Returns the features of each image.
   /// - Precondition: they `fit` the network.
   package func values(in batch: ImageBatch, by fitted: FittedNetwork) throws -> [[Float]] {
-    guard let index = fitted.network.inputIndex(ofLayer: consumer) else {
+    guard let index = layerIndex(in: fitted.network) else {
       preconditionFailure("\(fitted.network.name) has no layer \(consumer)")
     }
     let output = try batch.output(of: index, in: fitted)
@@ -36,7 +41,7 @@ package struct PooledFeatures: Codable, Sendable {
 
   /// Whether a network has these features, whose description may come from a file.
   func fits(_ network: Network) -> Bool {
-    guard count > 0, let index = network.inputIndex(ofLayer: consumer) else { return false }
+    guard count > 0, let index = layerIndex(in: network) else { return false }
     return network.layers[index].shape.count.isMultiple(of: count)
   }
 }

@@ -175,9 +175,9 @@ package final class FeatureCache: Sendable {
   /// Returns a key that is equal for networks with equal weights only if a layer has the same output in them.
   func key(ofLayer index: Int, in network: Network) -> String {
     let layers = Network.Description(network, through: index)
-    let known = state.withLock { $0.layerDigests[layers] }
+    if let known = state.withLock({ $0.layerDigests[layers] }) { return "\(network.identity) \(known)" }
     // Layers that cannot be encoded are never taken for those of another process.
-    let digest = known ?? (try? JSONEncoder.stable.encode(layers)).map { blake2b($0) } ?? UUID().uuidString
+    let digest = (try? JSONEncoder.stable.encode(layers)).map { blake2b($0) } ?? UUID().uuidString
     state.withLock { $0.layerDigests[layers] = digest }
     return "\(network.identity) \(digest)"
   }

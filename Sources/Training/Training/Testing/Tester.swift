@@ -44,7 +44,8 @@ package struct Tester {
   package func run(_ input: BatchedImages, validation: BatchedImages) throws -> TrialResult {
     let images = input.images
     var slowMethodTime = Stopwatch()
-    let (thresholds, meanMapValues) = try tuneThresholds(validation, &slowMethodTime)
+    let hasMasks = images.hasMask.contains(true) || validation.images.hasMask.contains(true)
+    let (thresholds, meanMapValues) = hasMasks ? try tuneThresholds(validation, &slowMethodTime) : ([:], [:])
     willEvaluate("test images")
     var measurements: [String: [Float]] = [:]
     var regions: [RegionMap] = []
