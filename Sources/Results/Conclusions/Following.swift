@@ -2,6 +2,7 @@ import Attribution
 import Evaluation
 import Images
 import Mitigations
+import Statistics
 import Studies
 
 /// The concepts that a model is shown to follow, and whether it follows the framing; at least one of these. They are
@@ -66,6 +67,19 @@ extension ExperimentAnalysis {
     let others = Following(
       chosenArm.conceptTests, of: concepts?.concepts.all ?? [], besides: named, arm: chosenArm.name, in: name)
     return [named.flatMap { Following(of: mainReference, named: $0, in: name) }, others].compactMap(\.self)
+  }
+
+  /// The unnamed concepts that mislead in most test images, with the drop by pasting, if both tests show a drop of the
+  /// chosen arm but neither is significant. The validation patients are often too few.
+  package var suspectedConcepts: [(number: Int, pasted: Drop)] {
+    let tests = chosenArm.conceptTests
+    let unnamed = concepts?.concepts.all.filter { settings.ignored?.numbers.contains($0.number) != true } ?? []
+    return unnamed.filter(\.isAssociated).compactMap { concept in
+      guard let real = tests.real(concept.number), real.evidence == .reversed, !real.isFollowed,
+        let pasted = tests.pasted(concept.number)?.drop, min(real.drop.size, pasted.size) > Drop.tolerance
+      else { return nil }
+      return (concept.number, pasted)
+    }
   }
 }
 

@@ -181,6 +181,13 @@ struct ExperimentWarnings {
         """
       )
     }
+    texts += experiment.suspectedConcepts.map { number, drop in
+      """
+      \(chosenArm.quotedName) may follow concept \(number), which points to the wrong class in most test images. \
+      Pasting it into images of another class lowers the accuracy from \(NumberText.percent(drop.before)) to \
+      \(NumberText.percent(drop.after)), which is not significant.
+      """
+    }
     let uncontradicted = experiment.columns.map(\.column).filter {
       $0.kind != .property && $0.isNamed && !$0.isContradicted
     }
