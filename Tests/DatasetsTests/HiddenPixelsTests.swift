@@ -107,6 +107,15 @@ import Testing
     }
   }
 
+  @Test(arguments: [[], [10], [10, 250], [0, 255]], [false, true])
+  func `lines and frames that are wider than the scan do not move it`(lines: [Int], isFramed: Bool) {
+    let isLit = (0..<256 * 256).map { pixel in
+      let (row, column) = pixel.quotientAndRemainder(dividingBy: 256)
+      return [row, column].allSatisfy((40..<216).contains) || lines.contains(row) || isFramed && lines.contains(column)
+    }
+    #expect(PixelRectangle(scanIn: isLit, width: 256) == PixelRectangle(rows: 40..<216, columns: 40..<216))
+  }
+
   @Test func `panel beside a black gap is no mark`() {
     let isLit = (0..<64 * 64).map { (4..<16).contains($0 / 64) || (20..<60).contains($0 / 64) }
     #expect(PixelRectangle(scanIn: isLit, width: 64) == PixelRectangle(rows: 4..<60, columns: 0..<64))

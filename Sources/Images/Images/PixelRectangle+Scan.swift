@@ -39,21 +39,29 @@ extension PixelRectangle {
 
   /// - Parameter counts: the number of lit pixels in each line.
   private static func linesWithinBars(_ counts: [Int]) -> Range<Int> {
-    let widest = counts.max() ?? 0
+    let longest = counts.max() ?? 0
     let maxMarkCount = maxMarkShare * Double(counts.reduce(0, +))
 
-    func barWidth(before counts: [Int]) -> Int {
+    /// Returns the number of lines up to the last dark one beyond which there are only marks.
+    func marginWidth(before counts: [Int]) -> Int {
       var litCount = 0
       let outer = counts.prefix { count in
         litCount += count
         return Double(litCount) < maxMarkCount
       }
-      let gap = outer.lastIndex { 4 * $0 < widest } ?? 0
-      guard let first = counts[gap...].firstIndex(where: { 4 * $0 > 3 * widest }), first > 0 else { return 0 }
-      return 4 * (counts[first] - counts[first - 1]) > widest ? first : 0
+      return outer.lastIndex { 4 * $0 < longest }.map { $0 + 1 } ?? 0
     }
 
-    return barWidth(before: counts)..<counts.count - barWidth(before: counts.reversed())
+    let inner = marginWidth(before: counts)..<counts.count - marginWidth(before: counts.reversed())
+    let widest = counts[inner].max() ?? 0
+    let wide = inner.filter { 4 * counts[$0] > 3 * widest }
+    guard let first = wide.first, let last = wide.last else { return counts.indices }
+
+    func isEdge(_ line: Int, beside outer: Int) -> Bool {
+      !counts.indices.contains(outer) || 4 * (counts[line] - counts[outer]) > widest
+    }
+
+    return (isEdge(first, beside: first - 1) ? first : 0)..<(isEdge(last, beside: last + 1) ? last + 1 : counts.count)
   }
 }
 

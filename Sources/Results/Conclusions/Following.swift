@@ -76,6 +76,7 @@ extension ExperimentAnalysis {
     let unnamed = concepts?.concepts.all.filter { settings.ignored?.numbers.contains($0.number) != true } ?? []
     return unnamed.filter(\.isAssociated).compactMap { concept in
       guard let real = tests.real(concept.number), real.evidence == .reversed, !real.isFollowed,
+        real.drop.interval?.lower ?? 0 <= 0,
         let pasted = tests.pasted(concept.number)?.drop, min(real.drop.size, pasted.size) > Drop.tolerance
       else { return nil }
       return (concept.number, pasted)

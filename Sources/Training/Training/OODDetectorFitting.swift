@@ -28,7 +28,9 @@ struct OODDetectorFitting {
   func detector(for model: TrainedModel) throws -> OODDetector? {
     let network = model.firstNetwork.network
     guard let source = PooledFeatures(of: network) else { return nil }
-    guard trial.sharesEvaluation, model.singleStageNetwork != nil, let layer = source.layerIndex(in: network) else {
+    guard trial.arm.trainsPretrainedHead, model.singleStageNetwork != nil,
+      let layer = source.layerIndex(in: network), layer <= model.firstNetwork.lastFrozenLayer
+    else {
       return try detector(of: source, for: model)
     }
     // All heads on the same frozen layers and images have the same detector.

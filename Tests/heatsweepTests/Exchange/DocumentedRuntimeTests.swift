@@ -40,6 +40,7 @@ extension EndToEndTests {
           pixels, mask = scan(number, label, kind == "color" or kind == "tinted" and number > 48)
           if kind.endswith("padded"):
               pixels[:4 + number % 3] = pixels[-9:] = pixels[:, :number % 2 * 7] = 0
+              if number == 50: pixels[:, -24:] = 0
               if number > 49: pixels[1] = pixels[-4] = 200
           if kind == "volumes":
               slices, masks = zip(*(scan(number, label, shift=shift) for shift in range(4)))

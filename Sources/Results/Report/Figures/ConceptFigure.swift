@@ -82,7 +82,7 @@ struct ConceptFigure {
     }
     func row(_ subject: String, _ model: String, real: ConceptTest?, edited: ConceptTest?) -> [RichText]? {
       (real ?? edited).map {
-        [RichText(subject), RichText(model), cell(real), cell(edited), $0.isFollowed ? .strong("yes") : "not shown"]
+        [RichText(subject), RichText(model), cell(real), cell(edited), $0.isFollowed ? .strong("yes") : "not proven"]
       }
     }
     let ofConcepts = concepts.filter(\.isAssociated).map(\.number).flatMap { number in
@@ -90,9 +90,9 @@ struct ConceptFigure {
     }
     return Table(
       caption: """
-        Accuracy on real test images in which a concept agrees with the class → in which it points to another class, \
-        which decides if at least \(ConceptRecord.minPatientCounts.total) patients have such images. Accuracy on \
-        edited ones: with a control → with the concept pasted in, or unedited → zoomed in and out. A model follows \
+        Each cell has two accuracies. Real images: where a concept agrees with the class → where it misleads. Edited \
+        images: with a control → with the concept pasted in, or unedited → zoomed. Real images decide if the concept \
+        misleads for at least \(ConceptRecord.minPatientCounts.total) patients. A model follows \
         what lowers its accuracy significantly, and by more than \(NumberText.short(100 * Drop.tolerance)) points. \
         Edits are skipped or stopped if the answer is clear.
         """,

@@ -33,7 +33,7 @@ extension NextStep {
         "--output DIRECTORY --ignore \(names.joined(separator: ","))",
       ]
       return (
-        "\(purpose), with commas between several. For example",
+        "\(purpose), with commas between several. This adds a model that ignores it, for example",
         ([folderCommand + skipping] + options).compactMap(\.self).joined(separator: " ")
       )
     case .makeMasks:

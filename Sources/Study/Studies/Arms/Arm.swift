@@ -130,7 +130,7 @@ package struct Arm: Codable, Sendable, Equatable {
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
-  var trainsPretrainedHead: Bool { isPretrained && trainableLayers == .head }
+  package var trainsPretrainedHead: Bool { isPretrained && trainableLayers == .head }
 
   /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence. A
   /// linear probe ignores the learning rate and the number of epochs, and also the seed if `isDeterministic`.

@@ -46,23 +46,21 @@ extension ONNXRange {
   static func scan(in isLit: ONNXValue) -> [ONNXRange] {
     let ranges = [3, 2].map { otherAxis in
       let counts = isLit.reduced("Sum", [otherAxis])("Reshape", [-1])
-      let quarter = counts.reduced("Max", [0]) / 4
-      let isWide = counts("Greater", quarter * 3).cast()
-      let isDark = counts("Less", quarter).cast()
+      let isDark = counts("Less", counts.reduced("Max", [0]) / 4).cast()
       let maxMarkCount = counts.reduced("Sum", [0]) * PixelRectangle.maxMarkShare
 
-      /// Returns `isWide` without the marks in the bar at one end.
-      func isWideInScan(atEnd: Bool) -> ONNXValue {
-        func sums(_ values: ONNXValue, fromEnd: Bool) -> ONNXValue {
-          values("CumSum", [0].value(in: values.graph)("Squeeze"), with: ["reverse": .integer(fromEnd ? 1 : 0)])
-        }
-
-        let isGap = isDark * sums(counts, fromEnd: atEnd)("Less", maxMarkCount).cast()
-        return isWide * sums(isGap, fromEnd: !atEnd)("Less", 1).cast()
+      func sums(_ values: ONNXValue, fromEnd: Bool) -> ONNXValue {
+        values("CumSum", [0].value(in: values.graph)("Squeeze"), with: ["reverse": .integer(fromEnd ? 1 : 0)])
       }
 
-      let first = isWideInScan(atEnd: false)("ArgMax")
-      let last = isWideInScan(atEnd: true)("ArgMax", with: ["select_last_index": .integer(1)])
+      let inner = [false, true].reduce(counts) { inner, isAtEnd in
+        let isGap = isDark * sums(counts, fromEnd: isAtEnd)("Less", maxMarkCount).cast()
+        return inner * sums(isGap, fromEnd: !isAtEnd)("Less", 1).cast()
+      }
+      let quarter = inner.reduced("Max", [0]) / 4
+      let isWide = inner("Greater", quarter * 3).cast()
+      let first = isWide("ArgMax")
+      let last = isWide("ArgMax", with: ["select_last_index": .integer(1)])
       let rises = counts("Gather", first) - counts("Pad", [1, 0])("Gather", first)
       let falls = counts("Gather", last) - counts("Pad", [-1, 1])("Gather", last)
       return ONNXRange(

@@ -124,7 +124,7 @@ package struct TrialWork {
     // The stored features count in any case, since the final trials need them.
     let exchanged = validation + (trial.isTested ? test : 0)
     let otherwiseEdited = trial.isTested ? others : 0
-    guard trial.sharesEvaluation else {
+    guard trial.arm.trainsPretrainedHead else {
       let donorCount = min(counts.training, classCount * RegionDonors.maxCountPerClass(classCount: classCount))
       let rankingCount = (exchangesRegions ? validationCount : 0) + (testsRobustness && trial.isTested ? 1 : 0)
       editedFromPixels = (1 + secondExchanges) * exchanged + otherwiseEdited + rankingCount * donorCount

@@ -22,9 +22,9 @@ final class SharedEvaluation: SharedFeatures {
   private let stored: StoredFeatures
   private var probe: (network: FittedNetwork, regression: LogisticRegression)?
 
-  /// Returns `nil` unless `Trial.sharesEvaluation`.
+  /// Returns `nil` unless `Arm.trainsPretrainedHead`.
   init?(of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, stored: StoredFeatures) {
-    guard trial.sharesEvaluation else { return nil }
+    guard trial.arm.trainsPretrainedHead else { return nil }
     self.trial = trial
     self.sets = sets
     self.weights = weights
@@ -73,9 +73,4 @@ final class SharedEvaluation: SharedFeatures {
     let inputs = try batch.output(of: network.headInputIndex, in: network)
     return inputs.reshaped([batch.count, inputs.shape.count / batch.count])
   }
-}
-
-extension Trial {
-  /// Whether the trial trains only a head on pretrained layers, so that it takes part in a `SharedEvaluation`.
-  var sharesEvaluation: Bool { arm.isPretrained && arm.trainableLayers == .head }
 }
