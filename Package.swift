@@ -62,7 +62,7 @@ let images = group(
       name: "PixelProcessing",
       dependencies: ["DatasetSources", "Documents", "Images", "Parallelism", "Processes", "Statistics"]),
     .target(
-      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images", "Parallelism", "Processes"]),
+      name: "DatasetSources", dependencies: ["Documents", "Files", "Images", "Parallelism", "Processes"]),
     .target(
       name: "Datasets",
       dependencies: [
@@ -81,7 +81,7 @@ let study = group(
       dependencies: [
         "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Evaluation", "Files", "Images", "Kernels",
         "Mitigations",
-        "ModelExchange", "Models", "Networks", "PixelProcessing", "Randomness", "Search",
+        "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "Randomness", "Search",
       ]),
   ])
 
@@ -183,7 +183,7 @@ let support = group(
   "Support",
   [
     .target(name: "Files", dependencies: ["COpenSSL", "CSodium"]),
-    .target(name: "Documents", dependencies: ["CExtendedAttributes", "CYAML"]),
+    .target(name: "Documents", dependencies: ["CCSV", "CExpat", "CExtendedAttributes", "CYAML", "Processes"]),
     .target(name: "Downloads", dependencies: ["CCurl"]),
     .target(name: "Processes", dependencies: ["Files"]),
     .target(name: "Parallelism"),
@@ -205,6 +205,7 @@ let system = group(
     .systemLibrary(name: "CSodium", providers: [.apt(["libsodium-dev"])]),
     .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
+    .systemLibrary(name: "CCSV", providers: [.apt(["libcsv-dev"])]),
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
@@ -283,7 +284,8 @@ let tests: [Target] = [
   .target(
     name: "TestKit",
     dependencies: [
-      "Autodiff", "Coordination", "Files", "Kernels", "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness",
+      "Autodiff", "Coordination", "Documents", "Files", "Kernels", "ModelExchange", "Networks", "Processes", "PyTorch",
+      "Randomness",
     ],
     path: "Tests/TestKit"),
   .target(
@@ -337,7 +339,7 @@ let tests: [Target] = [
     resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "DownloadsTests", dependencies: ["Dashboard", "Downloads"]),
-  .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
+  .testTarget(name: "DocumentsTests", dependencies: ["Documents", "Processes", "Randomness", "TestKit"]),
   .testTarget(
     name: "DatasetsTests",
     dependencies: [
@@ -427,8 +429,9 @@ let package = Package(
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
 // since they loop over pixels, tensors, observations or trials. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Coordination", "Demos", "Evaluation", "Images", "Masking", "Microkernels", "Mitigations",
-  "Models", "Networks", "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
+  "Attribution", "Autodiff", "Coordination", "Demos", "Documents", "Evaluation", "Images", "Masking", "Microkernels",
+  "Mitigations", "Models", "Networks", "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search",
+  "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

@@ -110,7 +110,7 @@ final class StoreTests {
   }
 
   @Test(arguments: [
-    (100, "is from heatsweep 1.0,"), (102, "is from heatsweep 2.0,"), (104, "is from heatsweep 2.1,"),
+    (104, "is not a study of heatsweep 3.0 or later"),
     (StoreFormat.current.version + 1, "is from a newer heatsweep"),
   ])
   func `store of an unknown version is rejected`(version: Int, reason: String) throws {

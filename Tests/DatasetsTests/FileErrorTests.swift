@@ -186,7 +186,7 @@ import Testing
       try errorMessage(after: remove("patient002/Info.cfg"))?.contains(tooFew) == true)
     #expect(
       try errorMessage { try Data([0x47, 0x0A, 0xFF]).write(to: $0.appendingPathComponent("patient002/Info.cfg")) }
-        == "\(path) line 2: expected UTF-8 text, found invalid bytes; save the file as UTF-8")
+        == "\(path) line 2: expected UTF-8 text, found other bytes; save the file as UTF-8")
     #expect(
       try errorMessage { folder in
         for number in 1...15 {

@@ -263,7 +263,6 @@ import Testing
       category, found `lesion`
       """
     ),
-    ("masks: auto", "study.yaml:3: data.masks: heatsweep no longer searches for masks; name their folder"),
     ("masks: none\nrelevant: [lesion]", "data.relevant[0]: expected a mask value from 1 to 255"),
     ("annotations: table\nrelevant: [a, a]", "study.yaml:4: data.relevant[1]: duplicate name"),
     ("annotations: table\nrelevant: [a]\nregions: {marker: [a]}", "data.regions: `a` is in two regions"),

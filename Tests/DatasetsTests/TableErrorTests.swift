@@ -81,11 +81,10 @@ private struct TableFolder {
       for (table, expected) in cases {
         #expect(folder.message(table) == expected)
       }
-      // Undefined in Windows-1252.
       try Data([0x69, 0x0A, 0x81]).write(to: folder.file("images.csv"))
       #expect(
         DatasetsTests.message { _ = try settings("table: images.csv", in: folder.url).prepare(seed: 1) }?
-          .hasSuffix("images.csv line 2: expected text in UTF-8 or Windows-1252, found other bytes") == true)
+          .contains("images.csv line 2: expected UTF-8 text, found other bytes") == true)
     }
   }
 

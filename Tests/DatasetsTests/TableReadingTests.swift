@@ -34,10 +34,9 @@ import Testing
     try inFolder(["M\u{FC}ller 0.png"] + Self.names.dropFirst()) { folder in
       let text = table("image;label", ["M\u{FC}ller 0.png"] + Self.names.dropFirst(), separator: ";") + ";\r\n;\r\n"
       try folder.write(Data(text.unicodeScalars.map { UInt8($0.value) }), to: "images.csv")
-      let prepared = try folder.prepare("table: images.csv")
-      #expect(prepared.labels["M\u{FC}ller 0.png"] == "a")
-      #expect(
-        prepared.summary.warnings.map(\.text).contains("The table is not in UTF-8. It was read as Windows-1252."))
+      #expect(folder.message("table: images.csv")?.contains("set its `encoding`") == true)
+      #expect(folder.message("table: images.csv\nencoding: klingon")?.contains("unknown `encoding` `klingon`") == true)
+      #expect(try folder.prepare("table: images.csv\nencoding: cp1252").labels["M\u{FC}ller 0.png"] == "a")
     }
   }
 
@@ -63,14 +62,15 @@ import Testing
     }
   }
 
-  @Test func `paths of Windows and UTF-16 without a byte order mark are read`() throws {
+  @Test func `paths of Windows and a stated UTF-16 without a byte order mark are read`() throws {
     try inFolder(["x/a/0.png", "x/b/0.png", "1.png", "2.png", "3.png", "4.png"]) { folder in
       let paths = ["a\\0.png", "b\\0.png", "b\\1.png", "2.png", "3.png", "4.png"].map { #"C:\data\"# + $0 }
       let text = table("image,label", paths)
-      for bytes in [text.utf16.map(\.littleEndian), text.utf16.map(\.bigEndian)] {
+      for (name, bytes) in [("LE", text.utf16.map(\.littleEndian)), ("BE", text.utf16.map(\.bigEndian))] {
         try folder.write(bytes.withUnsafeBytes { Data($0) }, to: "images.csv")
-        #expect(
-          Set(try folder.prepare("table: images.csv").labels.keys).isSuperset(of: ["x/a/0.png", "x/b/0.png", "1.png"]))
+        #expect(folder.message("table: images.csv")?.contains("line 1: expected UTF-8 text") == true)
+        let names = try folder.prepare("table: images.csv\nencoding: utf-16\(name)").labels.keys
+        #expect(Set(names).isSuperset(of: ["x/a/0.png", "x/b/0.png", "1.png"]))
       }
     }
   }

@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import TestKit
 import Testing
 
 @Suite struct CSVTableTests {
@@ -20,7 +21,7 @@ import Testing
     let table = try table("\"a \"\"x\"\"\",\"b,c\"\r\n\"\",\"one\r\ntwo\n\rthree\"\r\n é,\"\"\"\"\n")
     #expect(table.columns == ["a \"x\"", "b,c"])
     #expect(table.rows[0].cells == ["", "one\r\ntwo\n\rthree"])
-    #expect(table.rows[1].cells == [" é", "\""])
+    #expect(table.rows[1].cells == ["é", "\""])
   }
 
   @Test(arguments: [
@@ -50,12 +51,18 @@ import Testing
     #expect(try table("a,b,c\n,,\n1,,").rows.map(\.cells) == [["", "", ""], ["1", "", ""]])
   }
 
+  @Test func `quotation marks within a cell are text`() throws {
+    #expect(try table("a,b\n5\",x\"y\"\n\"1,\",2").rows.map(\.cells) == [["5\"", "x\"y\""], ["1,", "2"]])
+  }
+
   @Test func `errors state the line`() {
+    let misplaced = "expected quotation marks around whole cells, and doubled within them, found another one"
     let cases: [(String, String)] = [
       ("", "t.csv: expected a header row and data, found an empty file"),
       ("\n\r\n", "t.csv: expected a header row and data, found an empty file"),
-      ("a,b\n1,2\n1,2,3\n", "t.csv line 3: expected 2 cells, found 3"),
-      ("a,b\n1\n", "t.csv line 2: expected 2 cells, found 1"),
+      ("a,b\n1,2\n1,2,3\n", "t.csv line 3: expected 2 cells, as in line 1, found 3"),
+      ("a,b\n1,2,3\n", "t.csv line 2: expected 2 cells, as in line 1, found 3 in each row; name every column"),
+      ("a,b\n1\n", "t.csv line 2: expected 2 cells, as in line 1, found 1"),
       ("a,a\n1,2\n", "t.csv line 1: column \"a\": expected a unique column name, found a duplicate"),
       (
         "a,b\n1,\"x\ny\n2,3\n",
@@ -63,9 +70,8 @@ import Testing
       ),
       (
         "a,b\n\"x\ny\"z,2\n",
-        "t.csv line 3: expected a comma or a line break after a closing quotation mark, found more text"
+        "t.csv line 2: \(misplaced)"
       ),
-      ("a,b\n1,x\"y\"\n", "t.csv line 2: expected quotation marks only around whole cells, found one inside a cell"),
     ]
     for (text, message) in cases {
       #expect { try table(text) } throws: { String(describing: $0) == message }
@@ -86,7 +92,9 @@ import Testing
     #expect(try table("my column\none two three\nfour\n").columns == ["my column"])
     #expect(try table("file name,patient id\na b,c d\n").columns == ["file name", "patient id"])
     // A row with too few cells does not change the delimiter.
-    #expect { try table("a;b;c\n1;2;3\n1;2\n") } throws: { "\($0)" == "t.csv line 3: expected 3 cells, found 2" }
+    #expect { try table("a;b;c\n1;2;3\n1;2\n") } throws: {
+      "\($0)" == "t.csv line 3: expected 3 cells, as in line 1, found 2"
+    }
   }
 
   @Test func `columns without a header are numbered`() throws {
@@ -100,32 +108,29 @@ import Testing
     #expect(try table("a,,\n1,,\n").columns == ["a", "", ""])
   }
 
-  @Test func `encodings of spreadsheet programs are read`() throws {
-    // By Python: "Größe;Preis\n5;€ 3\n".encode("cp1252")
-    let windows: [UInt8] = [
-      0x47, 0x72, 0xF6, 0xDF, 0x65, 0x3B, 0x50, 0x72, 0x65, 0x69, 0x73, 0x0A, 0x35, 0x3B, 0x80, 0x20, 0x33, 0x0A,
-    ]
-    let expected = try table("Größe;Preis\n5;€ 3\n")
-    let read = try CSVTable(parsing: Data(windows), file: "t.csv")
-    #expect(read.columns == expected.columns && read.rows == expected.rows && read.encoding == .windows1252)
-    for isLittleEndian in [true, false] {
-      let bytes = "\u{FEFF}Größe;Preis\n5;€ 3\n".utf16.flatMap { unit in
-        let bytes = [UInt8(unit & 0xFF), UInt8(unit >> 8)]
-        return isLittleEndian ? bytes : bytes.reversed()
-      }
-      let read = try CSVTable(parsing: Data(bytes), file: "t.csv")
-      #expect(read.columns == expected.columns && read.rows == expected.rows && read.encoding == .utf16)
+  /// The bytes are those of Python's `str.encode`.
+  @Test(
+    arguments: [
+      ("cp1252", "Größe€", [0x47, 0x72, 0xF6, 0xDF, 0x65, 0x80]), ("cp1251", "норма", [0xED, 0xEE, 0xF0, 0xEC, 0xE0]),
+      ("cp1250", "řež", [0xF8, 0x65, 0x9E]), ("gbk", "正常", [0xD5, 0xFD, 0xB3, 0xA3]),
+    ] as [(String, String, [UInt8])])
+  func `other encodings are read only if they are stated`(encoding: String, text: String, bytes: [UInt8]) throws {
+    let data = Data("a\n".utf8) + bytes
+    #expect(try CSVTable.Row.all(in: data, file: "t.csv", encoding: encoding)[1].cells == [text])
+    #expect { try CSVTable.Row.all(in: data, file: "t.csv") } throws: {
+      "\($0)".hasPrefix("t.csv:2: expected UTF-8 text") && "\($0)".contains("`encoding`")
     }
   }
 
-  @Test func `binary files are rejected`() {
-    // 0x81 is undefined in Windows-1252.
-    #expect { try CSVTable(parsing: Data([0x61, 0x0A, 0x81, 0xFE]), file: "t.csv") } throws: {
-      String(describing: $0) == "t.csv line 2: expected text in UTF-8 or Windows-1252, found other bytes"
-    }
-    #expect { try CSVTable(parsing: Data([0x50, 0x4B, 0x03, 0x04, 0x14]), file: "t.xlsx") } throws: {
-      String(describing: $0)
-        == "t.xlsx: expected a text file, found a workbook or another archive; save the table as CSV"
+  @Test func `cells keep their spaces in quotation marks`() throws {
+    #expect(try table("a,b\n" + CSVWriter.line([" x", "y\t"])).rows[0].cells == [" x", "y\t"])
+  }
+
+  @Test func `too many columns or cells are refused`() {
+    for (text, unit) in [
+      (String(repeating: "a,", count: 200_000), "columns"), (String(repeating: ",,,\n", count: 8_000_000), "cells"),
+    ] {
+      #expect { try table(text) } throws: { "\($0)".contains("expected at most") && "\($0)".contains(unit) }
     }
   }
 

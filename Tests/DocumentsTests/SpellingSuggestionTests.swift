@@ -38,7 +38,7 @@ import Testing
 
     func message(_ name: String) -> String {
       do {
-        return try DocumentFile.text(path: folder.appending(path: name).path, expected: "a study file", maxBytes: 100)
+        return try DocumentFile.text(path: folder.appending(path: name).path, expected: "a study file")
       } catch {
         return "\(error)".replacing("\(folder.path)/", with: "")
       }

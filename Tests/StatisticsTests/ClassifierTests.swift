@@ -25,9 +25,17 @@ import Testing
 
     var outcomes: Outcomes {
       var outcomes = Outcomes(classCount: classCount, trueClasses: classes, predictedClasses: predicted, logits: logits)
-      outcomes.areClassesOrdered = true
+      outcomes.grades = Array(0..<outcomes.classCount)
       return outcomes
     }
+  }
+
+  /// scikit-learn: `cohen_kappa_score(true, predicted, labels=range(5), weights="quadratic")` on the grades.
+  @Test func `grade without images counts in the distances`() throws {
+    var outcomes = Outcomes(classCount: 4, trueClasses: [0, 1, 1, 2, 3, 3], predictedClasses: [0, 2, 1, 1, 3, 2])
+    outcomes.grades = [0, 1, 3, 4]
+    #expect(abs(try #require(Quantity.meanAbsoluteError.score(of: outcomes)).value - 5.0 / 6) < 1e-12)
+    #expect(abs(try #require(Quantity.quadraticKappa.score(of: outcomes)).value - 0.666667) < 1e-6)
   }
 
   private func expect(
@@ -103,7 +111,7 @@ import Testing
       #expect([Quantity.auroc, .brierScore, .calibrationError, .logLoss].allSatisfy { $0.score(of: outcomes) == nil })
     }
     var none = Outcomes(classCount: 2, trueClasses: [], predictedClasses: [])
-    none.areClassesOrdered = true
+    none.grades = Array(0..<none.classCount)
     #expect(Quantity.all.allSatisfy { $0.estimate(from: none) == nil })
   }
 

@@ -340,7 +340,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "tag\n    arms:\n      - name: a\n", "tag\n    arms: \(String(repeating: "[", count: 50_000))\n",
-      "17: expected YAML, found an error: too many levels of nesting"
+      "17: expected at most 100 levels of nesting in YAML and XML, found more"
     ),
   ])
   func `value out of range`(old: String, new: String, line: String) {

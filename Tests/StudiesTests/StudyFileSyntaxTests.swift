@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Randomness
 import Studies
@@ -99,12 +100,18 @@ import TrialTestKit
     }
   }
 
+  @Test func `asterisks and harmless aliases are not limited, and booleans may have capitals`() throws {
+    let text = "a: &a True\nb: [\(String(repeating: "*a, '*', ", count: 500))FALSE]"
+    let root = try DocumentField(document: text, file: "f", expected: "fields")
+    let items = try root.fields(known: ["a", "b"]).required("b").items(expected: "items")
+    #expect(try items.count == 1001 && items[998].bool() && !items[1000].bool())
+  }
+
   @Test func `exponential aliases are rejected`() throws {
     for key in ["arms: *a", "? *a\n: 1", "name: *a"] {
-      let lists = "bcdefghijklmnopqrstuvwxyz".map { name in "\(name): &\(name) [\(String(repeating: "*x,", count: 9))]"
-      }
-      let bomb = "a: &x [1]\n" + lists.joined(separator: "\n") + "\n" + key
-      #expect(StudySamples.failure(bomb) == "study.yaml: expected at most 20 aliases (`*`), found more")
+      let lists = (1...25).map { "l\($0): &l\($0) [\(String(repeating: "*l\($0 - 1),", count: 9))]" }
+      let bomb = "a: &l0 [1]\n" + lists.joined(separator: "\n") + "\n" + key.replacing("*a", with: "*l25")
+      #expect(StudySamples.failure(bomb)?.hasPrefix("study.yaml:8: expected at most 2000000 values") == true)
     }
     let small =
       "a: &a [1, 1]\nb: &b [*a, *a, *a]\nc: &c [*b, *b, *b]\nd: &d [*c, *c, *c]\ne: &e [*d, *d, *d]\n? *e\n: 1"
@@ -147,10 +154,13 @@ import TrialTestKit
   @Test(arguments: [
     (
       [UInt8]("name: a\nseed: ".utf8) + [0xC3, 0x28],
-      ":2: expected UTF-8 text, found invalid bytes; save the file as UTF-8"
+      ":2: expected UTF-8 text, found other bytes; save the file as UTF-8"
     ),
-    ([0xFF, 0xFE, 0x61, 0x00], ":1: expected UTF-8 text, found invalid bytes; save the file as UTF-8"),
-    ([UInt8](repeating: 0x20, count: 65_537), ": expected at most 65536 bytes, found a larger file"),
+    ([0x61, 0x00, 0x3A, 0x00], ":1: expected UTF-8 text, found other bytes; save the file as UTF-8"),
+    (
+      [UInt8](repeating: 0x20, count: 1_000_001),
+      ": expected at most 1000000 bytes of a study file, a host file or a list of classes, found 1000001"
+    ),
     ([], ": expected a study, found an empty file"),
   ])
   func `unreadable file is rejected`(bytes: [UInt8], problem: String) throws {

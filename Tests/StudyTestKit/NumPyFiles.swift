@@ -14,12 +14,16 @@ extension NumPyWriter {
     npy(shape: shape, type: "<i8", bytes(values))
   }
 
-  /// An archive of arrays, not compressed, as specified by PKWARE's APPNOTE 6.3.
   package static func npz(_ arrays: [(name: String, npy: Data)]) -> Data {
+    archive(of: arrays.map { ("\($0.name).npy", $0.npy) })
+  }
+
+  /// A zip file, not compressed, as specified by PKWARE's APPNOTE 6.3.
+  package static func archive(of files: [(name: String, contents: Data)]) -> Data {
     var body = Data()
     var directory = Data()
-    for (name, contents) in arrays {
-      let file = Data("\(name).npy".utf8)
+    for (name, contents) in files {
+      let file = Data(name.utf8)
       let start = UInt32(body.count)
       // Version, flags, method, time and date; checksum and sizes; the lengths of the name and of extra fields.
       var fields = bytes([20, 0, 0, 0, 33] as [UInt16])
@@ -33,7 +37,7 @@ extension NumPyWriter {
         directory += part
       }
     }
-    let count = UInt16(arrays.count)
+    let count = UInt16(files.count)
     var end = bytes([0x0605_4B50] as [UInt32])
     end += bytes([0, 0, count, count])
     end += bytes([UInt32(directory.count), UInt32(body.count)])

@@ -113,6 +113,7 @@ libexif/exif-data.h libexif-dev
 gdcm-3.0/gdcmConfigure.h libgdcm-dev
 yaml.h libyaml-dev
 expat.h libexpat1-dev
+csv.h libcsv-dev
 nifti/nifti1.h libnifti2-dev
 curl/curl.h libcurl4-openssl-dev
 microhttpd.h libmicrohttpd-dev

@@ -1,16 +1,19 @@
 import Documents
+import Processes
 
 /// The rules for class names.
 package enum ClassName {
-  private static let maxLength = 60
+  private static let maxLength = InputLimit.className.value
   static let requirement = "a class name of 1 to \(maxLength) characters on one line"
 
   /// The valid range of the number of classes. ImageNet has 1000.
-  package static let allowedCount = 2...1000
+  package static let allowedCount = 2...InputLimit.classes.value
   static let countRequirement = "\(allowedCount.lowerBound) to \(allowedCount.upperBound) classes"
 
-  /// The labels that stand for a missing value, in lower case.
-  package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
+  /// The labels that stand for a missing value, in lower case, among them the errors of spreadsheets.
+  package static let missingValues: Set = [
+    "", "<na>", "n/a", "na", "nan", "null", "#div/0!", "#n/a", "#name?", "#null!", "#num!", "#ref!", "#value!",
+  ]
 
   /// Returns whether a label stands for a missing value, such as `n/a`.
   package static func isMissing(_ label: String) -> Bool {

@@ -23,7 +23,11 @@ package struct DatasetClasses {
     self.manifest = manifest
     self.labels = labels
     location = settings.source.path
-    names = settings.classes ?? available
+    // A grade without images is no class of the models, but counts in the distances between the others. Beside a label
+    // that is not listed, it may be a misspelling.
+    let areGrades =
+      settings.areClassesOrdered == true && labels.subtracting(settings.classes ?? []).allSatisfy(ClassName.isMissing)
+    names = settings.classes?.filter { !areGrades || labels.contains($0) } ?? available
     if settings.classes == nil {
       if let layout = settings.source.layout, layout.hasClassFolders, labels.count < 2 {
         throw layout.classFolderError(found: labels.first.map { "only \(quoted($0))" } ?? "no images")

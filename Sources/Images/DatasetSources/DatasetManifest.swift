@@ -1,9 +1,10 @@
 import Images
+import Processes
 
 /// The images of a dataset, before any pixels are read.
 package struct DatasetManifest {
   /// The maximum number of images in a dataset. MIMIC-CXR has 377,110.
-  package static let maxImages = 400_000
+  package static let maxImages = InputLimit.images.value
 
   /// The images in the order of the table or the directory listing, except that entries of one volume are adjacent.
   package var entries: [ManifestEntry] = []

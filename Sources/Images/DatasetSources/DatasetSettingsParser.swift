@@ -47,7 +47,7 @@ package struct DatasetSettingsParser {
       if fields["annotations"] != nil, !(field.isMaskFolder && canTakeClassesFromAnnotations) {
         try field.reject("`annotations` already defines the masks")
       }
-      settings.maskSearch = try field.maskSearch()
+      settings.maskSearch = field.maskSearch
       if field.isMaskFolder {
         settings.maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory)
       }

@@ -56,16 +56,10 @@ extension DocumentField {
   }
 
   /// Whether this value of the field `masks` is the path of a folder.
-  var isMaskFolder: Bool { !isPattern && node.text.flatMap(MaskSearch.init) == nil }
+  var isMaskFolder: Bool { !isPattern && maskSearch == nil }
 
-  /// Parses the field `masks` if it is neither a folder nor a pattern; otherwise returns `nil`.
-  package func maskSearch() throws -> MaskSearch? {
-    let search = node.text.flatMap(MaskSearch.init)
-    if search == .automatic {
-      throw error("heatsweep no longer searches for masks; name their folder or their pattern")
-    }
-    return search
-  }
+  /// The value of the field `masks` if it is neither a folder nor a pattern.
+  package var maskSearch: MaskSearch? { node.text == MaskSearch.disabled.rawValue ? .disabled : nil }
 }
 
 extension DocumentFields {

@@ -1,9 +1,10 @@
 import Foundation
+import Processes
 
 /// The files below a folder.
 package struct FileTree {
   /// Aborts an accidental scan of a huge tree such as `/`. The largest supported dataset fits, with its masks.
-  private static let maxFiles = 900_000
+  private static let maxFiles = InputLimit.files.value
 
   /// The lowercase name prefixes of heatsweep's output folders, and of folders in which systems and
   /// network drives keep thumbnails, old versions and deleted files.

@@ -1,4 +1,5 @@
 import Documents
+import Processes
 
 /// The division of the images for a cross-validation: the field `split.folds`.
 package enum Folds: Sendable, Equatable {
@@ -14,7 +15,7 @@ package enum Folds: Sendable, Equatable {
   /// Whether the dataset says to which fold an image belongs.
   package var areGiven: Bool { if case .random = self { false } else { true } }
 
-  package static let maxCount = 20
+  package static let maxCount = InputLimit.folds.value
 
   init(_ field: DocumentField) throws {
     if field.node.text == "site" {

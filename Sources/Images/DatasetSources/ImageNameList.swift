@@ -18,7 +18,7 @@ package struct ImageNameList {
       }
     } else {
       let text = try withErrorLocation(path) {
-        try DocumentFile.text(path: path, expected: "a list of images", maxBytes: 200_000_000)
+        try DocumentFile.text(path: path, expected: "a list of images", limit: .tableBytes)
       }
       let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
       var list = CSVTable(file: path, columns: [FieldName.image], rows: lines.map { [Self.name(inLine: $0)] })

@@ -18,6 +18,9 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
 
     /// The dataset is probably not read as it was meant, so that the results may be wrong.
     case warning
+
+    /// The dataset contradicts its description, so that no study begins.
+    case contradiction
   }
 
   /// The fraction of the images of a class that may be left out, or have contradictory labels, without a warning.
@@ -59,6 +62,12 @@ extension [ManifestNote] {
     var note = ManifestNote(DatasetMessage("\(text): \(names.count)", suchAs: quoted(first)), kind: kind)
     if kind == .omission { note.affectedImages = classes ?? names.map { _ in [] } }
     append(note)
+  }
+
+  /// Appends the note on images without a row.
+  /// - Parameter isSample: whether all rows have their images. Otherwise, the names on both sides may fail to match.
+  mutating func add(unlisted names: [String], classes: [[String]]? = nil, isSample: Bool) {
+    add(isSample ? .unused : .omission, "Left out images that have no row in the table", files: names, classes: classes)
   }
 
   package mutating func warn(_ message: DatasetMessage) {

@@ -1,4 +1,5 @@
 import Documents
+import Processes
 
 /// The size of an image in pixels: its height (`rows`) and its width (`columns`).
 package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
@@ -26,10 +27,10 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package static let allowedSidesDescription = "\(allowedSides.lowerBound) to \(allowedSides.upperBound)"
 
   /// The maximum number of rows or columns of a decoded image.
-  package static let maxDecodedSide = 16_384
+  package static let maxDecodedSide = InputLimit.imageSide.value
 
   /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are downscaled on decoding.
-  package static let maxEncodedSide = 65_535
+  package static let maxEncodedSide = InputLimit.annotatedSide.value
 
   package var isAllowed: Bool { Self.allowedSides.contains(rows) && Self.allowedSides.contains(columns) }
 

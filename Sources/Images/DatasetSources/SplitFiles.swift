@@ -17,7 +17,7 @@ package enum SplitFiles: Codable, Sendable, Equatable {
     let names = DatasetSplit.allCases.map(\.rawValue)
     if let table = fields["table"] {
       try fields.reject(names, "`table` determines the splits")
-      self = .table(try table.path(directory, expected: "a CSV file"))
+      self = .table(try table.path(directory, expected: "a table"))
       return
     }
     let lists = names.compactMap { name in fields[name].map { (name, $0) } }

@@ -14,11 +14,14 @@ package enum TextNormalization {
 
   /// Returns the same text for `Yes`, `yes` and `Y`, or for `1` and `1.0`; `nil` if the value is missing.
   package static func normalizedValue(_ text: String) -> String? {
+    // Most cells of wide tables are integers.
+    if let number = UInt32(text), text.first != "+" { return "\(number)" }
     let content = trimmed(text).lowercased()
     // Spaces and underscores are dropped, except between digits, so that the codes `1_12` and `11_2` stay distinct.
     let words = withoutZeroPadding(content).split { $0 == " " || $0 == "_" }
-    let joined = words.reduce("") { text, word in
-      text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
+    let joined = words.reduce(into: "") { text, word in
+      if text.last?.isNumber == true, word.first?.isNumber == true { text += " " }
+      text += word
     }
     guard !missingValuesWithoutSpaces.contains(joined) else { return nil }
     return ["y": "yes", "n": "no"][joined] ?? joined

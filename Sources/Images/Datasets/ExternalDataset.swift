@@ -23,6 +23,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
   package var skipsDamagedFiles = false
 
+  /// Whether the paths in the table at `path` may lead outside its folder. The command line has no `root` for that.
+  package var followsLinks: Bool?
+
   package init(path: String) {
     self.path = path
   }
@@ -47,7 +50,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     patients = try fields["patients"].map(PatientRule.init) ?? .unstated
     allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
     if let masks = fields["masks"], !masks.isPattern {
-      guard try masks.maskSearch() == nil else { throw masks.error(expected: "a folder of masks, or a pattern") }
+      guard masks.maskSearch == nil else { throw masks.error(expected: "a folder of masks, or a pattern") }
       maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
     }
   }
@@ -84,7 +87,11 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   func manifest(for model: Preprocessing) throws -> DatasetManifest {
     guard let kind = PathKind(of: path) else { throw DatasetError(path, "no such folder") }
     if let layout { return try manifest(layout, for: model) }
-    guard kind == .directory else { return try manifest(model.layout(ofTable: path), for: model) }
+    guard kind == .directory else {
+      var listed = model.layout(ofTable: path)
+      listed.followsLinks = followsLinks ?? false
+      return try manifest(listed, for: model)
+    }
     let metadata = model.layout(ofMetadataIn: path)
     // The description of the training images would ignore that table, unless it has one of its own.
     if var trained = model.settings.source.layout, !trained.isFolder, metadata == nil || trained.table != nil {

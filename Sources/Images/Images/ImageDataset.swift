@@ -19,6 +19,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// `true` if the user has stated that `classes` ascend, as grades do. Otherwise `nil`, as in the files of 3.0.
   package var areClassesOrdered: Bool?
 
+  /// The stated order, if it has grades without images, which are not among `classes`.
+  package var scale: [String]?
+
   /// The index of the class that sensitivity and thresholds refer to if there are two classes.
   package var positiveClass = defaultPositiveClass
 

@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Files
 import Logging
@@ -24,7 +25,7 @@ package struct TableComparison {
   ///   - conditions: the conditions of `--where`, which select the rows.
   package init(file: String, group: String, pair: String?, conditions: [RowCondition]) throws {
     self.file = file
-    table = try CSVTable(path: file)
+    table = try CSVTable.read(file, naming: [group])
     if group == Self.armColumn, !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }

@@ -12,7 +12,7 @@ import Terminal
 
 struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a CSV file.",
+    commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a table.",
     discussion: """
       For the output directory of a study, prints the report's statistics for a metric: the means of the reference \
       (baseline) arm and the other arm, their difference with its 95 % confidence interval, and the p-value before and \
@@ -20,7 +20,7 @@ struct CompareCommand: ParsableCommand {
       test, with Holm's correction for all comparisons, and a warning that the result is exploratory. The last column \
       has the verdict.
 
-      For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
+      For a table, prints a row for each pair of groups, where A is the group that appears first in the file: the \
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
       matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction over all pairs of groups and \
       all --value columns. Rows with empty cells are skipped. In a study's results.csv, arms are compared only within \
@@ -30,7 +30,8 @@ struct CompareCommand: ParsableCommand {
                 heatsweep compare table.csv --value weight --group diet
       """)
 
-  @Argument(help: .value("path", "Output directory of a study, or CSV file with a header row.")) var path: String
+  @Argument(help: .value("path", "Output directory of a study, or CSV file or workbook with a header.")) var path:
+    String
 
   @Option(
     name: .customLong("value"),

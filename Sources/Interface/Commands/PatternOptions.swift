@@ -25,6 +25,7 @@ struct PatternOptions: ParsableArguments {
     var dataset = ExternalDataset(path: path)
     dataset.layout = images.map { DatasetLayout(root: path, images: [$0], masks: masks) }
     dataset.patients = patients.rule
+    dataset.followsLinks = true
     return dataset
   }
 }

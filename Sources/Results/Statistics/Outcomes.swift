@@ -29,7 +29,8 @@ package struct Outcomes: Sendable {
   /// The class that metrics tell from all others; `nil` for means over more than two classes.
   package var positiveClass: Int?
 
-  package var areClassesOrdered = false
+  /// The position of each class on a scale of grades; `nil` unless the classes are ordered.
+  package var grades: [Int]?
 
   /// Whether the rows are a sample of patients. Generated images are not, since any number of them can be made.
   package var arePatientsKnown = true

@@ -1,7 +1,7 @@
 import Foundation
 
-/// Comma-separated values (RFC 4180), or cells that are separated by semicolons, tabs or spaces, with any line endings.
-/// An apostrophe that marks a formula as text, as written by `CSVWriter`, is not part of the cell.
+/// A table of texts, from comma-separated values or from a `Workbook`. An apostrophe that marks a formula as text, as
+/// written by `CSVWriter`, is not part of the cell.
 package struct CSVTable: Equatable, Sendable {
   /// A row, and the line of the file at which it starts, from 1.
   package struct Row: Equatable, Sendable {
@@ -21,48 +21,46 @@ package struct CSVTable: Equatable, Sendable {
   /// The rows, each with as many cells as there are columns.
   package var rows: [Row]
 
-  package var encoding: TextEncoding
+  /// The number of rows from which the delimiter and the header are found.
+  package static let sampleSize = 100
 
   /// Creates a table in memory, whose rows count as the lines after a header.
   package init(file: String, columns: [String], rows: [[String]]) {
     self.file = file
     self.columns = columns
     self.rows = rows.enumerated().map { Row(file: file, line: $0 + 2, cells: $1) }
-    encoding = .utf8
-  }
-
-  /// - Throws: `DocumentError` if the file cannot be read; `CSVError` if it is not a table.
-  package init(path: String) throws {
-    try self.init(parsing: DocumentFile.data(path: path, expected: "a CSV file", maxBytes: .max), file: path)
   }
 
   /// - Parameter isHeader: decides about the first row. Without a header, columns are named by their numbers.
-  package init(parsing data: Data, file: String, isHeader: ([String]) -> Bool = { _ in true }) throws {
-    let (bytes, encoding) = try TextEncoding.decode(data, file: file)
-    var parser = CSVParser(bytes: bytes, file: file, delimiter: CSVDelimiter(detectedIn: bytes))
-    var rows = try parser.rows().map { Row(file: file, line: $0.line, cells: $0.cells.map(SpreadsheetText.unescaped)) }
-    // Some headers end with delimiters that no row has, such as that of NIH's boxes.
-    if let width = rows.dropFirst().map(\.cells.count).max(), rows[0].cells.dropFirst(width).allSatisfy(\.isEmpty) {
-      rows[0].cells = Array(rows[0].cells.prefix(width))
-    }
-    guard let first = rows.first else {
+  /// - Throws: `CSVError` if the rows are not a table.
+  package init(_ all: [Row], file: String, isHeader: ([String]) -> Bool = { _ in true }) throws {
+    guard let first = all.first else {
       throw CSVError(file: file, expected: "a header row and data", found: "an empty file")
     }
-    var columns = (1...first.cells.count).map(String.init)
-    if isHeader(first.cells) {
-      columns = first.cells.map { $0.trimmingCharacters(in: .whitespaces) }
-      rows.removeFirst()
+    self.file = file
+    let hasHeader = isHeader(first.cells)
+    rows = Array(all.dropFirst(hasHeader ? 1 : 0))
+    columns =
+      hasHeader
+      ? first.cells.map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }
+      : (1...first.cells.count).map(String.init)
+    // Some headers end with delimiters that no row has, such as that of NIH's boxes. Some rows do, too.
+    if let width = rows.map(\.cells.count).max(), columns.dropFirst(width).allSatisfy(\.isEmpty) {
+      columns = Array(columns.prefix(width))
     }
-    for (index, name) in columns.enumerated() where !name.isEmpty && columns[..<index].contains(name) {
+    var names: Set<String> = []
+    for name in columns where !name.isEmpty && !names.insert(name).inserted {
       throw CSVError(file: file, line: first.line, column: name, expected: "a unique column name", found: "a duplicate")
     }
-    if let row = rows.first(where: { $0.cells.count != columns.count }) {
-      throw CSVError(file: file, line: row.line, expected: "\(columns.count) cells", found: "\(row.cells.count)")
+    for (index, row) in rows.enumerated() where row.cells.count != columns.count {
+      guard row.cells.count > columns.count, row.cells[columns.count...].allSatisfy(\.isEmpty) else {
+        let expected = "\(columns.count) cells, as in line \(first.line)"
+        // R writes such tables.
+        let cause = rows.allSatisfy { $0.cells.count == columns.count + 1 } ? " in each row; name every column" : ""
+        throw CSVError(file: file, line: row.line, expected: expected, found: "\(row.cells.count)\(cause)")
+      }
+      rows[index].cells.removeLast(row.cells.count - columns.count)
     }
-    self.file = file
-    self.columns = columns
-    self.rows = rows
-    self.encoding = encoding
   }
 
   /// - Throws: `CSVError` that names a similar column or lists the existing columns.

@@ -7,11 +7,13 @@ package enum CSVWriter {
     cells.map(encoded).joined(separator: ",") + "\n"
   }
 
-  /// The cell, in quotation marks if it contains a comma, quotation mark, line break or null character.
+  /// The cell, in quotation marks if it contains a comma, quotation mark, line break or null character, or
+  /// has spaces around it.
   private static func encoded(_ cell: String) -> String {
     let text = SpreadsheetText.escaped(cell)
     // Compares bytes, since CR LF is a single Character, as is a quotation mark with a combining mark.
-    guard strcspn(text, ",\"\r\n") < text.utf8.count else { return text }
+    let isPadded = [text.utf8.first, text.utf8.last].contains { $0.map(" \t".utf8.contains) == true }
+    guard isPadded || strcspn(text, ",\"\r\n") < text.utf8.count else { return text }
     let quote = UInt8(ascii: "\"")
     let bytes = text.utf8.flatMap { $0 == quote ? [quote, quote] : [$0] }
     return String(decoding: [quote] + bytes + [quote], as: UTF8.self)

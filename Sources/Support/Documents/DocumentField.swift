@@ -111,8 +111,8 @@ extension DocumentField {
 
   package func bool() throws -> Bool {
     switch plainText {
-    case "true": true
-    case "false": false
+    case "true", "True", "TRUE": true
+    case "false", "False", "FALSE": false
     default: throw error(expected: "`true` or `false`")
     }
   }

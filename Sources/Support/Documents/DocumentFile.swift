@@ -1,43 +1,89 @@
 import Foundation
+import Processes
 
 /// Reads text files.
 package enum DocumentFile {
   /// - Parameter expected: the kind of file in errors, such as `a study file`.
-  /// - Throws: `DocumentError` for a file that is missing, too large, not a regular file, or not UTF-8.
-  package static func text(path: String, expected: String, maxBytes: Int) throws -> String {
-    try text(of: data(path: path, expected: expected, maxBytes: maxBytes), path: path)
+  /// - Throws: `DocumentError` for a file that is missing, too large, not a regular file, or no text.
+  package static func text(path: String, expected: String, limit: InputLimit = .documentBytes) throws -> String {
+    try text(of: data(path: path, expected: expected, limit: limit), path: path)
   }
 
   /// Reads a file that the user has not named explicitly, and rejects it if others can write it.
   /// - Parameter known: contents that are accepted from any writer; `nil` if there are none.
   /// - Throws: `DocumentError` as `text` does, and if other contents may be from another user.
-  package static func textUnlessWritableByOthers(path: String, expected: String, maxBytes: Int, known: String?) throws
+  package static func textUnlessWritableByOthers(path: String, expected: String, known: String?) throws
     -> String
   {
-    let (data, otherWriters) = try read(path: path, expected: expected, maxBytes: maxBytes)
-    if let otherWriters, data != known.map({ Data($0.utf8) }) {
+    let (data, otherWriters) = try read(path: path, expected: expected, limit: .documentBytes)
+    let text = try text(of: data, path: path)
+    if let otherWriters, text != known {
       let change = known == nil ? "" : "has changed, but "
       throw DocumentError(file: path, "\(change)\(otherWriters); \(otherWriters.fix)")
-    }
-    return try text(of: data, path: path)
-  }
-
-  /// Returns the bytes of a document in any encoding.
-  package static func data(path: String, expected: String, maxBytes: Int) throws -> Data {
-    try read(path: path, expected: expected, maxBytes: maxBytes).data
-  }
-
-  private static func text(of data: Data, path: String) throws -> String {
-    guard let text = String(validating: data, as: UTF8.self) else {
-      let lines = data.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-      let line = lines.firstIndex { String(validating: $0, as: UTF8.self) == nil }.map { $0 + 1 }
-      throw DocumentError(file: path, line: line, "expected UTF-8 text, found invalid bytes; save the file as UTF-8")
     }
     return text
   }
 
+  /// Returns the bytes of a document in any encoding.
+  package static func data(path: String, expected: String, limit: InputLimit) throws -> Data {
+    try read(path: path, expected: expected, limit: limit).data
+  }
+
+  package static func text(of data: Data, path: String) throws -> String {
+    String(decoding: try utf8(of: data, path: path), as: UTF8.self)
+  }
+
+  /// Converts text to UTF-8 without a byte order mark. Such a mark takes precedence over `encoding`.
+  /// - Parameter advice: the end of the error for other bytes.
+  static func utf8(of data: Data, path: String, encoding: String? = nil, advice: String = "") throws -> Data {
+    let marks: KeyValuePairs<String, [UInt8]> = [
+      "UTF-8": [0xEF, 0xBB, 0xBF], "UTF-32LE": [0xFF, 0xFE, 0, 0], "UTF-32BE": [0, 0, 0xFE, 0xFF],
+      "UTF-16LE": [0xFF, 0xFE], "UTF-16BE": [0xFE, 0xFF],
+    ]
+    let mark = marks.first { data.starts(with: $0.value) }
+    let name = mark?.key ?? encoding ?? "UTF-8"
+    let converter = iconv_open("UTF-8", name)
+    guard Int(bitPattern: converter) != -1 else {
+      let found = DocumentField.quoted(name)
+      throw DocumentError(file: path, "unknown `encoding` \(found); use a name of `iconv --list`, such as `latin1`")
+    }
+    defer { iconv_close(converter) }
+    var input = data.dropFirst(mark?.value.count ?? 0)
+    // No byte becomes more than three.
+    var output = Data(count: 3 * input.count)
+    var unread = input.count
+    var unused = output.count
+    input.withUnsafeMutableBytes { source in
+      output.withUnsafeMutableBytes { target in
+        var from = source.baseAddress?.assumingMemoryBound(to: CChar.self)
+        var to = target.baseAddress?.assumingMemoryBound(to: CChar.self)
+        _ = iconv(converter, &from, &unread, &to, &unused)
+        // Some converters hold the last letter back, since an accent might follow.
+        _ = iconv(converter, nil, nil, &to, &unused)
+      }
+    }
+    output.removeLast(unused)
+    if mark == nil, output != data, data.contains(where: { $0 > 127 }), String(validating: data, as: UTF8.self) != nil {
+      throw DocumentError(
+        file: path, "expected \(name) text, found UTF-8; save all tables as UTF-8, without `encoding`")
+    }
+    // UTF-16 without a mark is valid UTF-8, with a zero beside each letter.
+    let end = output.prefix(2).firstIndex(of: 0) ?? output.count
+    guard unread > 0 || end < output.count else { return output }
+    let line = output.prefix(end).count { $0 == UInt8(ascii: "\n") } + 1
+    throw DocumentError(
+      file: path, line: line, "expected \(name) text, found other bytes; save the file as UTF-8\(advice)")
+  }
+
+  /// Refuses a document before it is parsed, if it has too many of the bytes that separate its values.
+  package static func check(_ limit: InputLimit, counting separators: String, in data: Data, path: String) throws {
+    let isSeparator = (0...255).map(separators.utf8.contains)
+    let count = data.withUnsafeBytes { $0.count { isSeparator[Int($0)] } }
+    if count > limit.value { throw DocumentError(file: path, "expected \(limit.expectation), found about \(count)") }
+  }
+
   private static func read(
-    path: String, expected: String, maxBytes: Int
+    path: String, expected: String, limit: InputLimit
   ) throws -> (data: Data, otherWriters: OtherWriters?) {
     func error(found: String) -> DocumentError {
       DocumentError(file: path, "expected \(expected), found \(found)")
@@ -56,8 +102,8 @@ package enum DocumentFile {
     guard status.st_mode & S_IFMT == S_IFREG else {
       throw error(found: status.st_mode & S_IFMT == S_IFDIR ? "a directory" : "something that is not a regular file")
     }
-    guard status.st_size <= maxBytes else {
-      throw DocumentError(file: path, "expected at most \(maxBytes) bytes, found a larger file")
+    guard status.st_size <= limit.value else {
+      throw DocumentError(file: path, "expected \(limit.expectation), found \(status.st_size)")
     }
     let otherWriters = OtherWriters(descriptor: descriptor, status: status)
     guard let data = try? file.readToEnd() ?? Data() else { throw error(found: "a file that cannot be read") }
@@ -90,36 +136,8 @@ package enum DocumentFile {
 }
 
 extension DocumentField {
-  /// The maximum number of aliases. Nested aliases can make a small file expand exponentially ("billion laughs"), so
-  /// their number is limited.
-  private static let maxAliases = 20
-
   /// Parses the text of a YAML document.
   package init(document text: String, file: String, expected: String) throws {
-    // Every alias begins with an asterisk. Asterisks in comment lines do not count.
-    let lines = text.split(whereSeparator: \.isNewline).filter { line in
-      let unindented = line.drop { $0 == " " || $0 == "\t" }
-      return !unindented.hasPrefix("#")
-    }
-    guard lines.lazy.flatMap(\.utf8).count(where: { $0 == UInt8(ascii: "*") }) <= Self.maxAliases else {
-      throw DocumentError(file: file, "expected at most \(Self.maxAliases) aliases (`*`), found more")
-    }
-
-    // libyaml takes minutes for thousands of nested lists.
-    var depth = 0
-    for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
-      for byte in line.utf8 {
-        if "[{".utf8.contains(byte) {
-          depth += 1
-        } else if "]}".utf8.contains(byte) {
-          depth = max(0, depth - 1)
-        }
-      }
-      guard depth <= YAMLParser.maxDepth else {
-        throw DocumentError(file: file, line: index + 1, "expected YAML, found an error: too many levels of nesting")
-      }
-    }
-
     // Some editors write a byte order mark, which libyaml would take for the first character.
     let content = text.unicodeScalars.first == "\u{FEFF}" ? String(text.unicodeScalars.dropFirst()) : text
     guard let root = try YAMLParser(content, file: file).document(), root.text != "" else {

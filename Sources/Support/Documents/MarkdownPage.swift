@@ -25,6 +25,11 @@ package struct MarkdownPage {
     blocks.append(items.joined(separator: "\n"))
   }
 
+  package mutating func addTable(header: [String], rows: [[String]]) {
+    let lines = ([header] + rows).map { "| \($0.joined(separator: " | ")) |" }
+    blocks.append(([lines[0], "|" + header.map { _ in "---|" }.joined()] + lines.dropFirst()).joined(separator: "\n"))
+  }
+
   /// Adds text that is shown as it is, except that long lines are wrapped.
   package mutating func addCode(_ text: String) {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { line in

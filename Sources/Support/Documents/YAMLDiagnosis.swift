@@ -100,6 +100,7 @@ extension YAMLDiagnosis {
   /// Describes a malformed field, such as `epochs:3`, `epochs = 3` or `epochs 3`.
   private func incompleteField(_ line: Int) -> Mistake {
     let text = lines[line]
+    if text.contains("\u{A0}") { return (line, "replace the no-break space by a plain one: " + Self.excerpt(text)) }
     if let match = text.wholeMatch(of: /(\s*(?:- +)*[\w.-]+):(\S.*)/) {
       return (line, "write a space after the colon: " + Self.excerpt("\(match.1): \(match.2)"))
     }

@@ -189,9 +189,8 @@ package struct CacheDirectory: Sendable {
   /// If the free space is unknown, a full disk is noticed when the file is written.
   private var freeBytes: Int { url.freeBytes ?? .max }
 
-  /// Whether a file is a key whose entry neither exists nor is being written. Version 3.0 had links as keys.
+  /// Whether a file is a key whose entry neither exists nor is being written.
   private static func isObsoleteKey(_ file: URL) -> Bool {
-    if digest(ofEntryAt: file) != nil { return !FileManager.default.fileExists(atPath: file.path) }
     let stem = file.deletingPathExtension()
     guard file.pathExtension == "key", stem.appendingPathExtension("partial").fileStatus == nil,
       let name = name(in: FileManager.default.contents(atPath: file.path) ?? Data(), key: stem.lastPathComponent)

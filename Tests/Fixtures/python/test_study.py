@@ -64,6 +64,20 @@ def write_volume(path):
 
 
 class StudyTests(unittest.TestCase):
+    def test_data_frames_become_external_test_sets(self):
+        later = heatsweep.run(study(DATA), "later", workers=1)
+        table = TABLE.assign(patient=range(200, 200 + COUNT))
+        pathlib.Path("turned").mkdir()
+        for row, image in enumerate(IMAGES):
+            Image.fromarray(image[:, ::-1] // 2).save(f"turned/{row}.png")
+        later.test(table.assign(image=list(IMAGES[:, ::-1])), name="clinic")
+        later.test(table.assign(image=[f"turned/{row}.png" for row in range(COUNT)], patient=table.patient + 900))
+        self.assertEqual({"clinic", "external"}, set(later.images.test_set.dropna()) - {""})
+        with self.assertRaisesRegex(heatsweep.Error, "images, row 0"):
+            later.test(table.assign(image="absent.png"), name="absent")
+        with self.assertRaisesRegex(ValueError, "name: expected"):
+            later.test(table, name="../outside")
+
     def test_arrays_give_the_model_of_the_same_files(self):
         pathlib.Path("masks").mkdir()
         for row, mask in enumerate(MASKS):

@@ -111,7 +111,7 @@ extension EndToEndTests {
       try sandbox.succeed("run", "output")
     }
 
-    @Test func `directory of an unpublished version is refused by its name, and left untouched`() throws {
+    @Test func `directory of a version before 3 is refused, and left untouched`() throws {
       try sandbox.write(Self.study, to: "tiny.yaml")
       try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 104")
       let before = try sandbox.outputContents()
@@ -120,12 +120,13 @@ extension EndToEndTests {
         "run output --retry 0 --queue-only", "cancel output 0", "export output --output a.onnx", "predict output .",
       ]
       for command in commands {
-        try expectSingleLineError(try sandbox.start(command.components(separatedBy: " ")), ["is from heatsweep 2.1,"])
+        try expectSingleLineError(
+          try sandbox.start(command.components(separatedBy: " ")), ["is not a study of heatsweep 3.0"])
         #expect(try sandbox.outputContents() == before, "\(command)")
       }
       try sandbox.file("data").makeDirectory()
       try #require(symlink("/usr", sandbox.file("data/cached").path) == 0)
-      try expectSingleLineError(try sandbox.start(["run", "output"]), ["is from heatsweep 2.1,"])
+      try expectSingleLineError(try sandbox.start(["run", "output"]), ["is not a study of heatsweep 3.0"])
     }
 
     @Test func `launch options of a newer version are not taken for damage`() throws {

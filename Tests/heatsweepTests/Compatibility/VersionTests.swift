@@ -97,7 +97,7 @@ extension EndToEndTests {
       var bytes = try Data(contentsOf: file)
       let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
       let version = try #require(bytes[key.upperBound...].firstRange(of: Data("\(ModelFormat.version)".utf8)))
-      let messages = [999: "a newer heatsweep (model format 999)", 100: "heatsweep 1.0,", 101: "heatsweep 2.0 or 2.1,"]
+      let messages = [999: "a newer heatsweep (model format 999)", 101: "is not a model of heatsweep 3.0"]
       for (number, message) in messages {
         bytes.replaceSubrange(version, with: "\(number)".utf8)
         try bytes.write(to: file)

@@ -85,9 +85,7 @@ private struct StudyVariants {
     for (fields, alone) in arms {
       let defaults = try alone.experiments[0].unwrittenDefaults(of: fields, inheriting: file.study)
       let written = defaults.names.map { fields.setting($0, to: defaults[$0]).setting("name", to: $0) }
-      // A file may have only 20 asterisks that could be aliases, as those of formulas could.
-      let chunks = stride(from: 0, to: written.count, by: 6).map { Array(written[$0...].prefix(6)) }
-      let trials = try chunks.flatMap { try study(with: $0).trials() }
+      let trials = try study(with: written).trials()
       let expected = identities(of: fields, in: alone.trials())
       for arm in written {
         #expect(identities(of: arm, in: trials) == expected, "\(arm)")

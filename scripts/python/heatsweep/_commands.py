@@ -52,9 +52,9 @@ def has_current_report(directory: PathLike, scratch: PathLike) -> bool:
     return command(Wording("locate-report"), {"scratch": os.fspath(scratch)}, directory).strip() == "output"
 
 
-def command(wording: Wording, options: Mapping[str, Any], path: PathLike) -> str:
-    """Runs the command of `wording` on a path, shows its warnings meanwhile, and returns its output. Raises `Error`."""
-    arguments = [program(), wording.command, *option_arguments(options), "--", os.fspath(path)]
+def command(wording: Wording, options: Mapping[str, Any], *paths: PathLike) -> str:
+    """Runs the command of `wording` on paths, shows its warnings meanwhile, and returns its output. Raises `Error`."""
+    arguments = [program(), wording.command, *option_arguments(options), "--", *map(os.fspath, paths)]
     # A file instead of a second pipe, which would block the program when it is full.
     with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
         with subprocess.Popen(

@@ -67,8 +67,7 @@ class InputFiles:
     def of_frame(self, frame: Any, model: PathLike) -> list[str]:
         table = Table.of_frame(frame, "images")
         for stated in description(model)["columns"]:
-            # The program falls back on the standard names if the table lacks the columns that the study states.
-            columns = {field: name for field, name in stated.items() if name.lower() in map(str.lower, table.columns)}
+            columns = table.known_columns(stated)
             title = table.file_column("image", columns)
             for position, cell in enumerate(table.columns[title] if title else []):
                 if cell is None or (isinstance(cell, str) and not cell.strip()):

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ._commands import Error, has_current_report, status
 from ._configuration import Configuration
 from ._export import export
+from ._external import test
 from ._first_screen import first_screen_html
 from ._frames import frame_of, read_frame
 from ._mlflow import MlflowStudy
@@ -162,6 +163,17 @@ class Study:
                   A method implies heatmaps=True. `mask` takes paths or images, and `--class` is `class_`
         """
         return predict(self._predictor, self.directory, images, heatmaps, options)
+
+    def test(self, images: PathLike | pandas.DataFrame, name: str | None = None, **options: Any) -> Study:
+        """Tests the models on an external test set, as `heatsweep test` does, and returns this study with the results.
+
+        images   the path of a folder or a table; or a data frame with the columns of the study's table, or else
+                 `image`, `label` and, if needed, `mask` and `patient`. Its cells may be paths or images
+        name     the name of a data frame in the results (default: "external")
+        options  those of `heatsweep test`, such as patients="none"
+        """
+        test(self.directory, images, name, options)
+        return self
 
     def export(self, path: PathLike, **options: Any) -> pathlib.Path:
         """Does what `heatsweep export` does: with several labels, `path` is a folder that gets a file for each."""

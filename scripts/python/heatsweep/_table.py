@@ -69,6 +69,10 @@ class Table:
                 return title
         return None
 
+    def known_columns(self, stated: Mapping[str, str]) -> dict[str, str]:
+        """Those of a study's `columns` that this table has. For the others, the program takes the standard names."""
+        return {field: name for field, name in stated.items() if name.lower() in map(str.lower, self.columns)}
+
     def resolve_paths(self, base: str, stated: Mapping[str, Any]) -> dict[str, str]:
         """Makes the paths of images and masks absolute, and returns what they were before."""
         originals = {}

@@ -39,6 +39,7 @@ CALLS = {
     "check": "heatsweep.check({}, {})",
     "status": "heatsweep.status({}, {})",
     "predict": "heatsweep.load({}).predict({})",
+    "test": "heatsweep.load({}).test({})",
 }
 
 

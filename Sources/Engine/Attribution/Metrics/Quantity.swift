@@ -102,7 +102,7 @@ package struct Quantity: Sendable, Hashable {
   /// Returns the quantity with the influence of each row; `nil` if it is undefined. The values of heatmaps are averaged
   /// within each class, and then over the classes.
   package func score(of outcomes: Outcomes) -> LinearizedMetric? {
-    guard requirement != .orderedClasses || outcomes.areClassesOrdered else { return nil }
+    guard requirement != .orderedClasses || outcomes.grades != nil else { return nil }
     return needsHeatmap ? outcomes.balancedMeanValue : scoring?(outcomes)
   }
 

@@ -41,9 +41,6 @@ package struct AnnotationFiles {
     }
   }
 
-  /// The maximum size of a file. The annotations of COCO's 118,000 training images take 470 MB.
-  private static let maxBytes = 2_000_000_000
-
   /// The names of the formats, grouped by their file extension, for errors.
   private static let formatDescriptions = fileExtensions.map { fileExtension in
     let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }
@@ -92,9 +89,9 @@ package struct AnnotationFiles {
 
   private mutating func add(_ file: AnnotationFile) throws {
     let data = try withErrorLocation(file.location) {
-      try DocumentFile.data(path: file.location, expected: "annotations", maxBytes: Self.maxBytes)
+      try DocumentFile.data(path: file.location, expected: "annotations", limit: .annotationBytes)
     }
-    guard let firstByte = data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) else {
+    guard let firstByte = data.first(where: { (0x21...0x7E).contains($0) }) else {
       // An empty text file stands for an image without objects.
       guard file.path.lowercased().hasSuffix(".txt") else { throw DatasetError(file.location, "the file is empty") }
       images.append(AnnotatedImage(paths: [file.path], objects: []))
@@ -116,18 +113,22 @@ package struct AnnotationFiles {
     categories += (annotations as? COCOFile)?.categories?.map(\.name) ?? []
   }
 
-  /// - Parameter firstByte: the first byte after white space and a byte order mark, which determines the syntax.
+  /// - Parameter firstByte: the first visible character of ASCII, which determines the syntax.
   private static func parse(_ data: Data, firstByte: UInt8, location: String) throws -> (any AnnotationFormat)? {
     switch firstByte {
     case UInt8(ascii: "{"), UInt8(ascii: "["):
+      try withErrorLocation(location) { try DocumentFile.check(.values, counting: ",:[{", in: data, path: location) }
       do {
         return try JSONDecoder().decode(JSONAnnotations.self, from: data).annotations
       } catch {
+        _ = try withErrorLocation(location) { try DocumentFile.text(of: data, path: location) }
         throw DatasetError(location, decoding: error, in: data)
       }
-    case UInt8(ascii: "<"): return try AnnotationContents.xml(XMLTree(parsing: data, file: location)).parsed()
+    case UInt8(ascii: "<"):
+      return try AnnotationContents.xml(withErrorLocation(location) { try XMLTree(parsing: data, file: location) })
+        .parsed()
     default:
-      let text = String(validating: data.trimmingPrefix("\u{FEFF}".utf8), as: UTF8.self)
+      let text = try? DocumentFile.text(of: data, path: location)
       return try text.flatMap { try AnnotationContents.text($0).parsed() }
     }
   }

@@ -1,3 +1,5 @@
+import Documents
+
 /// A format of annotation files. To add one, write a type that conforms, and list it in `annotationFormats`.
 protocol AnnotationFormat: Sendable {
   /// The name of the format in errors and study files, such as `COCO`.

@@ -78,6 +78,12 @@ struct AnnotationLabels {
     }
     manifest.notes.add(.omission, "Left out images without annotations", files: unknown)
     manifest.notes.add(.unused, "Images without annotations count as having no objects", files: assumed)
+    let disputed = zip(unlabeled.entries.map(\.name), categories.map { $0 ?? [] }).filter {
+      Set($1.map(MultiLabel.isFinding(label:))).count > 1
+    }
+    manifest.notes.add(
+      .omission, "Images that are also annotated as having no finding keep their objects", files: disputed.map(\.0),
+      classes: disputed.map { $1.sorted() })
     return manifest
   }
 }

@@ -8,7 +8,7 @@ package struct BoxTable {
   let formatNote: String
 
   package init(path: String) throws {
-    var table = try CSVTable.read(path)
+    var table = try CSVTable.read(path, naming: ["image", "label", "xmin", "ymin", "xmax", "ymax"])
     guard let box = table.mergeBoxColumns(),
       let image = TableColumns.suggestion(for: FieldName.image, among: table.columns)
     else {
@@ -24,7 +24,7 @@ package struct BoxTable {
       let category = label.map { trimmed(row.cells[$0]) }
       let text = trimmed(box.indices.map { row.cells[$0] }.joined(separator: " "))
       guard !text.isEmpty else {
-        let findings = [category ?? ""].filter { !$0.isEmpty && MultiLabel.isFinding(label: $0) }
+        let findings = [category ?? ""].filter { !$0.isEmpty }
         return paths == [""]
           ? nil : AnnotatedImage(paths: paths, objects: findings.map { AnnotatedObject(category: $0) })
       }

@@ -1,3 +1,5 @@
+import Documents
+
 /// An XML file that the tool CVAT exports as `CVAT for images`: the shapes in all images of a task.
 struct CVATFile: AnnotationFormat {
   static let name = "CVAT"

@@ -30,7 +30,7 @@ extension MaskValues {
   /// Returns the color of each category, except for black, which always has the mask value 0.
   private static func colors(inLabelMap file: String) throws -> [String: String] {
     let text = try withErrorLocation(file) {
-      try DocumentFile.text(path: file, expected: "a CVAT label map", maxBytes: 1_000_000)
+      try DocumentFile.text(path: file, expected: "a CVAT label map")
     }
     var colors: [String: String] = [:]
     // A line consists of name, color, parts and actions, such as `lesion:250,50,83::`.

@@ -1,3 +1,5 @@
+import Documents
+
 /// An XML file in the format of the Pascal VOC challenge (Everingham et al., 2010): the objects of an image.
 struct PascalVOCFile: AnnotationFormat {
   static let name = "Pascal VOC"

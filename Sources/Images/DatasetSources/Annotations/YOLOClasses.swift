@@ -37,7 +37,7 @@ struct YOLOClasses {
 
   private static func names(in path: String) throws -> [Int: String] {
     try withErrorLocation(path) {
-      let text = try DocumentFile.text(path: path, expected: "class names", maxBytes: 1_000_000)
+      let text = try DocumentFile.text(path: path, expected: "class names")
       guard path.hasSuffix(".yaml") || path.hasSuffix(".yml") else {
         let content = text.trimmingCharacters(in: .whitespacesAndNewlines)
         let lines = content.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(trimmed)

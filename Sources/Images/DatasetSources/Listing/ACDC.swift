@@ -40,7 +40,7 @@ package enum ACDC {
   /// the diagnosis and may be missing; `ED` and `ES` are the 1-based frame numbers of the phases.
   private static func rows(ofInfoFile path: String, patient: String, split: String) throws -> [[String]] {
     let text = try withErrorLocation(path) {
-      try DocumentFile.text(path: path, expected: "a patient's Info.cfg", maxBytes: 65_536)
+      try DocumentFile.text(path: path, expected: "a patient's Info.cfg")
     }
     var values: [String: (text: String, line: Int)] = [:]
     for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {

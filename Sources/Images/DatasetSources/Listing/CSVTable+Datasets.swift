@@ -1,34 +1,11 @@
 import Documents
 import Foundation
 
-/// Reads the tables of datasets, and decodes box coordinates and one-hot classes into the columns `box` and `label`.
+/// Joins the tables of datasets, and decodes box coordinates and one-hot classes into the columns `box` and `label`.
 extension CSVTable {
-  /// The maximum size of a file. A table with 400,000 long paths has about 55 MB.
-  private static let maxBytes = 200_000_000
-
   /// The cell that a join fills in if one table lacks a row. It is read as a missing value. Its unusual spelling tells
   /// it from an `n/a` in a file, to which `label_values` may give another meaning.
   static let absentCell = "n/A"
-
-  /// Reads a CSV file without its title and its empty rows, which spreadsheets may have.
-  package static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
-    var table = try withErrorLocation(path) {
-      let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
-      return try CSVTable(parsing: removingTitle(from: data), file: path, isHeader: isHeader)
-    }
-    table.rows.removeAll { $0.cells.allSatisfy { $0.allSatisfy(\.isWhitespace) } }
-    return table
-  }
-
-  /// Empties the first line if only its first cell is filled, while the next two lines have several values.
-  private static func removingTitle(from data: Data) -> Data {
-    let start = String(decoding: data.prefix(10_000), as: UTF8.self)
-    let lines = start.split(maxSplits: 3, whereSeparator: \.isNewline).prefix(3)
-    guard lines.count == 3, lines[0].wholeMatch(of: /([^,;\t"]+|"[^"]*")[,;\t]*/) != nil,
-      ",;\t".contains(where: { delimiter in lines.dropFirst().allSatisfy { $0.split(separator: delimiter).count > 1 } })
-    else { return data }
-    return Data(data.drop { !"\r\n".utf8.contains($0) })
-  }
 
   /// Returns this table with the rows of another that has the same columns. If the columns differ, it returns the outer
   /// join on those that both have, with an `absentCell` if a table lacks a row.
@@ -39,10 +16,13 @@ extension CSVTable {
       merged.rows += other.rows
       return merged
     }
-    let shared = other.columns.filter { !$0.isEmpty && columns.contains($0) }
-    let added = other.namedColumns.filter { !shared.contains(other.columns[$0]) }
+    let ownIndices = indicesByName
+    let otherIndices = other.indicesByName
+    let shared = other.columns.filter { ownIndices[$0] != nil }
+    let added = other.namedColumns.filter { ownIndices[other.columns[$0]] == nil }
     func keys(of table: CSVTable) -> [[String]] {
-      let indices = shared.compactMap(table.columns.firstIndex)
+      let indicesByName = table.indicesByName
+      let indices = shared.compactMap { indicesByName[$0] }
       return table.rows.map { row in indices.map { LabelPolicy.key(of: row.cells[$0]) } }
     }
     let ownKeys = keys(of: self)
@@ -65,7 +45,7 @@ extension CSVTable {
       merged.rows[index].cells += added.map { partner.first?.1.cells[$0] ?? Self.absentCell }
     }
     let known = Set(ownKeys)
-    let sources = merged.columns.map { $0.isEmpty ? nil : other.columns.firstIndex(of: $0) }
+    let sources = merged.columns.map { otherIndices[$0] }
     for (key, var row) in others where !known.contains(key) {
       row.cells = sources.map { $0.map { row.cells[$0] } ?? Self.absentCell }
       merged.rows.append(row)
@@ -84,6 +64,10 @@ extension CSVTable {
   /// The indices of the columns that have a name. All others are ignored.
   var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
 
+  private var indicesByName: [String: Int] {
+    Dictionary(namedColumns.map { (columns[$0], $0) }) { first, _ in first }
+  }
+
   private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
 
   /// Returns the indices of the columns that these names select in a study file, which ignores case.
@@ -91,10 +75,11 @@ extension CSVTable {
     Set(names.compactMap { TableColumns.index(of: $0, among: columns) })
   }
 
-  /// Whether a path is that of a visible CSV or TSV file.
+  /// Whether a path is that of a visible CSV or TSV file, or workbook. Excel marks an open workbook by a file `~$NAME`.
   package static func hasTableExtension(_ path: String) -> Bool {
     let name = NSString(string: path)
-    return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
+    return ![".", "~$"].contains(where: name.lastPathComponent.hasPrefix)
+      && ["csv", "tab", "tsv", "xlsx"].contains(name.pathExtension.lowercased())
   }
 
   /// Merges the four columns of a box into a column `box`, unless the table has a column of boxes or of masks.

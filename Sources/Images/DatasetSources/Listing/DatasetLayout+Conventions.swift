@@ -2,16 +2,17 @@ import Documents
 import Foundation
 import Images
 
-/// The two layouts of a folder that need no description: a table `metadata.csv`, and a folder per class. In both, the
-/// masks are in a folder `masks`.
+/// The two layouts of a folder that need no description: a table `metadata.csv` or `metadata.xlsx`, and a folder
+/// per class. In both, the masks are in a folder `masks`.
 extension DatasetLayout {
   package static let metadataFileName = "metadata.csv"
+  private static let metadataFileNames = [metadataFileName, "metadata.xlsx"]
   static let maskFolderName = "masks"
 
   /// Returns the layout of a folder that has a `metadata.csv`; `nil` if it has none.
   package static func metadataTable(in folder: String) -> DatasetLayout? {
-    let path = folder.withTrailingSlash + metadataFileName
-    guard PathKind(of: path) == .file else { return nil }
+    let paths = metadataFileNames.map { folder.withTrailingSlash + $0 }
+    guard let path = paths.first(where: { PathKind(of: $0) == .file }) else { return nil }
     var layout = table(path)
     layout.hasMaskFolder = true
     return layout
@@ -33,7 +34,9 @@ extension DatasetLayout {
       layout.hasMaskFolder = table?.columns[FieldName.mask] == nil
       return table?.listsFiles == true && table?.columns[FieldName.label] != nil ? layout : nil
     }
-    guard !files.contains(where: { $0.hasSuffix("/" + metadataFileName) }) else { return nil }
+    guard !metadataFileNames.contains(where: { name in files.contains { $0.hasSuffix("/" + name) } }) else {
+      return nil
+    }
     let candidates = files.filter { !$0.hasPrefix(maskFolderName + "/") }
     // One image per folder suffices, since only the folders decide.
     let images = Dictionary(grouping: candidates, by: \.parentFolder).values.compactMap { paths in

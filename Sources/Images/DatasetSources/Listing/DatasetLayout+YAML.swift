@@ -14,6 +14,9 @@ extension DatasetLayout {
         clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. With `images`, the table is joined \
         on `image`, or else on the placeholders of the paths: `{patient: Id, label: Category}`.
         """),
+      FieldDefinition("sheet", "The sheet of a workbook in `table` that has several, or a list with that of each."),
+      FieldDefinition(
+        "encoding", "The encoding of tables that have neither UTF-8 nor a byte order mark, such as `cp1251` or `gbk`."),
       FieldDefinition(
         "root",
         """
@@ -28,6 +31,7 @@ extension DatasetLayout {
       "mask_table",
       "With a pattern in `masks`, a table with a row per mask, if the paths do not identify the image of a mask."),
     FieldDefinition("mask_columns", "The columns of `mask_table`, by placeholder: `{id: Filename, mask: Mask}`."),
+    FieldDefinition("mask_sheet", "The `sheet` of `mask_table`."),
     MaskLabelRule.field,
   ]
 
@@ -44,15 +48,16 @@ extension DatasetLayout {
       self.init(root: explicitRoot ?? "", images: try keys.required("images").patterns(), masks: maskPattern)
       if let directory { resolveRoot(explicitRoot: explicitRoot, in: directory) }
     }
-    table = try tableSource(at: tablePaths, columns: keys["columns"], key: "table")
+    table = try tableSource(at: tablePaths, keys, prefix: "")
     labelRule = try LabelRule(keys)
     try readMaskKeys(keys, directory: directory)
+    if table == nil, maskTable == nil { try keys["encoding"]?.reject("it requires `table`") }
   }
 
   private mutating func readMaskKeys(_ keys: DocumentFields, directory: URL?) throws {
     if masks == nil { try keys.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
     let tablePaths = try Self.paths(ofTables: keys["mask_table"], directory: directory)
-    maskTable = try tableSource(at: tablePaths, columns: keys["mask_columns"], key: "mask_table")
+    maskTable = try tableSource(at: tablePaths, keys, prefix: "mask_")
     guard let labelFromMask = keys["label_from_mask"] else { return }
     maskClass = try labelFromMask.choice(MaskLabelRule.self)
     if hasLabelField { try labelFromMask.reject("the placeholder or column `label` already defines the classes") }
@@ -61,16 +66,27 @@ extension DatasetLayout {
   }
 
   private static func paths(ofTables field: DocumentField?, directory: URL?) throws -> [String] {
-    try field?.itemOrItems(expected: "CSV files").map { try $0.path(directory, expected: "a CSV file") } ?? []
+    try field?.itemOrItems(expected: "tables").map { try $0.path(directory, expected: "a table") } ?? []
   }
 
-  /// Parses the mapping from placeholders and attributes to column names. `key` is the YAML key of the table.
-  private func tableSource(at paths: [String], columns node: DocumentField?, key: String) throws -> TableSource? {
-    if paths.isEmpty { try node?.reject("it requires `\(key)`") }
+  /// Parses the keys of a table, all of which except `encoding` begin with `prefix`.
+  private func tableSource(at paths: [String], _ keys: DocumentFields, prefix: String) throws -> TableSource? {
+    guard !paths.isEmpty else {
+      try keys.reject([prefix + "columns", prefix + "sheet"], "it requires `\(prefix)table`")
+      return nil
+    }
     let names = (pathFields + FieldName.files + FieldName.attributes).uniqued()
-    let mapping = try node?.fields(known: names)
+    let mapping = try keys[prefix + "columns"]?.fields(known: names)
     let columns = try names.compactMap { name in try mapping?[name].map { (name, try $0.columnName()) } }
-    return paths.isEmpty ? nil : TableSource(.init(paths), columns: Dictionary(uniqueKeysWithValues: columns))
+    var source = TableSource(.init(paths), columns: Dictionary(uniqueKeysWithValues: columns))
+    source.encoding = try keys["encoding"]?.nonEmptyText(expected: "an encoding, such as `cp1252`")
+    if let field = keys[prefix + "sheet"] {
+      source.sheets = try field.itemOrItems(expected: "sheets").map { try $0.nonEmptyText(expected: "a sheet's name") }
+      guard source.sheets?.count == paths.count(where: CSVTable.isWorkbook) else {
+        throw field.error(expected: "a sheet for each .xlsx file in `\(prefix)table`")
+      }
+    }
+    return source
   }
 
   /// Sets `root` to the common ancestor of all patterns and `explicitRoot`, and makes the patterns relative to it.
@@ -103,12 +119,13 @@ extension DatasetLayout {
       guard let table, table.path != nil else { continue }
       let files = table.paths.map { YAMLValue.text(formatPath($0)) }
       entries.append(.field(prefix + "table", files.count == 1 ? files[0] : .list(files)))
+      if let sheets = table.sheets { entries.append(.field(prefix + "sheet", .list(sheets.map(YAMLValue.text)))) }
       // The label comes last, where it is easy to find.
       let names = table.columns.keys.filter { $0 != FieldName.label }.sorted() + [FieldName.label]
       let columns = names.compactMap { name in table.columns[name].map { (name: name, value: YAMLValue.text($0)) } }
       if !columns.isEmpty { entries.append(.field(prefix + "columns", .mapping(columns))) }
     }
-
+    if let encoding = (table ?? maskTable)?.encoding { entries.append(.field("encoding", .text(encoding))) }
     if let maskClass { entries.append(.field("label_from_mask", .text(maskClass.rawValue))) }
     let areListed = table?.columns[FieldName.label] != nil
     return entries + labelRule.yamlEntries(areListed: areListed)

@@ -19,7 +19,17 @@ package struct DatasetLister {
     try settings.splitFiles?.apply(
       to: &manifest, foldCount: foldCount, imageColumn: settings.source.layout?.table?.columns[FieldName.image])
     // The folds of sites or of a column replace the splits of the dataset.
-    if settings.folds?.areGiven == true { manifest.entries.set(\.split, to: nil) }
+    if settings.folds?.areGiven == true {
+      if let column = manifest.columnNames.split, let held = manifest.entries.first(where: { $0.split == .test }) {
+        let text = """
+          \(quoted(column)) keeps images for the test, but with `split.folds`, models would learn from them. Remove \
+          these rows, or rename the column.
+          """
+        manifest.notes.append(
+          ManifestNote(DatasetMessage("\(held.location): \(text)", withoutNames: text), kind: .contradiction))
+      }
+      manifest.entries.set(\.split, to: nil)
+    }
     manifest.removeImagesOutsideSplits()
     manifest.markSplitsForRandomAssignment()
     if let folder = settings.counterexampleFolder { try addCounterexamples(in: folder, to: &manifest) }

@@ -47,6 +47,6 @@ extension DatasetManifest {
     let unlisted = all.uniqued().filter {
       !listed.contains(prefix + $0) && !ofMasks.contains(where: (prefix + $0).hasPrefix)
     }
-    notes.add(.omission, "Left out images that have no row in the table", files: unlisted)
+    notes.add(unlisted: unlisted, isSample: missingFiles.isEmpty)
   }
 }

@@ -35,13 +35,10 @@ extension ImageListing {
     manifest.labelColumns = labelColumns?.names ?? []
     manifest.labelValues = labelColumns?.values.sorted() ?? []
     manifest.notes += labelColumns?.notes ?? labelList.notes
-    // A row per box has only the label of that box.
-    if let labelColumns, table?.columns[FieldName.box] == nil {
-      let disputed = records.filter { labelColumns.disagree($0.rows) }
-      manifest.notes.add(
-        .omission, "Images whose rows contradict each other have each label that any row gives them",
-        files: disputed.map(\.file.name), classes: disputed.map { labelColumns.labels(in: $0.rows).present })
-    }
+    let disputed = records.filter { $0.rows.count > 1 && isDisputed($0) }
+    manifest.notes.add(
+      .omission, "Images whose rows contradict each other have each label that any row gives them",
+      files: disputed.map(\.file.name), classes: disputed.map { labels(of: $0, in: $0.rows).present })
     if let table {
       manifest.notes += notes(onRowsWithoutImageIn: table) + notes(onOtherImagesIn: table)
       manifest.notes += notes(onContradictionsIn: table)
@@ -53,6 +50,19 @@ extension ImageListing {
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
     let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
     if hasBoxes, let note = table?.boxFormatNote { manifest.notes.append(note) }
+  }
+
+  /// Returns whether the rows of an image with several labels contradict each other, as two readers may.
+  private func isDisputed(_ record: ImageRecord) -> Bool {
+    guard layout.labelRule.readsLists else { return false }
+    if let labelColumns, table?.columns[FieldName.box] == nil { return labelColumns.disagree(record.rows) }
+    // A row per box or per finding has only that label, but a row without findings denies all.
+    let denies = { (row: CSVTable.Row) in
+      labelColumns == nil
+        ? labelCells(of: [row], or: []).contains { !MultiLabel.isFinding(label: $0) }
+        : labels(of: record, in: [row]).present.isEmpty
+    }
+    return Set(record.rows.map(denies)).count > 1
   }
 
   /// The rows of the table if it lists the images, and otherwise none.
@@ -85,6 +95,7 @@ extension ImageListing {
     let customFields = layout.customFields
     let unusedColumns = table?.unusedColumns ?? []
     let rowIndices = Dictionary(zip(listingRows.map(\.location), 0...)) { first, _ in first }
+    let notation = notation(of: records.compactMap { $0[FieldName.label] })
     return try records.map { record in
       let mask = try mask(of: record, finder: &finder)
       let split = try split(of: record, among: splits)
@@ -94,7 +105,8 @@ extension ImageListing {
       let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
       return ManifestEntry(
         pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
-        label: try layout.labelRule.className(of: label, location: location(of: record, field: FieldName.label)),
+        label: try layout.labelRule.className(
+          of: label, in: notation, location: location(of: record, field: FieldName.label)),
         labels: self.labels(of: record, in: record.rows), patient: patient, split: split,
         group: record[FieldName.group], view: record.values[FieldName.view],
         site: record[FieldName.site], cells: placeholderValues + tableCells,
@@ -149,7 +161,11 @@ extension ImageListing {
     throw error(in: FieldName.slice, of: record, expected: "a slice number from 0")
   }
 
-  /// Whether a field comes from a CSV file. The table of the ACDC dataset exists only in memory.
+  private func notation(of labels: [String]) -> DecimalNotation {
+    DecimalNotation(of: Set(labels), isOfWorkbook: layout.table?.paths.allSatisfy(CSVTable.isWorkbook) == true)
+  }
+
+  /// Whether a field comes from a table file. The table of the ACDC dataset exists only in memory.
   private func hasCSVColumn(for field: String) -> Bool {
     table?.columns[field] != nil && !layout.isACDC
   }
@@ -174,7 +190,8 @@ extension ImageListing {
   /// Returns a warning if all images of a class are absent, since the study would silently have another task.
   private func notes(onClassesOnlyIn absent: [CSVTable.Row], of table: MetadataTable) -> [ManifestNote] {
     func classes(in labels: [String]) -> Set<String> {
-      let names = labels.compactMap { try? layout.labelRule.className(of: $0, location: "") }
+      let notation = notation(of: labels)
+      let names = Set(labels).compactMap { try? layout.labelRule.className(of: $0, in: notation, location: "") }
       return Set(names.filter { !$0.isEmpty && !ClassName.isMissing($0) })
     }
     let lost = classes(in: absent.compactMap { table.values(of: $0)[FieldName.label] })

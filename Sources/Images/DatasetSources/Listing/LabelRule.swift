@@ -53,7 +53,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
   var readsLists: Bool { policy != nil }
 
   /// Returns the class of an image. An empty label, or one for a missing value such as `n/a`, is returned unchanged.
-  func className(of label: String, location: @autoclosure () -> String) throws -> String {
+  func className(of label: String, in notation: DecimalNotation, location: @autoclosure () -> String) throws -> String {
     guard policy == nil, !label.isEmpty else { return "" }
     guard ClassName.isValid(label) else {
       // A list of labels is often too long for a class name, and gets a more helpful error.
@@ -63,7 +63,15 @@ package enum LabelRule: Codable, Sendable, Equatable {
       throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
     }
     guard case .threshold(let threshold) = self, !ClassName.isMissing(label) else { return label }
-    guard let number = decimalNumber(label) else {
+    guard let number = notation.number(in: label) else {
+      if DecimalNotation.isAmbiguous(label) {
+        throw DatasetError(
+          location(),
+          """
+          \(quoted(label)) may have decimals or thousands, and the column does not tell; write it as in `1200` or \
+          `1.2`, or use the workbook itself
+          """)
+      }
       throw DatasetError(location(), expected: "a number, as `label_threshold` is set", found: quoted(label))
     }
     return "\(number < threshold ? "below" : "from") \(String(format: "%g", threshold))"

@@ -29,7 +29,7 @@ struct MetadataTable {
     _ source: TableSource, in folder: DatasetFolder, placeholders: [String], fileFields: [String] = [],
     extraFields: [String] = [], hasSeveralLabels: Bool = false
   ) throws {
-    var csv = try source.read(in: folder)
+    var csv = try source.read(in: folder, placeholders: placeholders)
     boxColumns = fileFields.contains(FieldName.box) ? csv.mergeBoxColumns(mapping: source.columns) : nil
     let needsLabel = !(placeholders + source.ignoredFields).contains(FieldName.label)
     if needsLabel, !hasSeveralLabels, csv.hasHeader { csv.mergeOneHotColumns(mapping: source.columns) }

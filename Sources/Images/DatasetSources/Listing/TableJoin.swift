@@ -25,17 +25,12 @@ struct TableJoin {
     found.unusableFiles = matches.unusable.map(\.file)
     found.notes += matches.notes + notes(onSharedRowsOf: found.records)
 
-    let unlisted = matches.images.filter { $0.rows.isEmpty && needsRow($0.record) }
-    found.notes.add(
-      .omission, "Left out images that have no row in the table", files: unlisted.map(\.record.file.name),
-      classes: unlisted.map(\.record.classes))
     found.rowsWithoutImage = table.csv.rows.filter { !matchedLines.contains($0.location) }
+    let unlisted = matches.images.filter { $0.rows.isEmpty && needsRow($0.record) }.map(\.record)
+    found.notes.add(
+      unlisted: unlisted.map(\.file.name), classes: unlisted.map(\.classes), isSample: found.rowsWithoutImage.isEmpty)
     found.missingFiles = try found.rowsWithoutImage.map {
       try UnusableFile(table.name(of: $0), missingFileError(of: $0))
-    }
-    let encoding = table.csv.encoding
-    if encoding == .windows1252 {
-      found.notes.append(ManifestNote("The table is not in UTF-8. It was read as \(encoding.rawValue)."))
     }
   }
 

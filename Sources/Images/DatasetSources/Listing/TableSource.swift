@@ -25,6 +25,12 @@ package struct TableSource: Codable, Sendable, Equatable {
   /// The fields that are not read, even if a column has their name.
   package var ignoredFields: [String] = []
 
+  /// The sheet of each workbook; `nil` unless the study file names them.
+  package var sheets: [String]?
+
+  /// The encoding of text files without a byte order mark; `nil` for UTF-8.
+  package var encoding: String?
+
   package init(_ file: File, columns: [String: String] = [:]) {
     self.file = file
     self.columns = columns
@@ -47,15 +53,20 @@ package struct TableSource: Codable, Sendable, Equatable {
     return source
   }
 
-  func read(in folder: DatasetFolder) throws -> CSVTable {
-    guard let path else { return try ACDC.table(in: folder) }
-    return try paths.dropFirst().reduce(read(path)) { try $0.merging(read($1)) }
+  /// - Parameter placeholders: the fields of the paths, on which the table may be joined.
+  func read(in folder: DatasetFolder, placeholders: [String]) throws -> CSVTable {
+    guard !paths.isEmpty else { return try ACDC.table(in: folder) }
+    let tables = try paths.indices.map { try read(fileAt: $0, placeholders: placeholders) }
+    return try tables.dropFirst().reduce(tables[0]) { try $0.merging($1) }
   }
 
-  private func read(_ path: String) throws -> CSVTable {
+  private func read(fileAt index: Int, placeholders: [String]) throws -> CSVTable {
     // A header has no image file name. If all columns are selected by number, it must also have a name such as `label`.
     let areNumbered = !columns.isEmpty && columns.values.allSatisfy { Int($0) != nil }
-    return try CSVTable.read(path) { cells in
+    let stated = columns.values.filter { Int($0) == nil }
+    let names = areNumbered ? [] : stated + placeholders + FieldName.files + FieldName.attributes
+    let sheet = sheets?.dropFirst(paths[..<index].count(where: CSVTable.isWorkbook)).first
+    return try CSVTable.read(paths[index], sheet: sheet, encoding: encoding, naming: names) { cells in
       let hasReservedName = cells.contains { FieldName.attributes.contains($0.lowercased()) }
       return !CSVTable.containsImageName(cells) && (hasReservedName || !areNumbered)
     }

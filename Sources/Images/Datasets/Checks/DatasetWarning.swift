@@ -79,7 +79,9 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   }
 
   init(note: ManifestNote) {
-    self.init(note.message, canOverturnConclusion: note.kind == .warning)
+    self.init(
+      note.message, canOverturnConclusion: [.warning, .contradiction].contains(note.kind),
+      topic: note.kind == .contradiction ? .misreading : nil)
     repeatedText = note.repeatedText
   }
 

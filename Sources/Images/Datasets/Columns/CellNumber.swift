@@ -27,7 +27,9 @@ struct CellNumber {
   /// comes first.
   /// - Returns: one element per cell, which is `nil` if the cell cannot be parsed.
   static func all(in cells: [String]) -> [CellNumber?] {
-    let readings = [quantities(in: cells), dates(in: cells), cells.map(time)]
+    let quantities = quantities(in: cells)
+    guard quantities.contains(where: { $0 == nil }) else { return quantities }
+    let readings = [quantities, dates(in: cells), cells.map(time)]
     // `max` returns the first of several equal elements.
     return readings.max { $0.compactMap(\.self).count < $1.compactMap(\.self).count } ?? []
   }
@@ -35,12 +37,17 @@ struct CellNumber {
   /// Parses numbers such as `3.5`, `12 mm` and `045Y`. If the column's units cannot be converted into each other, only
   /// cells with the most frequent unit, or without a unit, are parsed.
   private static func quantities(in cells: [String]) -> [CellNumber?] {
+    func digits(of cell: String) -> Substring {
+      Int(cell) == nil ? cell.prefix { $0.isNumber || "+-.,".contains($0) } : cell[...]
+    }
+
+    let notation = DecimalNotation(of: cells.map { String(digits(of: $0)) })
     let parsed = cells.map { cell -> (number: Double, unit: String)? in
-      if let number = decimalNumber(cell) { return number.isFinite ? (number, "") : nil }
-      let digits = cell.prefix { $0.isNumber || "+-.,".contains($0) }
+      if let number = notation.number(in: cell) { return number.isFinite ? (number, "") : nil }
+      let digits = digits(of: cell)
       let unit = cell[digits.endIndex...].trimmingCharacters(in: .whitespaces).lowercased()
       // A unit may end with an exponent, as `mm2` does.
-      guard let number = decimalNumber(String(digits)), number.isFinite, unit.first?.isNumber == false,
+      guard let number = notation.number(in: String(digits)), number.isFinite, unit.first?.isNumber == false,
         !unit.hasPrefix(":"), !unit.dropLast().contains(where: \.isNumber)
       else { return nil }
       return (number, unit)

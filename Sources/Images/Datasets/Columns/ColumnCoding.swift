@@ -50,9 +50,12 @@ struct ColumnCoding: Sendable {
       case .site: image.site ?? ""
       case .view: image.view ?? ""
       case .name: image.name
-      case .cell(let index): image.cells.indices.contains(index) ? image.cells[index] : ""
+      case .cell(let index): image.cells.indices.contains(index) ? Self.shortened(image.cells[index]) : ""
       }
     }
+
+    /// Only free text is longer, such as a report, and parsing it would take long.
+    private static func shortened(_ cell: String) -> String { cell.utf8.count > 500 ? String(cell.prefix(500)) : cell }
   }
 
   /// The maximum number of distinct groups, and also of distinct sites. Rarer ones are merged into
@@ -74,12 +77,13 @@ struct ColumnCoding: Sendable {
     let patients = images.patientNumbers
     var codings: [ColumnCoding] = []
     var unscreened: [String] = []
+    var taken: Set<String> = []
     let sources = present + names.others.enumerated().map { ($1, Source.cell($0)) }
     let titles = sources.map { $0.0.trimmingCharacters(in: .whitespaces) }
     for (name, (_, source)) in zip(titles.distinctlyTruncated, sources) {
       // The same column can serve as both the site and the group.
       let isRole = if case .cell = source { false } else { true }
-      guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }
+      guard taken.insert(name).inserted || isRole else { continue }
       let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
       let hasFileNames = !isRole && texts.known.allSatisfy { ImageFileName.isVisibleImage($0.text) }
       if !hasFileNames, let coding = ColumnCoding(name, source, texts) {

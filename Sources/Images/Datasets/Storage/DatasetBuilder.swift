@@ -85,6 +85,7 @@ struct DatasetBuilder {
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
     format.areClassesOrdered = settings.areClassesOrdered
+    if settings.areClassesOrdered == true, settings.classes != classes { format.scale = settings.classes }
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.backgroundClass = backgroundClass

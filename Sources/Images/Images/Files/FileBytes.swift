@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 
 /// A problem with a file, in one line: `FILE: REASON`.
 package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendable {
@@ -154,12 +155,12 @@ package struct FileBytes: Sendable {
 /// Limits on the sizes that a file states, checked before memory is allocated.
 enum Limits {
   /// The maximum number of elements that are read at once: of an image, a volume, or (a part of) an array.
-  static let elements = 1 << 28
+  static let elements = InputLimit.imageValues.value
 
   /// The maximum number of strings in an array. They take more memory than numbers.
   static let strings = 1 << 24
 
-  static let inflatedBytes = 1 << 31
+  static let inflatedBytes = InputLimit.arrayBytes.value
 
   /// The maximum compression ratio of Deflate: 258 bytes take at least two bits.
   static let deflateRatio = 1032

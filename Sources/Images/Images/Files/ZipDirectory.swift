@@ -83,7 +83,7 @@ struct ZipEntry: Sendable {
   private let method: UInt16
   private let checksum: UInt32
   private let compressedSize: Int
-  private let size: Int
+  let size: Int
   private let start: Int
 
   /// The offset at which the entries end and the directory begins.

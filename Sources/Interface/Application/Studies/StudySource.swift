@@ -88,8 +88,9 @@ package struct StudySource {
     let parent = url.deletingLastPathComponent().relativePath
     let useFolder = "pass its folder: heatsweep run \(parent.shellWord)"
     return switch url.pathExtension.lowercased() {
-    case "csv", "tab", "tsv": "this is a table; name it in a study file (`data: {table: \(path)}`), or \(useFolder)"
-    case "ods", "xls", "xlsx": "this is a workbook; save the table as CSV, and \(useFolder)"
+    case "csv", "tab", "tsv", "xlsx":
+      "this is a table; name it in a study file (`data: {table: \(path)}`), or \(useFolder)"
+    case "ods", "xls": "this is a workbook; save it as .xlsx, and \(useFolder)"
     case "npz": "name the file in a study file: `data: {npz: \(path)}`"
     case "7z", "gz", "rar", "tar", "tgz", "xz", "zip": "this is an archive; unpack it, and pass its folder"
     case let other: ImageDecoder.fileExtensions.contains(other) ? "this is an image; \(useFolder)" : nil

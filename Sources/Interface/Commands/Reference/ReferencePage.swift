@@ -7,6 +7,7 @@ import Foundation
 import Images
 import Launchers
 import Mitigations
+import Processes
 import Report
 import Studies
 import StudyRuns
@@ -14,7 +15,7 @@ import StudyRuns
 /// A page of the manual that is generated from the registries of fields, mitigations, metrics and commands.
 /// It includes the entries that plug-ins of the library add.
 enum ReferencePage: String, CaseIterable {
-  case fields, data, mitigations, metrics, hosts, files, commands
+  case fields, data, mitigations, metrics, hosts, files, limits, commands
 
   var markdown: String {
     var page = MarkdownPage(title: layout.title)
@@ -32,6 +33,7 @@ enum ReferencePage: String, CaseIterable {
     case .metrics: ("Metrics and attribution methods", addMetrics)
     case .hosts: ("Fields of a host file", addHosts)
     case .files: ("Files of an output directory", addFiles)
+    case .limits: ("Limits", addLimits)
     case .commands: ("Commands", addCommands)
     }
   }
@@ -53,6 +55,21 @@ enum ReferencePage: String, CaseIterable {
   private func addData(to page: inout MarkdownPage) {
     page.addParagraph("The field `data` of an experiment describes [your images](your-images.md) with these fields.")
     page.addList(DatasetSettingsParser.fields)
+  }
+
+  private func addLimits(to page: inout MarkdownPage) {
+    page.addParagraph(
+      """
+      Bytes, cells and values are counted before a file is parsed. Where the table has memory per unit, the limit is \
+      lower if the machine, the container or `ulimit -v` allows less. Each field's reference states its range.
+      """)
+    let rows = InputLimit.allCases.map(\.definition).map {
+      [
+        String("\($0.maximum)".replacing(/\B(?=(\d{3})+$)/.wordBoundaryKind(.simple), with: ",")), $0.unit,
+        $0.memory.map { "\($0) bytes" } ?? "",
+      ]
+    }
+    page.addTable(header: ["at most", "unit", "memory"], rows: rows)
   }
 
   private func addMitigations(to page: inout MarkdownPage) {

@@ -28,7 +28,9 @@ package struct ModelTest: Sendable {
       classCount: classes.count, trueClasses: result.trueClasses, predictedClasses: result.predictedClasses,
       logits: result.logits?.values ?? [])
     outcomes.positiveClass = classes.count == 2 ? format.positiveClass : nil
-    outcomes.areClassesOrdered = format.areClassesOrdered == true
+    if format.areClassesOrdered == true {
+      outcomes.grades = classes.enumerated().map { format.scale?.firstIndex(of: $1) ?? $0 }
+    }
     outcomes.arePatientsKnown = images != nil
     outcomes.operatingPoints = [result.operatingPoint].compactMap(\.self)
     outcomes.patients = patients ?? (self.images.patients.isEmpty ? outcomes.images : self.images.patients)

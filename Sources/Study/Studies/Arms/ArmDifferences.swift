@@ -45,7 +45,8 @@ private struct ArmDifferences {
     let rows = setting.columns.compactMap { column in row(column.field, arms.map { $0.text(of: column, in: setting) }) }
     guard rows.isEmpty else { return rows }
     // Different networks or weights files can have the same name. A number is then appended to tell them apart.
-    let owners = arms.map { arm in arms.firstIndex { $0.uses(setting) && $0.hasSame(setting, as: arm) } }
+    let users = arms.filter { $0.uses(setting) }
+    let owners = arms.map { arm in users.firstIndex { $0.hasSame(setting, as: arm) } }
     let distinct = owners.uniqued()
     let values = zip(arms, owners).map { arm, owner in
       arm.text(of: setting.columns[0], in: setting).map { "\($0) (\((distinct.firstIndex(of: owner) ?? 0) + 1))" }

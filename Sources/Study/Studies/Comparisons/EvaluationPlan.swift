@@ -88,7 +88,8 @@ extension Experiment {
   /// Whether the trials run the swap test, as far as their networks can find the regions.
   package var runsSwapTest: Bool {
     guard let dataset = source.customDataset, dataset.region != .nowhere else { return false }
-    return evaluation.swapTest == .auto ? dataset.needsSwapTest : evaluation.swapTest == .always
+    // Masks have the robust accuracy instead.
+    return evaluation.swapTest == .auto ? dataset.region != .masks : evaluation.swapTest == .always
   }
 
   package var findsConcepts: Bool { source.customDataset != nil && evaluation.skipsConcepts != true }

@@ -13,8 +13,7 @@ package struct StudyFileChecksum {
   /// Parses the checksum line in the text of a study file; `nil` if there is no such line, or if a command other than
   /// `command` generated the file.
   package init?(in text: String, command: String) {
-    // Version 3.0 called some of its files provisional.
-    let line = /(?m)^# (?:provisional-)?draft (?<command>\w{8}):(?<contents>\w{8}).*\n?/
+    let line = /(?m)^# draft (?<command>\w{8}):(?<contents>\w{8}).*\n?/
     guard let match = text.firstMatch(of: line), match.command == Self.digest(command) else { return nil }
     isEdited = match.contents != Self.digest(text.replacingCharacters(in: match.range, with: ""))
   }

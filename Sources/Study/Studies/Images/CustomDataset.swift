@@ -47,9 +47,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The field `region` of a dataset without masks; `nil` if it is not stated.
   package var statedRegion: RegionSource?
 
-  /// What heatsweep 3.0 has guessed that the images show; `nil` in later studies.
-  private var subject: String?
-
   /// All labels of the multi-label experiment, including `settings.label`; `nil` unless the field `labels` is set.
   package var labelSet: LabelSet?
 
@@ -80,13 +77,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
   }
 
-  /// The source of the regions. In a study of heatsweep 3.0, only attention could take the place of masks.
-  package var region: RegionSource {
-    format.segments.isEmpty ? statedRegion ?? (subject == nil ? .center(.standard) : .attention) : .masks
-  }
-
-  /// Whether `swap_test: auto` runs the test. Masks have the robust accuracy instead, and 3.0 followed its guess.
-  var needsSwapTest: Bool { subject.map { $0 == "photographs" } ?? (region != .masks) }
+  /// The source of the regions.
+  package var region: RegionSource { format.segments.isEmpty ? statedRegion ?? .center(.standard) : .masks }
 
   /// The settings with the positive class made explicit, so that loading the dataset again does not guess it anew.
   package var resolvedSettings: DatasetSettings {

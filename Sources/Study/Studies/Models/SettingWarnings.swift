@@ -14,8 +14,9 @@ extension Study {
     var warnings = ArmWarnings()
     for experiment in experiments {
       let isAnyRefitted = experiment.alternatives.contains(where: \.refit)
+      let hasRecommended = experiment.arms.contains(where: \.isAlwaysRecommended)
       for arm in experiment.alternatives {
-        experiment.addMitigationWarnings(for: arm, to: &warnings)
+        experiment.addMitigationWarnings(for: arm, besideRecommended: hasRecommended, to: &warnings)
         experiment.addRandomWeightWarnings(for: arm, to: &warnings)
         experiment.addPretrainedWeightWarnings(for: arm, to: &warnings)
         if !arm.refit, isAnyRefitted { warnings.add(Self.refitWarning, about: arm) }
@@ -43,10 +44,10 @@ extension Study {
 }
 
 extension Experiment {
-  fileprivate func addMitigationWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
+  fileprivate func addMitigationWarnings(for arm: Arm, besideRecommended: Bool, to warnings: inout ArmWarnings) {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
-    if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
+    if !besideRecommended { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
     warnings.add(bypassWarning(for: arm), about: arm)
     if !arm.isLinearProbe, arm.minBatchSize == 1, arm.hasMitigation(that: .penalizesVariance) {
       warnings.add(

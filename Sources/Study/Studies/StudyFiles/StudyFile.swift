@@ -8,9 +8,6 @@ import Foundation
 /// Parsing reads no other file, so that mistakes are reported at once. `resolved(with:)` then reads the images and
 /// weights, and returns the `Study` that can be run.
 package struct StudyFile {
-  /// The maximum size of a study file in bytes, which is ten times the size of a file with a hundred arms.
-  package static let maxBytes = 65_536
-
   /// The file's name in error messages.
   package let name: String
 
@@ -39,10 +36,6 @@ package struct StudyFile {
   /// Parses and validates the text of a study file.
   /// - Throws: `DocumentError` with the line and the field.
   package init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
-    guard text.utf8.count <= Self.maxBytes else {
-      throw DocumentError(
-        file: name, "the file is too large (\(text.utf8.count) bytes); the limit is \(Self.maxBytes)")
-    }
     self.name = name
     self.text = text
     // Without `directoryHint`, paths would be resolved against the parent directory.
@@ -53,7 +46,7 @@ package struct StudyFile {
 
   package init(path: String) throws {
     try self.init(
-      text: DocumentFile.text(path: path, expected: "a study file", maxBytes: Self.maxBytes), name: path,
+      text: DocumentFile.text(path: path, expected: "a study file"), name: path,
       directory: URL(fileURLWithPath: path).deletingLastPathComponent())
   }
 

@@ -1,3 +1,5 @@
+import Processes
+
 /// The allowed ranges of numbers in study files, and in trials received from another machine.
 enum StudyLimits {
   static let epochs = 1...10_000
@@ -23,5 +25,5 @@ enum StudyLimits {
 
   /// The maximum number of combinations of an arm's grid values or categorical values. A study file that exceeds the
   /// limit probably has a mistake.
-  static let maxCombinations = 1000
+  static let maxCombinations = InputLimit.combinations.value
 }

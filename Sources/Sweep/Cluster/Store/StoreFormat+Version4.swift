@@ -12,6 +12,7 @@ extension StoreFormat {
         UPDATE \(table) SET \(column) = CAST(replace(replace(CAST(\(column) AS TEXT), '"usesBFloat16":false',
           '"usedPrecision":"float32"'), '"usesBFloat16":true', '"usedPrecision":"bfloat16"') AS BLOB)
         """)
+      try resolveGuessedSubjects(in: column, of: table, database)
     }
     let rows = try database.rows(
       """
@@ -30,6 +31,30 @@ extension StoreFormat {
           '$.trueClasses', '$.predictions', '$.predictionMetrics', '$.logits', '$.patientDecisions', '$.operatingPoint',
           '$.swap', '$.variantResults', '$.robustness'), '$.test', json(?)) AS BLOB) WHERE trial = ?
         """, [String(decoding: try JSONEncoder.stable.encode(test), as: UTF8.self), number])
+    }
+  }
+
+  /// Replaces 3.0's guess of what the images show, which 4.0 has kept, by what followed from it: without masks,
+  /// attention finds the regions, and only photographs get the swap test by default.
+  private static func resolveGuessedSubjects(in column: String, of table: String, _ database: Database) throws {
+    let json = "CAST(\(column) AS TEXT)"
+    let datasets = try database.rows(
+      """
+      SELECT DISTINCT path FROM \(table), json_tree(\(json))
+      WHERE instr(\(json), '"subject":') AND key = 'subject' AND path LIKE '%.source.custom.%'
+      """)
+    for row in datasets {
+      let dataset: String = try row["path"]
+      try database.execute(
+        """
+        UPDATE \(table) SET \(column) = CAST(json_remove(json_set(\(json),
+          ?1 || iif(json_array_length(\(json), ?1 || '.format.segments') = 0, '.statedRegion', '.subject'),
+          json('{"attention":{}}'),
+          ?2, iif(json_extract(\(json), ?2) <> 'auto', json_extract(\(json), ?2),
+            iif(json_extract(\(json), ?1 || '.subject') = 'photographs', 'always', 'never'))),
+          ?1 || '.subject') AS BLOB)
+        WHERE json_type(\(json), ?1 || '.subject') IS NOT NULL
+        """, [dataset, dataset.components(separatedBy: ".source.custom.")[0] + ".evaluation.swapTest"])
     }
   }
 }

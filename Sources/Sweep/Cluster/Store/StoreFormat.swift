@@ -16,9 +16,6 @@ package struct StoreFormat: Sendable {
   /// The format that this program writes. To change a table or a stored type, append a migration.
   package static let current = StoreFormat(firstVersion: 300, migrations: [migrateFromVersion3, migrateFromVersion4])
 
-  /// The versions of heatsweep that were never published, by the versions of their stores, which are not read.
-  private static let unpublishedWriters = [100: "1.0", 101: "2.0", 102: "2.0", 103: "2.1", 104: "2.1"]
-
   /// The oldest version that is read, whose tables are `StoreSchema.tables`.
   package let firstVersion: Int
 
@@ -83,12 +80,8 @@ package struct StoreFormat: Sendable {
   private func checkedVersion(of database: Database, at path: String) throws -> Int {
     let found: Int = try database.value("PRAGMA user_version") ?? 0
     guard found >= firstVersion else {
-      let writer = Self.unpublishedWriters[found] ?? "0.x or another program"
       throw HeatsweepError(
-        """
-        \(path): is from heatsweep \(writer), whose studies heatsweep \
-        \(CurrentExecutable.version) cannot read; use that version, or run the study file with another --output
-        """)
+        "\(path): is not a study of heatsweep 3.0 or later; run the study file with another --output")
     }
     guard found <= version else {
       throw HeatsweepError(

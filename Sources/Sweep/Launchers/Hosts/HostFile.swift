@@ -1,5 +1,6 @@
 import Cluster
 import Documents
+import Processes
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
 ///
@@ -7,8 +8,7 @@ import Documents
 /// only if no other user can have made them.
 package struct HostFile: Sendable {
   private static let fileDescription = "a host file"
-  private static let maxBytes = 262_144
-  private static let maxHosts = 1024
+  private static let maxHosts = InputLimit.hosts.value
 
   /// The hosts in the last valid version of the file.
   package private(set) var hosts: [HostSettings]
@@ -27,7 +27,7 @@ package struct HostFile: Sendable {
   /// Reads a file that the user has just named.
   package init(path: String) throws {
     try self.init(path: path) {
-      try DocumentFile.text(path: path, expected: Self.fileDescription, maxBytes: Self.maxBytes)
+      try DocumentFile.text(path: path, expected: Self.fileDescription)
     }
   }
 
@@ -75,7 +75,7 @@ package struct HostFile: Sendable {
   /// - Parameter knownContents: a text that was accepted before, and is accepted again even if others can write it.
   static func readUnlessWritableByOthers(path: String, knownContents: String?) throws -> String {
     try DocumentFile.textUnlessWritableByOthers(
-      path: path, expected: fileDescription, maxBytes: maxBytes, known: knownContents)
+      path: path, expected: fileDescription, known: knownContents)
   }
 
   package static func parse(text: String, name: String) throws -> [HostSettings] {

@@ -79,7 +79,9 @@ extension StudyDirectory {
   private static func name(of test: ExternalTest, among tests: [ExternalTest]) -> String {
     let dataset = test.dataset
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
-    let location = URL(fileURLWithPath: dataset.path)
+    var location = URL(fileURLWithPath: dataset.path)
+    // Python writes a data frame into a folder with its name.
+    if location.lastPathComponent == "table.csv" { location.deleteLastPathComponent() }
     let filePattern = dataset.selection.map { " \($0.text)" }.joined()
     // CSV files of different datasets often have the same name, so the name of their folder is added.
     let minLength = location.hasDirectoryPath ? 1 : 2

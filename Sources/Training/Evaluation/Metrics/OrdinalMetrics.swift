@@ -1,14 +1,14 @@
 import Attribution
 import Statistics
 
-/// Metrics of ordered classes, such as grades. The distance between two classes is the difference of their indices.
+/// Metrics of ordered classes, such as grades. The distance between two classes is the difference of their `grades`.
 extension Quantity {
   package static let meanAbsoluteError = Quantity(
     "mean_absolute_error", title: "Mean absolute error", axisTitle: "classes",
     definition: "the mean absolute error of `ordered` classes, of which neighbors have the distance 1",
     range: 0...Double.infinity, isPercentage: false, higherIsBetter: false, requirement: .orderedClasses,
-    interval: { $0.normalInterval(of: $1, within: 0...Double($0.classCount - 1)) },
-    score: { LinearizedMetric(meanOf: zip($0.trueClasses, $0.predictedClasses).map { Double(abs($0 - $1)) }) })
+    interval: { $0.normalInterval(of: $1, within: 0...$0.distance(0, $0.classCount - 1)) },
+    score: { LinearizedMetric(meanOf: zip($0.trueClasses, $0.predictedClasses).map($0.distance)) })
 
   package static let quadraticKappa = Quantity(
     "quadratic_kappa", title: "Quadratic weighted kappa", axisTitle: "kappa",
@@ -20,6 +20,10 @@ extension Quantity {
 }
 
 extension Outcomes {
+  fileprivate func distance(_ first: Int, _ second: Int) -> Double {
+    Double(abs((grades?[first] ?? first) - (grades?[second] ?? second)))
+  }
+
   /// `1 - observed / expected`, where `observed` is the mean squared distance between the true and the predicted class,
   /// and `expected` is that mean if the predictions are shuffled. With a single class, no model could exceed 0.
   fileprivate var quadraticKappa: LinearizedMetric? {
@@ -28,12 +32,12 @@ extension Outcomes {
 
     /// Returns the mean squared distance of each class from some rows.
     func distances(from classes: [Int]) -> [Double] {
-      (0..<classCount).map { own in Double(classes.reduce(0) { $0 + ($1 - own) * ($1 - own) }) / count }
+      (0..<classCount).map { own in classes.reduce(0) { $0 + distance($1, own) * distance($1, own) } / count }
     }
 
     let fromTrue = distances(from: trueClasses)
     let fromPredicted = distances(from: predictedClasses)
-    let squares = zip(trueClasses, predictedClasses).map { Double(($0 - $1) * ($0 - $1)) }
+    let squares = zip(trueClasses, predictedClasses).map(distance).map { $0 * $0 }
     let observed = squares.reduce(0, +) / count
     let expected = trueClasses.reduce(0) { $0 + fromPredicted[$1] } / count
     let influences = squares.indices.map { index -> Double in

@@ -5,9 +5,6 @@ package enum ModelFormat {
   /// The oldest version that is read.
   private static let firstVersion = 300
 
-  /// The versions of heatsweep that were never published, by the versions of their models, which are not read.
-  private static let unpublishedWriters = [100: "1.0", 101: "2.0 or 2.1"]
-
   /// The version that this program writes. It reads all versions since `firstVersion`, with the same predictions.
   ///
   /// Raise it if an earlier program could not read a new file, or would predict something else with it. A change in how
@@ -22,11 +19,7 @@ package enum ModelFormat {
   package static func check(_ metadata: [String: String], of name: String) throws {
     let found = metadata[key].flatMap { Int($0) } ?? 0
     guard found >= firstVersion else {
-      throw WeightsError(
-        """
-        \(name): is from heatsweep \(unpublishedWriters[found] ?? "0.x"), whose models this version cannot read; use \
-        that version, or train the model again
-        """)
+      throw WeightsError("\(name): is not a model of heatsweep 3.0 or later; train it again")
     }
     guard found <= version else {
       throw WeightsError(

@@ -102,7 +102,8 @@ enum ModelField {
       return try firstValid ?? build(height: typicalSide, width: typicalSide)
     }
     let result = try build(height: format.height, width: format.width)
-    guard result.classCount == format.classes.count else {
+    // `ModelKind` drops the units of grades without images.
+    guard [format.classes.count, format.scale?.count].contains(result.classCount) else {
       throw NetworkError(
         "the last layer has \(result.classCount) units for \(format.classes.count) classes; use one unit per class")
     }

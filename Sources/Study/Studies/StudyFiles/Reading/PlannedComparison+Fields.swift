@@ -1,9 +1,10 @@
 import Documents
+import Processes
 
 extension PlannedComparison {
   /// The maximum number of comparisons. With more comparisons, the correction for multiple testing would leave hardly
   /// any statistical power.
-  private static let maxCount = 200
+  private static let maxCount = InputLimit.comparisons.value
 
   static func parseList(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     var all: [PlannedComparison] = []

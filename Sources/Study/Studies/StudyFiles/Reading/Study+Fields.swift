@@ -1,9 +1,10 @@
 import Datasets
 import Documents
 import Kernels
+import Processes
 
 extension Study {
-  static let maxTrials = 100_000
+  static let maxTrials = InputLimit.trials.value
 
   /// The fields that only the top level of a study file has.
   package static let fields = [

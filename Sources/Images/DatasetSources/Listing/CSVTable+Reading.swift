@@ -1,0 +1,70 @@
+import Documents
+import Foundation
+import Images
+
+extension CSVTable {
+  /// Reads a text file or a workbook, without the titles and notes above its header, and without empty rows.
+  /// - Parameters:
+  ///   - names: the columns that the table may have, by which its header is found.
+  ///   - isHeader: decides about the first row of the table itself.
+  package static func read(
+    _ path: String, sheet: String? = nil, encoding: String? = nil,
+    naming names: [String] = FieldName.files + FieldName.attributes, isHeader: ([String]) -> Bool = { _ in true }
+  ) throws -> CSVTable {
+    try withErrorLocation(path) {
+      var rows = try allRows(of: path, sheet: sheet, encoding: encoding).filter { $0.filledCount(upTo: 1) > 0 }
+      let wanted = Set(names.map { $0.lowercased() })
+      let isNamed = { (cell: String) in wanted.contains(trimmed(cell).lowercased()) }
+      rows.removeFirst(titleCount(in: rows.prefix(sampleSize), isNamed: isNamed))
+      if let header = rows.first, isHeader(header.cells) {
+        // Tables that were pasted together repeat their header, and one that is merged over two rows its names.
+        let named = header.cells.prefix(sampleSize).enumerated().filter { isNamed($1) }
+        rows[1...].removeAll { row in
+          row.cells == header.cells || named.count > 1 && named.allSatisfy { row.cells.dropFirst($0).first == $1 }
+        }
+      }
+      return try CSVTable(rows, file: rows.first?.file ?? path, isHeader: isHeader)
+    }
+  }
+
+  static func isWorkbook(_ path: String) -> Bool { path.lowercased().hasSuffix(".xlsx") }
+
+  private static func allRows(of path: String, sheet: String?, encoding: String?) throws -> [Row] {
+    let data = try DocumentFile.data(path: path, expected: "a table", limit: .tableBytes)
+    if let archive = try ZipArchive(FileBytes(data, file: path)) {
+      return try Workbook(file: path) { try archive.contents(of: $0, limit: .sheetBytes) }.rows(ofSheet: sheet)
+    }
+    guard !data.starts(with: [0xD0, 0xCF, 0x11, 0xE0]) else {
+      throw DatasetError(path, "is an old or an encrypted workbook; save it as .xlsx, without a password")
+    }
+    return try Row.all(in: data, file: path, encoding: encoding)
+  }
+
+  /// Returns the number of rows above the header, which is the row with most of the names. Without such a row, only
+  /// single cells are titles.
+  private static func titleCount(in rows: ArraySlice<Row>, isNamed: (String) -> Bool) -> Int {
+    let counts = rows.map { $0.filledCount(upTo: sampleSize) }
+    let usual = counts.sorted().dropFirst(counts.count / 2).first ?? 0
+    let cells = rows.map { Array($0.cells.prefix(sampleSize)) }
+    let isTitle = counts.indices.map { counts[$0] < min(usual, 2) && !containsImageName(cells[$0]) }
+    let scores = cells.indices.map {
+      isTitle[$0] || containsImageName(cells[$0]) ? 0 : Set(cells[$0]).count(where: isNamed)
+    }
+    // A single name may be a value, such as the class `patient`.
+    let headers = scores.indices.filter { row in
+      scores[row] > 1 || scores[row] == 1 && counts[..<row].allSatisfy { $0 < max(usual, 2) }
+    }
+    return headers.max { scores[$0] < scores[$1] } ?? isTitle.firstIndex(of: false) ?? 0
+  }
+}
+
+extension CSVTable.Row {
+  fileprivate func filledCount(upTo limit: Int) -> Int {
+    var count = 0
+    for cell in cells where !cell.allSatisfy(\.isWhitespace) {
+      count += 1
+      if count == limit { break }
+    }
+    return count
+  }
+}
