@@ -274,7 +274,7 @@ import Testing
       #"[{"data": {"image": "1.jpg"}, "annotations": [{"result": [{"value": {"rle": [0], "labels": ["x"]}}]}]}]"#,
       "a.json: [0]: `rle` is not a mask of 1 x 1 pixels"
     ),
-    ("a.xml", String(repeating: "<a>", count: 60), "a.xml line 1: the XML cannot be read: parsing aborted"),
+    ("a.xml", String(repeating: "<a>", count: 101), "a.xml: expected at most 100 levels of nesting"),
     ("a.txt", "1 0.5 0.5 0.1 0.1\nx 1 2 3 4", "a.txt line 2: expected a class number, found `x`"),
     ("a.txt", "1 20 30 40 50", "a.txt line 1: expected normalized coordinates, 0 to 1, found `20`"),
     (

@@ -65,8 +65,7 @@ import Testing
     let paths = Self.numbers.map { "batch\($0 / 40)/\(7000 + $0).png" }
     try ImageFolder.withNoise(paths) { folder in
       try folder.write("image,label", (0..<80).map { "\(paths[$0]),\($0 % 2)" }, to: "t.csv")
-      let warnings = try folder.prepare("table: t.csv").seriousWarnings
-      #expect(warnings.contains("no row in the table: 40, such as `batch2/7080.png`"), "\(warnings)")
+      #expect(try folder.prepare("table: t.csv").hasWarning("no row in the table: 40, such as `batch2/7080.png`"))
     }
   }
 
@@ -78,8 +77,8 @@ import Testing
       try FileManager.default.createDirectory(at: folder.url.appending(path: "t"), withIntermediateDirectories: true)
       let rows = (0..<80).map { "\(folder.url.path)/\(paths[$0]),\($0 / 40)" }
       try folder.write("image,label", rows, to: "t/t.csv")
-      let warnings = try folder.prepare("table: t/t.csv\nroot: t").seriousWarnings
-      #expect(warnings.contains("no row in the table: 40, such as `batch\(hasParent ? 2 : 0)/7080.png`"), "\(warnings)")
+      let prepared = try folder.prepare("table: t/t.csv\nroot: t")
+      #expect(prepared.hasWarning("no row in the table: 40, such as `batch\(hasParent ? 2 : 0)/7080.png`"))
     }
   }
 

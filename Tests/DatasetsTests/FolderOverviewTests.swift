@@ -58,7 +58,7 @@ import Testing
   }
 
   @Test func `table that cannot be read is listed with its error`() throws {
-    #expect(try lines(ofTable: "a,b,c\n1,2\n") == ["t.csv line 2: expected 3 cells, found 2"])
+    #expect(try lines(ofTable: "a,b,c\n1,2\n") == ["t.csv line 2: expected 3 cells, as in line 1, found 2"])
   }
 
   @Test func `tables beyond the eighth are only counted`() {

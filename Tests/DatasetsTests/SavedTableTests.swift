@@ -173,6 +173,13 @@ import Testing
     }
   }
 
+  @Test(arguments: ["label", "patient"]) func `error of a formula names its cell`(column: String) throws {
+    let rows = { (number: Int) -> [String] in [number < 50 ? "\(number % 2),\(number % 2)" : "#REF!,1"] }
+    try withTable(column == "label" ? "label,other" : "patient,label", rows) { folder in
+      #expect(folder.message("table: t.csv")?.hasPrefix("t.csv line 52: column `\(column)`: expected a value") == true)
+    }
+  }
+
   @Test func `grade without images may be listed`() throws {
     let rows = { (number: Int) -> [String] in [["0", "1", "3"][number % 3]] }
     try withTable("label", rows) { folder in

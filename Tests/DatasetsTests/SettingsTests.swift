@@ -94,11 +94,11 @@ import Testing
       """
     ),
     ("tables: x", "study.yaml:2: data.tables: unknown field; did you mean `table`?"),
-    ("table: {a: b}", "study.yaml:2: data.table: expected a list of CSV files, found a mapping"),
+    ("table: {a: b}", "study.yaml:2: data.table: expected a list of tables, found a mapping"),
     (
       "acdc: table/images.csv", "study.yaml:2: data.acdc: expected a directory, found a file at GOLDEN/table/images.csv"
     ),
-    ("table: acdc", "study.yaml:2: data.table: expected a CSV file, found a directory at GOLDEN/acdc"),
+    ("table: acdc", "study.yaml:2: data.table: expected a table, found a directory at GOLDEN/acdc"),
     ("table: none.csv", "study.yaml:2: data.table: file not found: GOLDEN/none.csv"),
     ("folder: none", "study.yaml:2: data.folder: file not found: GOLDEN/none"),
     ("acdc: acdc\nroot: acdc", "study.yaml:3: data.root: not allowed: it describes a `table`"),

@@ -70,7 +70,7 @@ private struct TableFolder {
           "images.csv: missing column `image`; the table has `picture`, `label`. Use these names in its header, or in "
             + "a study file set `columns: {image: NAME}`"
         ),
-        (Self.header + "a,b\n", "images.csv line 2: expected 3 cells, found 2"),
+        (Self.header + "a,b\n", "images.csv line 2: expected 3 cells, as in line 1, found 2"),
         (
           Self.header + "\"i0.npy,a,\n",
           """

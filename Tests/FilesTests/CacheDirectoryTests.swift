@@ -120,13 +120,12 @@ import Testing
     #expect(try names(cache) == ["thesis.data"])
   }
 
-  @Test func `datasets and other entries do not evict each other, and dead links of version 3 are removed`() throws {
+  @Test func `datasets and other entries do not evict each other`() throws {
     let weights = cache("a", limit: 150)
     var datasets = cache("b", limit: 150)
     datasets.kind = .images
     try write("x", Array(0..<200), in: datasets)
     try write("y", Array(0..<100), in: weights)
-    symlink("gone.images", datasets.url.appending(path: "\(blake2b(Data())).images").path)
     try weights.makeRoom(for: 50)
     try datasets.makeRoom(for: 200)
     #expect(try names(weights).count == 2 && names(datasets).count == 2)

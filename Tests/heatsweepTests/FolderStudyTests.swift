@@ -262,7 +262,7 @@ extension EndToEndTests {
       try sandbox.write("", to: "images.xlsx")
       try expectSingleLineError(
         try sandbox.start(["run", "images.xlsx"]),
-        ["images.xlsx: this is a workbook; save the table as CSV, and pass its folder: heatsweep run ."])
+        ["images.xlsx: this is a table; name it in a study file"])
       try sandbox.write("", to: "cat.JPG")
       try expectSingleLineError(
         try sandbox.start(["check", "cat.JPG"]), ["cat.JPG: this is an image; pass its folder: heatsweep run ."])

@@ -10,10 +10,8 @@ package enum ClassName {
   package static let allowedCount = 2...InputLimit.classes.value
   static let countRequirement = "\(allowedCount.lowerBound) to \(allowedCount.upperBound) classes"
 
-  /// The labels that stand for a missing value, in lower case, among them the errors of spreadsheets.
-  package static let missingValues: Set = [
-    "", "<na>", "n/a", "na", "nan", "null", "#div/0!", "#n/a", "#name?", "#null!", "#num!", "#ref!", "#value!",
-  ]
+  /// The labels that stand for a missing value, in lower case.
+  package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
 
   /// Returns whether a label stands for a missing value, such as `n/a`.
   package static func isMissing(_ label: String) -> Bool {

@@ -65,9 +65,10 @@ extension [ManifestNote] {
   }
 
   /// Appends the note on images without a row.
-  /// - Parameter isSample: whether all rows have their images. Otherwise, the names on both sides may fail to match.
+  /// - Parameter isSample: whether all rows have their images, so that the others are no loss. Otherwise, the names on
+  ///   both sides may fail to match.
   mutating func add(unlisted names: [String], classes: [[String]]? = nil, isSample: Bool) {
-    add(isSample ? .unused : .omission, "Left out images that have no row in the table", files: names, classes: classes)
+    add(.omission, "Left out images that have no row in the table", files: names, classes: isSample ? [] : classes)
   }
 
   package mutating func warn(_ message: DatasetMessage) {

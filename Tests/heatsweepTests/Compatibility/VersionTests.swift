@@ -97,11 +97,11 @@ extension EndToEndTests {
       var bytes = try Data(contentsOf: file)
       let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
       let version = try #require(bytes[key.upperBound...].firstRange(of: Data("\(ModelFormat.version)".utf8)))
-      let messages = [999: "a newer heatsweep (model format 999)", 101: "is not a model of heatsweep 3.0"]
+      let messages = [999: "is from a newer heatsweep (model format 999)", 101: "is not a model of heatsweep 3.0"]
       for (number, message) in messages {
         bytes.replaceSubrange(version, with: "\(number)".utf8)
         try bytes.write(to: file)
-        try expectSingleLineError(try sandbox.start(["predict", name, "."]), ["\(name): is from \(message)"])
+        try expectSingleLineError(try sandbox.start(["predict", name, "."]), ["\(name): \(message)"])
       }
     }
 

@@ -54,7 +54,7 @@ extension EndToEndTests {
 
     @Test func `reference is what the program prints`() throws {
       let topics = manual.compactMap { $0.url.lastPathComponent.wholeMatch(of: /reference-(\w+)\.md/)?.1 }
-      #expect(topics.count == 7)
+      #expect(topics.count == 8)
       for topic in topics {
         let isCurrent =
           try sandbox.run("reference", String(topic)).output == DocumentationPage(named: "reference-\(topic)").text

@@ -89,7 +89,10 @@ import Testing
       missing(Arm.fields, in: files.flatMap { $0.arms + [$0.study] }, besides: ["global_pool"]),
       missing(MitigationSettings.fields, in: mitigations),
       missing(Augmentation.fields, in: files.flatMap(\.augmentations)),
-      missing(DatasetSettingsParser.fields, in: files.compactMap(\.dataset?.data)),
+      // These only change how a table is read; `SavedTableTests` draws such tables.
+      missing(
+        DatasetSettingsParser.fields, in: files.compactMap(\.dataset?.data),
+        besides: ["encoding", "mask_sheet", "sheet"]),
       Set(MitigationKind.allCases.map(\.name)).subtracting(mitigations.compactMap { $0["type"] }).sorted(),
     ]
     return lists.flatMap(\.self)

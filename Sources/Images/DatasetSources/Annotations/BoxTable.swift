@@ -19,12 +19,16 @@ package struct BoxTable {
     let label = TableColumns.suggestion(for: FieldName.label, among: table.columns)
     let meaning = box.hasSize ? "left, top, width and height" : "left, top, right and bottom"
     formatNote = "Annotations are read as a table: a box is \(meaning)."
+    let boxed = Set(table.rows.filter { box.box(in: $0) != nil }.map { trimmed($0.cells[image]) })
     images = try table.rows.compactMap { row in
       let paths = [trimmed(row.cells[image])]
       let category = label.map { trimmed(row.cells[$0]) }
       let text = trimmed(box.indices.map { row.cells[$0] }.joined(separator: " "))
       guard !text.isEmpty else {
-        let findings = [category ?? ""].filter { !$0.isEmpty }
+        // `No finding` only matters where it contradicts a box.
+        let findings = [category ?? ""].filter {
+          !$0.isEmpty && (MultiLabel.isFinding(label: $0) || boxed.contains(paths[0]))
+        }
         return paths == [""]
           ? nil : AnnotatedImage(paths: paths, objects: findings.map { AnnotatedObject(category: $0) })
       }

@@ -41,12 +41,15 @@ extension CSVTable {
   }
 
   /// Returns the number of rows above the header, which is the row with most of the names. Without such a row, only
-  /// single cells are titles.
+  /// single cells in the first column are titles.
   private static func titleCount(in rows: ArraySlice<Row>, isNamed: (String) -> Bool) -> Int {
     let counts = rows.map { $0.filledCount(upTo: sampleSize) }
     let usual = counts.sorted().dropFirst(counts.count / 2).first ?? 0
     let cells = rows.map { Array($0.cells.prefix(sampleSize)) }
-    let isTitle = counts.indices.map { counts[$0] < min(usual, 2) && !containsImageName(cells[$0]) }
+    let starts = cells.map { $0.firstIndex { !$0.isEmpty } ?? 0 }
+    let isTitle = counts.indices.map {
+      counts[$0] < min(usual, 2) && starts[$0] == starts.min() && !containsImageName(cells[$0])
+    }
     let scores = cells.indices.map {
       isTitle[$0] || containsImageName(cells[$0]) ? 0 : Set(cells[$0]).count(where: isNamed)
     }

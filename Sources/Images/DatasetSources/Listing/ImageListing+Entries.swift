@@ -96,7 +96,11 @@ extension ImageListing {
     let unusedColumns = table?.unusedColumns ?? []
     let rowIndices = Dictionary(zip(listingRows.map(\.location), 0...)) { first, _ in first }
     let notation = notation(of: records.compactMap { $0[FieldName.label] })
+    let formulaErrors: Set = ["#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#REF!", "#VALUE!"]
     return try records.map { record in
+      for field in [FieldName.label, FieldName.patient] where formulaErrors.contains(record[field] ?? "") {
+        throw error(in: field, of: record, expected: "a value instead of a formula's error")
+      }
       let mask = try mask(of: record, finder: &finder)
       let split = try split(of: record, among: splits)
       let label = record[FieldName.label] ?? ""

@@ -9,6 +9,9 @@ struct TablePath {
   /// Whether the path begins with `../`, which is allowed if the study file sets `root`. `components` omits the dots.
   private let startsInParent: Bool
 
+  /// Whether the file's folder has the name of the dataset's folder, as `scans/1.png` has beside the pattern `scans/*`.
+  private let endsInRoot: Bool
+
   init(_ cell: String, in folder: DatasetFolder) {
     let relativePath = folder.relativePath(cell)
     isNonexistentAbsolute = relativePath.hasPrefix("/") && DatasetFolder.resolve(cell) == nil
@@ -16,12 +19,15 @@ struct TablePath {
     // Tables from Windows have backslashes.
     let names = cell.split { $0 == "/" || $0 == "\\" }.map(String.init).filter { $0 != "." }
     components = startsInParent ? Array(names.drop { $0 == ".." }) : names
+    endsInRoot = names.dropLast().last == folder.url.lastPathComponent
   }
 
-  /// The paths that remain when leading folders are dropped, the longest first. The bare file name is not among them,
-  /// nor is the whole path, unless a leading `../` was removed from it.
+  /// The paths that remain when leading folders are dropped, the longest first. The bare file name is among them only
+  /// if `endsInRoot`, and the whole path only if a leading `../` was removed from it.
   var trailingSubpaths: [String] {
-    components.indices.dropFirst(startsInParent ? 0 : 1).dropLast().map { components[$0...].joined(separator: "/") }
+    components.indices.dropFirst(startsInParent ? 0 : 1).dropLast(endsInRoot ? 0 : 1).map {
+      components[$0...].joined(separator: "/")
+    }
   }
 
   /// Whether the path starts outside the dataset's folder, as one with a drive letter does.
