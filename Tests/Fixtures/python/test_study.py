@@ -72,7 +72,7 @@ class StudyTests(unittest.TestCase):
             Image.fromarray(image[:, ::-1] // 2).save(f"turned/{row}.png")
         later.test(table.assign(image=list(IMAGES[:, ::-1])), name="clinic")
         later.test(table.assign(image=[f"turned/{row}.png" for row in range(COUNT)], patient=table.patient + 900))
-        self.assertEqual({"clinic", "external"}, set(later.images.test_set.dropna()) - {""})
+        self.assertEqual({"internal", "clinic", "external"}, set(later.images.test_set))
         with self.assertRaisesRegex(heatsweep.Error, "images, row 0"):
             later.test(table.assign(image="absent.png"), name="absent")
         with self.assertRaisesRegex(ValueError, "name: expected"):
