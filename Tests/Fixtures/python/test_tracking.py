@@ -1,9 +1,11 @@
-"""Sends a growing study to a store of MLflow and to the offline files of W&B, and reads it back from them."""
+"""Sends a growing study to a store of MLflow and to W&B's offline files and a mock server, and reads it back."""
 
 import collections
+import dataclasses
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import unittest
@@ -18,7 +20,9 @@ import wandb
 from wandb.proto.wandb_internal_pb2 import Record
 
 import heatsweep
+from heatsweep._tracking import TrackedStudy
 from support import COUNT, scans, study
+from wandb_server import WandbServer
 
 FIRST = ["scans-a-00", "scans-b-00"]
 ADDED = ["scans-a-01", "scans-b-01"]
@@ -140,6 +144,79 @@ class MlflowTests(unittest.TestCase):
         self.assertEqual(placed("first", "other").to_mlflow(tracking_uri=uri), FIRST)
 
 
+class MlflowDeletionTests(unittest.TestCase):
+    def setUp(self):
+        self.uri = f"sqlite:///{os.path.abspath('deletions.db')}"
+        self.client = mlflow.MlflowClient(self.uri)
+        self.name = self._testMethodName
+        self.results = placed("grown", self.name)
+        self.send(self.results)
+
+    def send(self, results):
+        return results.to_mlflow(self.name, self.uri)
+
+    def runs(self):
+        runs = self.client.search_runs([self.client.get_experiment_by_name(self.name).experiment_id])
+        self.assertEqual([run.info.status for run in runs], ["FINISHED"] * len(runs))
+        names = [run.info.run_name if "mlflow.parentRunId" in run.data.tags else "top" for run in runs]
+        self.assertCountEqual(names, set(names))
+        return dict(zip(names, runs))
+
+    def assert_tree(self, trials):
+        runs = self.runs()
+        names = {run.info.run_id: name for name, run in runs.items()}
+        parents = {name: names.get(run.data.tags.get("mlflow.parentRunId")) for name, run in runs.items()}
+        self.assertEqual(parents, {"top": None, "scans-a": "top", "scans-b": "top"} | {t: t[:-3] for t in trials})
+        self.assertIn("mlflow.note.content", runs["top"].data.tags)
+
+    def delete(self, *names):
+        runs = self.runs()
+        for name in names:
+            self.client.delete_run(runs[name].info.run_id)
+        return [runs[name].info.run_id for name in names]
+
+    def test_deleted_runs_are_replaced(self):
+        for names in ["top"], ["scans-a"], ["scans-b-00"], ["top", "scans-b", "scans-b-01"]:
+            with self.subTest(names):
+                deleted = self.delete(*names)
+                self.send(self.results)
+                self.assert_tree(FIRST + ADDED)
+                self.assertEqual({self.client.get_run(run).info.lifecycle_stage for run in deleted}, {"deleted"})
+                self.assertEqual(self.send(self.results), [])
+        for trial in FIRST + ADDED:
+            history = self.client.get_metric_history(self.runs()[trial].info.run_id, "curves/validation_loss")
+            self.assertEqual(sorted((point.step, point.value) for point in history), losses(self.results, trial))
+
+    def test_removed_trial_gets_a_new_parent_but_no_new_run(self):
+        results = shrunk(self.results)
+        self.send(results)
+        self.delete("scans-a", "scans-b-01")
+        self.send(results)
+        self.assert_tree([*FIRST, "scans-a-01"])
+        self.assertEqual(self.runs()["scans-a-01"].data.tags["included"], "false")
+
+    def test_arm_with_only_removed_trials_stays_in_the_tree(self):
+        tracked = TrackedStudy.of(self.results, images=False)
+        tracked = dataclasses.replace(tracked, trials=[trial for trial in tracked.trials if trial.labels["arm"] == "a"])
+        for name in "top", "scans-b":
+            self.delete(name)
+            with mock.patch.object(TrackedStudy, "of", return_value=tracked):
+                self.send(self.results)
+            self.assert_tree(FIRST + ADDED)
+
+    def test_deleted_experiment_stays_deleted(self):
+        for step in "restore_experiment", "rename_experiment":
+            old = self.client.get_experiment_by_name(self.name).experiment_id
+            self.client.create_run(old, run_name="of the user")
+            self.client.delete_experiment(old)
+            with interrupted(mlflow.MlflowClient, step, 1), self.assertRaises(KeyboardInterrupt):
+                self.send(self.results)
+            self.assertCountEqual(self.send(self.results), FIRST + ADDED)
+            self.assert_tree(FIRST + ADDED)
+            self.assertEqual(self.client.get_experiment(old).lifecycle_stage, "deleted")
+            self.assertEqual(self.client.search_runs([old]), [])
+
+
 def records(file):
     """The records of an offline run. The file is a log of LevelDB, with blocks of 32 KiB, after a header of 7 bytes."""
     data = file.read_bytes()
@@ -212,3 +289,83 @@ class WandbTests(unittest.TestCase):
         shrunk(results).to_wandb()
         included = {run["name"]: run["summary"]["included"] for run in offline_runs().values() if run["group"]}
         self.assertEqual(included, {name: name in FIRST for name in FIRST + ADDED})
+
+
+class WandbOnlineTests(unittest.TestCase):
+    def setUp(self):
+        self.server = WandbServer()
+        self.addCleanup(self.server.server_close)
+        self.addCleanup(self.server.shutdown)
+        environment = mock.patch.dict(os.environ, {
+            "WANDB_MODE": "online", "WANDB_BASE_URL": self.server.url, "WANDB_API_KEY": "0" * 40,
+            "WANDB_DIR": os.path.abspath(self._testMethodName), "WANDB_INIT_TIMEOUT": "20",
+        })
+        # The client reads the environment once, until it is torn down.
+        wandb.teardown()
+        environment.start()
+        self.addCleanup(environment.stop)
+        self.addCleanup(wandb.teardown)
+        self.results = placed("first", self._testMethodName)
+        self.record = self.results.directory / "wandb-runs.json"
+
+    def assert_complete(self):
+        ids = self.server.ids()
+        self.assertEqual((len(ids), self.server.refusals), (1 + len(FIRST), 0))
+        for row in self.results.results.to_dict("records"):
+            run = self.server.runs[ids[row["trial_id"]]]
+            curve = [(point["_step"], point["curves/validation_loss"]) for point in map(json.loads, run["history"])]
+            self.assertEqual(curve, losses(self.results, row["trial_id"]))
+            self.assertEqual(run["summary"]["auroc"], row["auroc"])
+
+    def test_deleted_runs_and_projects_are_sent_again(self):
+        self.assertEqual(self.results.to_wandb(), FIRST)
+        self.server.delete(*(run_id for name, run_id in self.server.ids().items() if name != FIRST[1]))
+        self.assertEqual(self.results.to_wandb(), FIRST[:1])
+        self.assert_complete()
+        self.server.delete_project()
+        self.assertEqual(self.results.to_wandb(), FIRST)
+        self.assert_complete()
+        self.assertEqual(self.results.to_wandb(), [])
+        self.server.unlisted = set(self.server.runs)
+        self.assertEqual(self.results.to_wandb(), [])
+
+    def test_runs_are_found_and_replaced_without_the_record(self):
+        self.results.to_wandb()
+        for trial in FIRST:
+            self.server.delete(self.server.ids()[trial])
+            self.record.unlink()
+            self.assertEqual(self.results.to_wandb(), FIRST)
+            self.assert_complete()
+
+    def test_deleted_run_of_a_removed_trial_stays_deleted(self):
+        results = placed("grown", self.results.directory)
+        results.to_wandb()
+        self.server.delete(self.server.ids()[ADDED[0]])
+        shrunk(results).to_wandb()
+        ids = self.server.ids()
+        self.assertNotIn(ADDED[0], ids)
+        self.assertIs(self.server.runs[ids[ADDED[1]]]["summary"]["included"], False)
+
+    def test_failed_search_is_not_taken_for_a_deletion(self):
+        self.results.to_wandb()
+        graphql = self.server.graphql
+        refusal = 403, {"errors": [{"message": "permission denied"}]}
+        self.server.graphql = lambda query, variables: refusal if "project(" in query else graphql(query, variables)
+        with self.assertRaisesRegex(Exception, "permission denied|403"):
+            self.results.to_wandb()
+        self.assert_complete()
+
+    def test_record_without_suffixes_is_read(self):
+        self.results.to_wandb()
+        self.server.runs = {run_id.partition("-")[0]: run for run_id, run in self.server.runs.items()}
+        self.record.write_text(re.sub(r'"suffix": "[^"]*", ', "", self.record.read_text()))
+        self.assertNotIn("suffix", self.record.read_text())
+        self.server.delete(self.server.ids()[FIRST[0]])
+        self.assertEqual(self.results.to_wandb(), FIRST[:1])
+        self.assert_complete()
+
+    def test_offline_files_continue_the_runs_of_the_server(self):
+        self.results.to_wandb()
+        self.results.to_wandb(mode="offline")
+        files = self.results.directory.glob("wandb/offline-run-*/*.wandb")
+        self.assertCountEqual([file.stem.removeprefix("run-") for file in files], self.server.runs)
