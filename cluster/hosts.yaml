@@ -16,6 +16,7 @@
 # idle_only: false          # true: workers run only while nobody uses the host, and only on free cores
 # nice: 0                   # up to 19; higher values mean lower priority
 # directory: .local/share/heatsweep   # for the program and checkpoints; absolute, or relative to the home directory
+# keep_cache: false         # true: images and features stay on the host for later studies
 # environment:              # environment variables of the workers
 #   HEATSWEEP_CACHE: /scratch/alice/heatsweep
 

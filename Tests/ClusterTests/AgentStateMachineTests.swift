@@ -67,13 +67,14 @@ struct AgentStateMachineTests {
     expect(granted(), at: 2, gives: [])
     expect(.tick, at: 2, gives: [.report(inUse, workerCount: 0)])
     expect(polled(), at: 3, gives: [])
+    expect(.tick, at: 3, gives: [.checkConnection])
+    expect(.coordinatorFound, at: 3, gives: [])
     expect(granted(), at: 3, gives: [.start(worker: "b")])
-    expect(.tick, at: 121, gives: [.kill(worker: "a"), .report(.available, workerCount: 1)])
+    expect(.tick, at: 121, gives: [.kill(worker: "a"), .checkConnection, .report(.available, workerCount: 1)])
   }
 
   @Test mutating func `worker is restarted after any number of signals`() {
     start()
-    expect(.disconnected, at: 0, gives: [])
     for second in stride(from: 10, to: 200, by: 10) {
       expect(.exited(worker: "a", .killed), at: second, gives: [])
       expect(granted(), at: second, gives: [.start(worker: "a")])
@@ -110,7 +111,24 @@ struct AgentStateMachineTests {
     expect(granted(), at: 100, gives: [])
     expect(.exited(worker: "b", .dismissed), at: 100, gives: [])
     expect(.tick, at: 100, gives: [])
-    #expect(machine.phase == .ended(.noWorkerIsLeft))
+    #expect(machine.phase == .ended(.stopped(removesFiles: true)))
+  }
+
+  @Test mutating func `agent whose study dies during a pause starts no worker, and cleans up after ten minutes`() {
+    let pause = HostAvailability.paused(user: "bob", until: "")
+    expect(.locked(current: [], outdated: []), at: 0, gives: [])
+    expect(.adopted, at: 0, gives: [])
+    expect(polled(pause), at: 0, gives: [])
+    expect(.disconnected, at: 0, gives: [])
+    expect(.tick, at: 120, gives: [.checkConnection, .report(pause, workerCount: 0)])
+    expect(.coordinatorFound, at: 120, gives: [])
+    expect(polled(), at: 200, gives: [])
+    for second in stride(from: 200, through: 800, by: 20) {
+      expect(granted(), at: second, gives: [])
+      expect(.tick, at: second, gives: [.checkConnection])
+      expect(.coordinatorNotFound, at: second, gives: [])
+    }
+    #expect(machine.phase == .ended(.stopped(removesFiles: true)))
   }
 
   @Test(arguments: [(megabytes: 210, seconds: 3), (100, 601)])

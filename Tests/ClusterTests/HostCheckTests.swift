@@ -114,7 +114,8 @@ import Testing
     host.device = device
     host.workersPerGPU = 3
     host.threads = 2
-    let facts = try facts("tar yes", "tar yes\nheatsweep-host gpus 2")
+    var facts = try facts("tar yes", "tar yes")
+    facts.gpuCount = 2
     #expect(facts.workers(for: host.applyingDevice(study)).count == workers)
   }
 
@@ -135,7 +136,9 @@ import Testing
     defer { try? FileManager.default.removeItem(at: directory) }
     let account = "export SSH_CONNECTION='10.0.0.1 1 10.0.0.2 22'; printf 'Loading modules... ';"
     let process = try PipedProcess(["/bin/sh", "-c", "\(account) \(RemoteScript.check.command)"])
-    let script = RemoteScript.check.script(directory: directory.path, digest: bundle.digest, python: "python3")
+    var host = HostSettings(name: "lab1", address: "lab1")
+    host.directory = directory.path
+    let script = RemoteScript.check.script(for: host, digest: bundle.digest)
     process.write(Data("\(script)\n".utf8))
     process.wait()
     let text = process.outputText

@@ -62,14 +62,14 @@ import Testing
   }
 
   @Test func `hosts of a launch are not contacted if anybody can have written their file`() throws {
-    let launch = folder.appending(path: StudyStore.activeHostsFileName)
+    let launch = OutputEntry.activeHosts.url(in: folder)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
-    let error = #expect(throws: DocumentError.self) { try OrphanedWorkers.stop(in: folder) }
+    let error = #expect(throws: DocumentError.self) { try HostCleanup.stopWorkers(in: folder) }
     #expect(error?.description.contains("can be written by all users") == true)
     // A copy of another person's directory has the right owner and mode.
     try #require(chmod(launch.path, 0o644) == 0)
-    let copied = #expect(throws: HeatsweepError.self) { try OrphanedWorkers.stop(in: folder) }
+    let copied = #expect(throws: HeatsweepError.self) { try HostCleanup.stopWorkers(in: folder) }
     #expect(copied?.description.contains("no record that you started workers on these hosts") == true)
   }
 

@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import Launchers
 import Testing
@@ -81,6 +82,7 @@ import Testing
 
   @Test(arguments: [
     (session, "alice"), ("", nil), (session.replacing("IdleHint=no", with: "IdleHint=yes"), nil),
+    (session + "LockedHint=no\n", "alice"), (session + "LockedHint=yes\n", nil),
     // A text session, such as an ssh connection without a terminal, is never reported as idle.
     (session.replacing("wayland", with: "tty"), nil), (session.replacing("Class=user", with: "Class=greeter"), nil),
     (session.replacing("Active=yes", with: "Active=no"), nil),

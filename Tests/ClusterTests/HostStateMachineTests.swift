@@ -1,3 +1,4 @@
+import Coordination
 import Foundation
 import Launchers
 import Processes
@@ -13,12 +14,15 @@ import Testing
     return try ProgramBundle(files: ["heatsweep": file])
   }
 
-  private func machine(workers: Int? = 2, mayHaveWorkers: Bool = false) throws -> HostStateMachine {
+  private func machine(workers: Int? = 2, remains: HostRemains = .nothing, device: DeviceSetting = .cpu) throws
+    -> HostStateMachine
+  {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.workers = workers
+    host.device = device
     return HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1,
-      mayHaveWorkers: mayHaveWorkers)
+      remains: remains)
   }
 
   func facts(program: Bool = true, extra: String = "") throws -> String {
@@ -61,7 +65,8 @@ import Testing
 
   /// Lets the agent confirm a stop, and exit.
   @discardableResult private func confirmStop(_ machine: inout HostStateMachine, at now: Duration) -> [HostAction] {
-    machine.handle(.stopped, at: now) + machine.processExited(.exited(0), output: "", errors: "", at: now)
+    machine.handle(machine.goal == .remove ? .cleanedUp : .stopped, at: now)
+      + machine.processExited(.exited(0), output: "", errors: "", at: now)
   }
 
   private func description(_ machine: HostStateMachine) -> String? {
@@ -105,7 +110,7 @@ import Testing
     host.port = 2222
     host.jump = "gate"
     var machine = HostStateMachine(
-      host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1, mayHaveWorkers: false)
+      host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
     _ = machine.tick(at: .zero)
     _ = machine.processExited(.exited(255), output: "", errors: "Host key verification failed.\n", at: .zero)
     #expect(machine.reason.contains("Connect once with `ssh -l bob -p 2222 -J gate 10.0.0.7` and accept its key"))
@@ -252,7 +257,7 @@ import Testing
       confirmStop(&machine, at: .zero)
       #expect(machine.cannotStart == (attempt == 3))
     }
-    #expect(!machine.mayHaveWorkers)
+    #expect(machine.remains == .files)
     #expect(try nextRoute(of: &machine)?.endpoint == "tcp://10.1.2.3:5555")
   }
 
@@ -322,7 +327,7 @@ import Testing
     #expect(machine.mayGetTrials)
 
     // The agent of an earlier run may have other settings.
-    var resumed = try self.machine(mayHaveWorkers: true)
+    var resumed = try self.machine(remains: .workers)
     _ = resumed.tick(at: .zero) + resumed.processExited(.exited(255), output: "", errors: "", at: .zero)
     #expect(!resumed.mayGetTrials)
   }
@@ -350,11 +355,11 @@ import Testing
   }
 
   @Test func `a check that succeeds while the launch ends is not mistaken for a stop`() throws {
-    var machine = try machine(mayHaveWorkers: true)
+    var machine = try machine(remains: .workers)
     _ = machine.tick(at: .zero)
     _ = machine.setGoal(.shutDown(isComplete: false), at: .zero)
     #expect(machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero).isEmpty)
-    #expect(machine.phase == .stopped && machine.mayHaveWorkers)
+    #expect(machine.phase == .stopped && machine.remains == .workers)
   }
 
   @Test func `a stop that the agent has not confirmed is repeated`() throws {
@@ -395,12 +400,47 @@ import Testing
     var new = try machine()
     _ = new.setGoal(.remove, at: .zero)
     #expect(new.phase == .stopped)
-    var resumed = try machine(mayHaveWorkers: true)
+    var resumed = try machine(remains: .workers)
     _ = resumed.setGoal(.remove, at: .zero)
     #expect(resumed.tick(at: .zero) == [.runPreflightCheck])
-    // Without the program there, no worker can be running.
+    // Another build may have left them.
     _ = resumed.processExited(.exited(0), output: try facts(program: false), errors: "", at: .zero)
-    #expect(resumed.phase == .stopped)
+    #expect(resumed.processExited(.exited(0), output: "", errors: "", at: .zero).contains(.send(.stopAndCleanUp)))
+  }
+
+  @Test func `files of a stopped run are removed from a removed host, but are no reason to look for workers`() throws {
+    var removed = try machine(remains: .files)
+    var stopped = removed
+    _ = removed.setGoal(.remove, at: .zero) + stopped.setGoal(.stopOrphans, at: .zero)
+    #expect(removed.tick(at: .zero) == [.runPreflightCheck] && stopped.phase == .stopped)
+  }
+
+  @Test(
+    arguments: [
+      (#"{"count": 2, "description": "2 GPUs", "hasProblem": false}"#, 2, nil),
+      (#"{"count": 0, "description": "no GPU found", "hasProblem": false}"#, 6, nil),
+      (#"{"count": 0, "description": "old\tdriver", "hasProblem": true}"#, 6, "training on the CPU: old driver"),
+      (#"{"count": -1, "description": "", "hasProblem": false}"#, 6, "training on the CPU: the test of the GPUs has"),
+      ("Segmentation fault", 6, "training on the CPU: the test of the GPUs has crashed"),
+    ] as [(String, Int, String?)])
+  func `host gets a worker per usable GPU, or else per core and a notice`(output: String, count: Int, notice: String?)
+    throws
+  {
+    var machine = try machine(workers: nil, device: .auto)
+    _ = machine.tick(at: .zero)
+    #expect(machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero) == [.testGPUs])
+    var lost = machine
+    #expect(lost.processExited(.exited(255), output: "", errors: "", at: .zero) == [.statusChanged])
+    let actions = machine.processExited(.exited(0), output: "welcome\n\(output)\n", errors: "", at: .zero)
+    #expect("\(actions)".contains("workers: \(count))") && actions.count == (notice == nil ? 1 : 2), "\(actions)")
+    #expect("\(actions)".contains(notice ?? "startAgent"))
+  }
+
+  @Test func `host that has to use a GPU waits until one works`() throws {
+    var machine = try machine(device: .gpu)
+    _ = machine.tick(at: .zero) + machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
+    _ = machine.processExited(.exited(139), output: "", errors: "", at: .zero)
+    #expect(machine.isPaused && machine.reason.hasPrefix("cannot run workers: the test of the GPUs has crashed"))
   }
 
   /// Lets the next check succeed, and returns the route of the agent; `nil` if none is started.
@@ -430,6 +470,7 @@ import Testing
   @Test func `a host that forbids a tunnel never gets one`() throws {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = false
+    host.device = .cpu
     host.jump = "gate"
     let bundle = try Self.bundle.get()
     var machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
@@ -450,6 +491,7 @@ import Testing
   @Test func `the port of a tunnel changes only if it is in use`() throws {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = true
+    host.device = .cpu
     var machine = HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
 

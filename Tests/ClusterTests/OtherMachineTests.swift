@@ -25,6 +25,24 @@ import Testing
     #expect(coordinator.output == (try FixtureSweep.expectedOutput(["waits", "plain"])))
   }
 
+  @Test func `checkpoints that are damaged on a host are replaced by the coordinator's`() throws {
+    let sweep = try FixtureSweep(["waits"])
+    let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint, environment: ["FIXTURE_LEASE": "2"])
+    let first = try sweep.startWorker(sweep.endpoint, name: "first", directory: "host")
+    try eventually("the last checkpoint has been uploaded") { sweep.exists("output/models/t0/checkpoint-5") }
+    first.signal(SIGKILL)
+    try first.exitCode()
+    let host = sweep.root.appending(path: "host")
+    for path in try FileManager.default.subpathsOfDirectory(atPath: host.path) where path.contains("checkpoint-") {
+      try Data("damaged".utf8).write(to: host.appending(path: path))
+    }
+    let second = try sweep.startWorker(sweep.endpoint, name: "second", directory: "host")
+    try eventually("the trial starts again") { (try? sweep.trainings("t0", in: "host").count) == 2 }
+    #expect(try sweep.trainings("t0", in: "host").last == "attempt 2 from step 5")
+    try sweep.release()
+    #expect(try coordinator.exitCode() == 0 && second.exitCode() == 0)
+  }
+
   @Test func `trial resumes from the previous checkpoint if the latest is damaged`() throws {
     let sweep = try FixtureSweep(["waits", "plain"])
     let first = try sweep.start(workers: 1)

@@ -45,6 +45,12 @@ import ZeroMQ
     environment["SLURM_JOB_ID"] = "7"
     #expect(SlurmCommand.removedVariables(of: environment) == ["CUDA_VISIBLE_DEVICES", "SBATCH_WAIT", "SLURM_JOB_ID"])
   }
+
+  @Test func `defaults for sbatch are kept, except GPUs for the coordinator`() {
+    let environment = ["SBATCH_TIMELIMIT": "", "SBATCH_MEM_PER_NODE": "", "SBATCH_GRES": "", "SBATCH_MEM_PER_GPU": ""]
+    #expect(SlurmCommand.removedVariables(of: environment).isEmpty)
+    #expect(SlurmCommand.removedVariables(of: environment, allowsGPUs: false) == ["SBATCH_GRES", "SBATCH_MEM_PER_GPU"])
+  }
 }
 
 /// The addresses under which workers look for a coordinator.

@@ -38,6 +38,16 @@ struct WorkerStateMachineTests {
     #expect(actions.contains(.exit(.yielded)) == exits)
   }
 
+  @Test(arguments: [true, false]) func `worker of a dead study makes room for another one`(hasResult: Bool) {
+    var machine = trainingWorker()
+    if hasResult { _ = machine.didFinish(report, at: .zero) }
+    let second = (1...100).first { second in
+      machine.yield(at: .seconds(second))
+      return machine.tick(at: .seconds(second)).contains(hasResult ? .exit(.yielded) : .cancel(attempt))
+    }
+    #expect(second == (hasResult ? 5 : 30))
+  }
+
   @Test func `yielding worker that has just started gets time to take a trial`() {
     var machine = machine()
     machine.yield(at: .seconds(9))

@@ -19,7 +19,13 @@ struct SimulatedGPUTests {
     device.buffer(repeating: 1, count: size * 250_000)
   }
 
-  @Test func `exhausted memory is an error until some is freed`() throws {
+  @Test(arguments: [
+    "CUDA out of memory", "CUDA error: CUBLAS_STATUS_ALLOC_FAILED when calling `cublasCreate(handle)`",
+    "GET was unable to find an engine to execute this computation",
+    "cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_DEVICE_ALLOCATION_FAILED",
+  ])
+  func `exhausted memory is an error until some is freed`(message: String) throws {
+    try gpu.setMemoryError(message)
     gpu.limitMemory(to: 100_000_000)
     var buffers = [buffer(ofSize: 40), buffer(ofSize: 40)]
     try device.throwPendingError()

@@ -182,6 +182,7 @@ struct TorchDeviceTests {
       "cannot import PyTorch: ImportError: libcudnn.so.9: cannot open shared object file: No such file or directory",
       "pip install"
     ), ("__version__ = '2.4.1+cu121'", "PyTorch 2.4.1+cu121 is too old", "pip install"),
+    ("__version__ = '2.12.1+cu130'", "PyTorch 2.12.1+cu130 is too old", "2.13 or newer"),
     (
       """
       __version__ = "2.16.0+cpu"
@@ -224,7 +225,7 @@ struct TorchDeviceTests {
       URL(filePath: "/usr/bin/install"), arguments: [directory.appending(path: "script").path, interpreter.path])
     copy.waitUntilExit()
     let failure = #expect(throws: GPUProbe.Failure.self) {
-      try GPUProbe.run(python: interpreter.path, devices: directory.path)
+      try GPUProbe.run(python: interpreter.path, environment: ["HEATSWEEP_DEVICES": directory.path])
     }
     let description = failure?.description ?? ""
     #expect(description.hasPrefix("a GPU was found, but ") && description.hasSuffix(reason), "\(description)")

@@ -35,6 +35,11 @@ package struct SimulatedGPU: @unchecked Sendable {
   /// `SharedState` in `gpu.cpp`.
   private let state: UnsafeMutablePointer<Int64>
 
+  private let library: UnsafeMutableRawPointer?
+
+  /// A library that `libtorch.so` needs, and that only `torch.py` knows how to find.
+  private static let runtimePath = "nvidia/libsimulated_cudart.so"
+
   // `gpu.cpp` has 100 GPUs.
   private static let reusedIndices = 0..<30
   private static let exclusiveIndices = 30..<100
@@ -56,9 +61,10 @@ package struct SimulatedGPU: @unchecked Sendable {
   private init(index: Int) throws {
     let directory = try #require(Self.directory).get()
     let libraries = directory.appending(path: "lib").path
-    device = try TorchDevice(
-      TorchInstallation(version: "simulated", libraryDirectory: libraries), .cuda, index: index)
-    let library = dlopen("\(libraries)/libtorch.so", RTLD_NOW)
+    var installation = TorchInstallation(version: "simulated", libraryDirectory: libraries)
+    installation.preloadedLibraries = [directory.appending(path: Self.runtimePath).path]
+    device = try TorchDevice(installation, .cuda, index: index)
+    library = dlopen("\(libraries)/libtorch.so", RTLD_NOW)
     typealias State = @convention(c) (Int32) -> UnsafeMutablePointer<Int64>
     state = unsafeBitCast(try #require(dlsym(library, "simulated_gpu")), to: State.self)(Int32(index))
   }
@@ -73,6 +79,13 @@ package struct SimulatedGPU: @unchecked Sendable {
   /// Limits the memory that can be reserved from now on.
   package func limitMemory(to size: Int) {
     state[0] = Int64(size)
+  }
+
+  /// Sets the words in which a lack of memory is reported.
+  package func setMemoryError(_ text: String) throws {
+    typealias Setter = @convention(c) (Int32, UnsafePointer<CChar>) -> Void
+    let set = unsafeBitCast(try #require(dlsym(library, "simulated_gpu_set_memory_error")), to: Setter.self)
+    set(Int32(device.index), text)
   }
 
   /// All calls fail after some more operators.
@@ -140,10 +153,14 @@ extension SimulatedGPU {
     let libraries = pyTorch.libraryDirectory
     let unfinished = library.path + ".unfinished"
     let headers = URL(filePath: libraries).deletingLastPathComponent().appending(path: "include").path
+    let runtime = directory.appending(path: runtimePath)
+    try runtime.deletingLastPathComponent().makeDirectory()
+    let name = "-Wl,-soname,\(runtime.lastPathComponent)"
+    try PipedProcess([compiler, "-shared", name, "-x", "c++", "/dev/null", "-o", runtime.path]).wait()
     let compilation = try PipedProcess([
       compiler, "-std=c++20", "-O1", "-w", "-fPIC", "-shared", "-I\(headers)",
       "-I\(headers)/torch/csrc/api/include", source.path, "-o", unfinished, "-L\(libraries)", "-Wl,--no-as-needed",
-      "-ltorch_cpu", "-lc10", "-Wl,-rpath,\(libraries)",
+      "-ltorch_cpu", "-lc10", runtime.path, "-Wl,-rpath,\(libraries)",
     ])
     guard compilation.wait() == .exited(0) else {
       throw HeatsweepError("\(source.path) cannot be compiled: \(compilation.errorText)")

@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 import TestKit
 import Testing
 
@@ -52,16 +53,67 @@ extension EndToEndTests {
         ["run", "tiny.yaml", "--output", "output", "--device", "gpu"] + options, environment: environment)
     }
 
-    /// Two workers share each GPU. One GPU stops working during their first trials, after two self-tests of 330
+    /// Two workers share each GPU. One GPU stops working during their first trials, after three self-tests of 330
     /// operators.
     @Test(.needsSimulatedGPU) func `trials of a GPU that stops working resume on another one`() throws {
       let sandbox = try StudySandbox()
-      let run = try start(sandbox, on: [(0, 0), (0, 1200)], ["--workers-per-gpu", "2"])
+      let run = try start(sandbox, on: [(0, 0), (0, 1530)], ["--workers-per-gpu", "2"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("simulated GPU 1: PyTorch: CUDA error: unspecified launch failure"), "\(run.errors)")
       #expect(!run.errors.contains(" failed on "), "\(run.errors)")
       #expect(try sandbox.results().values.allSatisfy { $0["worker_device"] == "simulated GPU 0" })
       try expectResultsOfCPU(sandbox, count: 8)
+    }
+
+    /// The GPUs pass the test in Python. They fail that of heatsweep, or during the first trial.
+    @Test(.needsSimulatedGPU, arguments: [50, 900], [false, true])
+    func `machine whose GPU does not work trains on all its cores, and says why`(operators: Int, isHost: Bool) throws {
+      let (sandbox, path) = try FakeHosts.sandbox(hosts: "")
+      let devices = try SimulatedGPU.makeGPUs([(0, operators)], in: sandbox.root.appending(path: "devices"))
+      let variables = devices.map { "\($0): \($1)" }.joined(separator: ", ")
+      try sandbox.write(
+        "{directory: \(FakeHosts.directory.path), hosts: [here], environment: {\(variables)}}", to: "hosts.yaml")
+      try sandbox.write(SmallStudy.text(arms: ["{name: a, epochs: 10}"], trials: 4), to: "small.yaml")
+      let run = try sandbox.start(
+        ["run", "small.yaml", "--output", "output"] + (isHost ? ["--hosts", "hosts.yaml"] : []),
+        environment: isHost ? path : devices)
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      #expect(run.errors.contains(/training on the CPU.*unspecified launch failure/), "\(run.errors)")
+      #expect(try Set(sandbox.column("worker_device").values) == ["CPU"])
+      #expect(sandbox.exists("logs/\(isHost ? "here" : "worker")-\(min(AvailableCores.count, 4)).log"))
+    }
+
+    @Test(.needsSimulatedGPU) func `workers avoid a GPU that fails its self-test`() throws {
+      let sandbox = try StudySandbox()
+      let environment = try SimulatedGPU.makeGPUs([(0, 0), (0, 0)], in: sandbox.root.appending(path: "devices"))
+      let run = try sandbox.start(
+        ["run", "tiny.yaml", "--output", "output", "--workers", "2", "--trials", "1"],
+        environment: environment.merging(["SIMULATED_UNSUPPORTED_GPU": "0"]) { $1 })
+      #expect(try run.waitForExit() == 0 && !run.errors.contains("ended with"), "\(run.errors)")
+      #expect(try Set(sandbox.column("worker_device").values) == ["simulated GPU 1"])
+    }
+
+    @Test(.needsSimulatedGPU, arguments: [[:], ["CUDA_VISIBLE_DEVICES": "0"], ["SLURM_GPUS_ON_NODE": "1"]])
+    func `job of Slurm uses a GPU only if it was given one`(allocation: [String: String]) throws {
+      let sandbox = try StudySandbox()
+      var environment = try SimulatedGPU.makeGPUs([(0, 0)], in: sandbox.root.appending(path: "devices"))
+      environment["SLURM_JOB_ID"] = "7"
+      let worker = try sandbox.start(
+        ["worker", "--connect", "missing"], environment: environment.merging(allocation) { $1 })
+      try eventually("it has chosen its device: \(worker.errors)") { worker.errors.contains("started") }
+      #expect(worker.errors.contains("on the CPU: Slurm has given this job no GPU") == allocation.isEmpty)
+      #expect(worker.errors.contains("on the CPU") == allocation.isEmpty, "\(worker.errors)")
+    }
+
+    @Test(.needsSimulatedGPU) func `worker whose GPU fails exits with a code after which Kubernetes replaces it`()
+      throws
+    {
+      let sandbox = try StudySandbox()
+      let environment = try SimulatedGPU.makeGPUs([(0, 500)], in: sandbox.root.appending(path: "devices"))
+      let endpoint = "ipc://\(sandbox.root.path)/socket"
+      _ = try sandbox.start(["coordinator", "tiny.yaml", "--output", "output", "--bind", endpoint])
+      let worker = try sandbox.start(["worker", "--connect", endpoint], environment: environment)
+      #expect(try worker.waitForExit() == 69 && worker.errors.contains("stopped working"), "\(worker.errors)")
     }
 
     /// The second GPU has enough memory for the self-test only, and the third stops working near the end.

@@ -11,6 +11,11 @@ extension EndToEndTests {
     /// are gated for the owner `gated`, and redirects the weights to another host, as the real one does.
     private static let hub = #"""
       import http.server, json, pathlib, sys, threading
+      troubles = {
+          "busy": [(503,), (200, ("Content-Length", "9")), (429, ("Retry-After", "1")),
+                   (429, ("RateLimit", '"resolvers";r=0;t=2'))],
+          "closed": [(429, ("Retry-After", "86400"))],
+      }
       class Handler(http.server.BaseHTTPRequestHandler):
           def do_GET(self):
               is_hub, token = self.server is hub, self.headers["Authorization"]
@@ -18,8 +23,16 @@ extension EndToEndTests {
               _, owner, model, _, _, name = self.path.split("/")
               if is_hub and owner == "gated" and token != "Bearer hf_secret":
                   return self.send_error(401)
-              if (owner, name) in [("busy", "preprocessor_config.json"), ("pickled", "model.safetensors")]:
-                  return self.send_error(503 if owner == "busy" else 404)
+              if (owner, name) in [("broken", "preprocessor_config.json"), ("pickled", "model.safetensors")]:
+                  return self.send_error(400 if owner == "broken" else 404)
+              if owner == "limited" and token is None and is_hub:
+                  return self.send_error(429)
+              if owner in troubles and troubles[owner]:
+                  status, *headers = troubles[owner].pop(0)
+                  self.send_response(status)
+                  for header in headers:
+                      self.send_header(*header)
+                  return self.end_headers()
               if is_hub and name == "model.safetensors":
                   self.send_response(302)
                   self.send_header("Location", f"http://localhost:{storage.server_port}{self.path}")
@@ -102,6 +115,26 @@ extension EndToEndTests {
     }
 
     @Test(.enabled(if: Python.withModules("ssl") != nil, "needs Python"))
+    func `download is repeated when the Hub says, and with the token if that lifts its limit`() throws {
+      let python = URL(filePath: try #require(Python.withModules("ssl")).path)
+      let hub = try ProgramRun(["-c", Self.hub, Self.models.path], in: sandbox.root, program: python)
+      try eventually("the hub listens: \(hub.errors)") { hub.output.hasSuffix("\n") }
+      let endpoint = "http://127.0.0.1:\(hub.output.dropLast())/"
+
+      func fetch(_ owner: String, token: String = "") throws -> ProgramRun {
+        let environment = ["HF_ENDPOINT": endpoint, "HF_HOME": sandbox.root.path, "HF_TOKEN": token, "no_proxy": "*"]
+        return try sandbox.start(["fetch", "\(owner)/tiny-vit"], environment: environment)
+      }
+
+      let busy = try fetch("busy")
+      #expect(try busy.waitForExit() == 0, "\(busy.errors)")
+      #expect(busy.errors.matches(of: /trying again in (\d+) s/).map(\.1) == ["1", "2", "2", "3"], "\(busy.errors)")
+      let limited = try fetch("limited", token: "hf_secret")
+      #expect(try limited.waitForExit() == 0 && !limited.errors.contains("again"), "\(limited.errors)")
+      try expectSingleLineError(try fetch("closed"), ["HTTP status 429", "try again later, or set HF_TOKEN"])
+    }
+
+    @Test(.enabled(if: Python.withModules("ssl") != nil, "needs Python"))
     func `token goes only to the Hub, for gated models, and is neither stored nor printed`() throws {
       let python = URL(filePath: try #require(Python.withModules("ssl")).path)
       let hub = try ProgramRun(["-c", Self.hub, Self.models.path], in: sandbox.root, program: python)
@@ -121,7 +154,7 @@ extension EndToEndTests {
       #expect(sandbox.text("output/report.html").contains("means 0.1, 0.2, 0.3 and the standard deviations 0.5"))
       #expect(try run("fetch", "open/tiny-vit").waitForExit() == 0)
       // A model that is stored without its normalization would later be trained with a wrong one.
-      try expectSingleLineError(try run("fetch", "busy/tiny-vit"), ["cannot download", "preprocessor_config.json"])
+      try expectSingleLineError(try run("fetch", "broken/tiny-vit"), ["cannot download", "preprocessor_config.json"])
       try expectSingleLineError(try run("fetch", "pickled/tiny-vit"), ["heatsweep-pth-to-safetensors"])
       try writeStudy(model: "open/swin")
       try expectSingleLineError(try run("check", "scans.yaml"), ["open/swin", "heatsweep-export-model"])

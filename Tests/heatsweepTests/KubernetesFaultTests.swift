@@ -113,6 +113,14 @@ struct KubernetesFaultTests {
     try cluster.expectFetched()
   }
 
+  @Test func `outage during the validation of an object is not taken for a rejection`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.user.inject(.fail, at: "create --filename=[^[:space:]]*$")
+    let run = try cluster.user.start("exec \(SimulatedCluster.run)")
+    #expect(try run.waitForExit() == 0 && cluster.user.isFaultInjected, "\(run.errors)")
+    try cluster.expectFetched()
+  }
+
   @Test(arguments: ["stop", "run"]) func `command does not retry if kubectl is missing`(command: String) throws {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: false)

@@ -49,7 +49,7 @@ struct ProxyTests {
     try expectError("REQUESTS_CA_BUNDLE is missing.pem", bundle: "missing.pem")
     #expect(!proxy.output.contains("GET"))
     for bundle in ["trusted/proxy.pem", "trusted"] {
-      try expectError("HTTP response code", bundle: bundle)
+      try expectError("HTTP status 404", bundle: bundle)
     }
     #expect(proxy.output.contains("GET /timm/tiny.test/"))
     proxy.signal(SIGKILL)

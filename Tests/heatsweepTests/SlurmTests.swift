@@ -308,7 +308,9 @@ extension EndToEndTests {
 
     @Test func `worker's job outlasts six kills with finished trials in between`() throws {
       try sandbox.write(SmallStudy.text(arms: ["{name: a}", SmallStudy.endlessArm], trials: 7), to: "small.yaml")
-      let study = try cluster.submit(Self.arguments)
+      // Each kill looks like one for lack of memory, for which this cluster has no control groups: srun returns 1.
+      let srun = #"srun() { command srun "$@"; local code=$?; return $((code == 137 ? 1 : code)); }"#
+      let study = try cluster.submit(Self.arguments + ["--prologue", srun])
       var interrupted: Set<String> = []
       try eventually("all jobs end; the worker wrote: \(study.workerLog(1))") {
         // The arms take turns, so that a trial of the first one has finished before each kill.
@@ -411,6 +413,15 @@ extension EndToEndTests {
       let study = try cluster.submit(Self.arguments, through: shell + variables)
       try study.waitForJobs()
       #expect(try sandbox.column("state") == ["size-a-00": "done"], "\(study.coordinatorLog)")
+    }
+
+    @Test func `defaults for sbatch apply to the jobs, or are named`() throws {
+      try sandbox.write(Self.quick, to: "small.yaml")
+      try cluster.setPartition(isUp: false)
+      let variables = ["SBATCH_TIMELIMIT=17", "SBATCH_MEM_PER_NODE=1", "SBATCH_ARRAY_INX=1-3"]
+      let run = try cluster.attempt(variables + [SlurmCluster.program, "run"] + Self.arguments)
+      #expect(run.errors.contains("warning: SBATCH_ARRAY_INX is ignored"), "\(run.errors)")
+      #expect(try cluster.run("squeue", "--noheader", "--format=%l %m") == "17:00 1M\n17:00 1M\n")
     }
 
     @Test func `output directory may have characters that Slurm and shells interpret`() throws {

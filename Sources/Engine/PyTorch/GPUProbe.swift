@@ -12,6 +12,9 @@ package enum GPUProbe {
     package let fix: String?
 
     package static let noGPU = Failure(description: "no GPU found", fix: nil)
+
+    /// The reason, followed by the advice.
+    package var line: String { fix.map { "\(description); \($0)" } ?? description }
   }
 
   /// Less is not enough to train even a small model, besides what PyTorch itself needs.
@@ -19,20 +22,37 @@ package enum GPUProbe {
 
   /// The advice for a PyTorch that cannot be loaded.
   package static let installFix =
-    "install PyTorch \(minVersion) or newer (pip install --force-reinstall torch), or set --python to its interpreter"
+    "install PyTorch \(minVersion) or newer (pip install --upgrade torch), or set --python to its interpreter"
 
   /// The advice for a PyTorch that cannot compute on the GPU.
   package static let driverFix =
     "install the PyTorch build for the GPU's driver (https://pytorch.org/get-started/locally), or update the driver"
 
-  private static let minVersion = "2.10"
+  private static let minVersion = TorchLibrary.minVersion
+
+  /// Slurm sets at least one of these variables in a job with GPUs, and unsets them in the others.
+  private static let allocationVariables = [
+    "SLURM_GPUS_ON_NODE", "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "ZE_AFFINITY_MASK",
+  ]
+
+  /// Throws unless the machine has a GPU that this process may use. Takes no time.
+  package static func requireGPU(_ environment: [String: String] = ProcessInfo.processInfo.environment) throws(Failure)
+  {
+    // Tests choose another directory for the device files.
+    guard hasGPU(environment["HEATSWEEP_DEVICES"] ?? "/dev") else { throw .noGPU }
+    // By default, Slurm does not hide the GPUs of other jobs.
+    guard environment["SLURM_JOB_ID"] == nil || allocationVariables.contains(where: environment.keys.contains) else {
+      throw Failure(description: "Slurm has given this job no GPU", fix: "request one, for example with --gpus=1")
+    }
+  }
 
   /// Takes some seconds if the machine has any GPU, and no time otherwise.
-  /// - Parameter devices: contains the device files of GPUs. Tests choose another directory with the variable.
+  /// - Parameter isOwn: whether a GPU counts even without free memory.
   package static func run(
-    python: String, devices: String = ProcessInfo.processInfo.environment["HEATSWEEP_DEVICES"] ?? "/dev"
+    python: String, environment: [String: String] = ProcessInfo.processInfo.environment,
+    isOwn: (TorchInstallation.GPU) -> Bool = { _ in false }
   ) throws(Failure) -> TorchInstallation {
-    guard hasGPU(devices) else { throw .noGPU }
+    try requireGPU(environment)
     var installation: TorchInstallation
     do {
       installation = try TorchInstallation(python: python)
@@ -46,16 +66,13 @@ package enum GPUProbe {
     guard installation.supportsGPUs else {
       throw Failure(description: "\(subject) was built without support for GPUs", fix: driverFix)
     }
-    installation.gpus.removeAll { $0.freeMemory < minFreeMemory }
+    installation.gpus.removeAll { $0.freeMemory < minFreeMemory && !isOwn($0) }
     guard installation.gpus.isEmpty else { return installation }
     guard let problem = installation.problem, !problem.contains("out of memory") else {
       throw Failure(
         description: "no GPU has 1 GB of free memory", fix: "wait until other programs have finished, or stop them")
     }
-    // Slurm sets this variable for jobs that have not requested a GPU.
-    let fix =
-      problem == "No CUDA GPUs are available"
-      ? "request a GPU from the batch system, or check the variable CUDA_VISIBLE_DEVICES" : driverFix
+    let fix = problem == "No CUDA GPUs are available" ? "check the variable CUDA_VISIBLE_DEVICES" : driverFix
     throw Failure(description: "\(subject) cannot use it: \(problem)", fix: fix)
   }
 

@@ -1,5 +1,4 @@
 import Files
-import Glibc
 import Kernels
 import Synchronization
 
@@ -49,10 +48,10 @@ package final class TorchDevice: Device {
 
   /// - Throws: the reason why PyTorch, of which a process can use only one installation, or the device cannot be used.
   package init(_ installation: TorchInstallation, _ type: DeviceType, index: Int = 0) throws {
-    library = try TorchLibrary(directory: installation.libraryDirectory)
+    library = try TorchLibrary(installation)
     self.type = type
     self.index = index
-    try describingErrors(check)
+    try check()
   }
 
   /// Throws if the driver does not work, if another process has reserved the GPU, or after an error for which CUDA
@@ -60,24 +59,6 @@ package final class TorchDevice: Device {
   package func check() throws {
     _ = buffer(repeating: 0, count: 1).array
     try throwPendingError()
-  }
-
-  /// Runs `body` and recovers the description of a PyTorch error. Before version 2.13, PyTorch describes errors only on
-  /// standard error, above a page of stack frames. Therefore no other thread may write there while `body` runs.
-  package func describingErrors(_ body: () throws -> Void) throws {
-    guard !library.describesErrors, let log = tmpfile() else { return try body() }
-    let standardError = dup(STDERR_FILENO)
-    dup2(fileno(log), STDERR_FILENO)
-    let result = Result(catching: body)
-    dup2(standardError, STDERR_FILENO)
-    var text = [UInt8](repeating: 0, count: 4096)
-    pread(fileno(log), &text, text.count, 0)
-    close(standardError)
-    fclose(log)
-    let reason = String(decoding: text, as: UTF8.self).firstMatch(of: /Exception in aoti_torch: (.+)/)?.1
-    guard case .failure(let error) = result, let reason else { return try result.get() }
-    // The error is kept, since it may name the function that has failed.
-    throw DeviceError.failed("\(reason) (\(error))")
   }
 
   package func throwPendingError() throws {
@@ -93,6 +74,17 @@ package final class TorchDevice: Device {
 package enum DeviceError: Error, Equatable, CustomStringConvertible {
   case outOfMemory(String)
   case failed(String)
+
+  /// The C interface gives only a text, in which each library reports a lack of memory in its own words. cuDNN finds
+  /// no algorithm whose workspace fits, and cuBLAS and cuDNN cannot initialize themselves for another thread.
+  private static let memoryPhrases = [
+    "out of memory", "can't allocate memory", "_ALLOC_FAILED", "_ALLOCATION_FAILED", "miopenStatusAllocFailed",
+    "OUT_OF_DEVICE_MEMORY", "unable to find an engine", "Unable to find a valid cuDNN", "_STATUS_NOT_INITIALIZED",
+  ]
+
+  init(_ message: String) {
+    self = Self.memoryPhrases.contains(where: message.contains) ? .outOfMemory(message) : .failed(message)
+  }
 
   package var description: String {
     switch self {
@@ -226,9 +218,7 @@ extension TorchDevice {
   private func record(_ message: String) {
     state.withLock { state in
       guard state.error == nil else { return }
-      // GPUs report the first message, and the CPU reports the second.
-      let isOutOfMemory = message.contains("out of memory") || message.contains("can't allocate memory")
-      state.error = isOutOfMemory ? .outOfMemory(message) : .failed(message)
+      state.error = DeviceError(message)
     }
   }
 }

@@ -17,7 +17,7 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
     /// The memory of the GPU in bytes.
     package let totalMemory: Int
 
-    /// The memory that is not in use, in bytes.
+    /// The memory that is not in use, in bytes; 0 if PyTorch cannot compute on the GPU.
     package let freeMemory: Int
 
     package init(type: DeviceType, index: Int, id: String, name: String, totalMemory: Int, freeMemory: Int) {
@@ -35,6 +35,10 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
 
   /// The directory that contains `libtorch.so`.
   package let libraryDirectory: String
+
+  /// The libraries that `import torch` loads by their paths, in that order. It looks for NVIDIA's in all of `sys.path`,
+  /// whereas the loader finds only those that are installed beside PyTorch.
+  package var preloadedLibraries: [String] = []
 
   package let supportsGPUs: Bool
   package internal(set) var gpus: [GPU]
@@ -64,22 +68,29 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
   }
 
   private static let script = """
-    import json, os, torch
+    import contextlib, json, os, sys
+    loaded = []
+    sys.addaudithook(lambda event, values: loaded.append(str(values[0])) if event == "ctypes.dlopen" else None)
+    import torch
+    preloaded = [path for path in loaded if os.path.isabs(path)]
     gpus, problem = [], None
     device = torch.accelerator.current_accelerator() if hasattr(torch, "accelerator") else None
     for index in range(max(torch.accelerator.device_count(), 1) if device else 0):
+        free = total = 0
         try:
             # Fails with the reason if the GPU or its driver cannot be used.
             torch.ones(1, device=f"{device.type}:{index}").add(1).item()
+            free, total = torch.get_device_module(device).mem_get_info(index)
+        except Exception as error:
+            problem = str(error).partition("\\n")[0].partition(". ")[0]
+        with contextlib.suppress(Exception):
             module = torch.get_device_module(device)
-            free, total = module.mem_get_info(index)
             identifier = str(getattr(module.get_device_properties(index), "uuid", f"{device.type}-{index}"))
             gpus.append({"type": device.type, "index": index, "id": identifier, "name": module.get_device_name(index),
                          "totalMemory": total, "freeMemory": free})
-        except Exception as error:
-            problem = str(error).partition("\\n")[0].partition(". ")[0]
     print()
     print(json.dumps({"version": torch.__version__, "libraryDirectory": os.path.dirname(torch.__file__) + "/lib",
-                      "supportsGPUs": device is not None, "gpus": gpus, "problem": problem}))
+                      "preloadedLibraries": preloaded, "supportsGPUs": device is not None, "gpus": gpus,
+                      "problem": problem}))
     """
 }

@@ -6,7 +6,7 @@ import Kernels
 typealias TensorHandle = OpaquePointer
 
 /// The functions of PyTorch's stable C interface (`torch/csrc/stable/c/shim.h` and
-/// `torch/csrc/inductor/aoti_torch/c/shim.h`, PyTorch 2.10 and newer) that heatsweep needs, found at run time: no
+/// `torch/csrc/inductor/aoti_torch/c/shim.h`, see `minVersion`) that heatsweep needs, found at run time: no
 /// header, and nothing to link. They return 0 if they succeeded.
 ///
 /// It is `@unchecked Sendable`, since its properties are constants, and PyTorch allows these calls on any thread.
@@ -16,6 +16,9 @@ final class TorchLibrary: @unchecked Sendable {
 
   /// A value on the stack of `callOperator`: a number, or a pointer to a tensor, a list or an optional value.
   typealias StackValue = UInt64
+
+  /// The first version whose C interface describes errors. Without that, a lack of memory looks like any other one.
+  static let minVersion = "2.13"
 
   let interfaceVersion: UInt64
 
@@ -63,8 +66,8 @@ final class TorchLibrary: @unchecked Sendable {
       TensorHandle, UnsafePointer<Int64>, Int64, UnsafePointer<CChar>, UnsafePointer<Double>, NewTensor
     ) -> Status
 
-  /// The last error of this thread; `nil` before PyTorch 2.13.
-  private let lastError: (@convention(c) () -> UnsafePointer<CChar>?)?
+  /// The last error of this thread.
+  private let lastError: @convention(c) () -> UnsafePointer<CChar>?
 
   /// Sets the number of threads for the calling thread; `nil` if PyTorch was built without OpenMP.
   private let setThreadCount: (@convention(c) (Int32) -> Void)?
@@ -72,9 +75,12 @@ final class TorchLibrary: @unchecked Sendable {
   let elementTypes: [ElementType: Int32]
   let deviceTypes: [DeviceType: Int32]
 
-  /// - Parameter directory: `torch/lib` of a PyTorch installation.
-  init(directory: String) throws {
-    let path = "\(directory)/libtorch.so"
+  init(_ installation: TorchInstallation) throws {
+    // Python's attempts may have failed too. What matters is whether `libtorch.so` can be loaded after them.
+    for path in installation.preloadedLibraries {
+      dlopen(path, RTLD_NOW | RTLD_LOCAL)
+    }
+    let path = "\(installation.libraryDirectory)/libtorch.so"
     // `libtorch.so` has no code. It loads PyTorch's libraries for the CPU and, if there is one, for the GPU.
     guard let library = dlopen(path, RTLD_NOW | RTLD_LOCAL) else {
       throw HeatsweepError("cannot load PyTorch: \(String(cString: dlerror()))")
@@ -86,7 +92,8 @@ final class TorchLibrary: @unchecked Sendable {
 
     func function<Function>(_ name: String, as _: Function.Type = Function.self) throws -> Function {
       guard let function = optional(name, as: Function.self) else {
-        throw HeatsweepError("\(path): the function \(name) is missing; PyTorch 2.10 or newer is required")
+        throw HeatsweepError(
+          "\(path): the function \(name) is missing; PyTorch \(Self.minVersion) or newer is required")
       }
       return function
     }
@@ -106,7 +113,7 @@ final class TorchLibrary: @unchecked Sendable {
     subtract = try function("aoti_torch_aten_subtract_Tensor")
     fill = try function("aoti_torch_aten_fill__Scalar")
     pad = try function("aoti_torch_aten_pad")
-    lastError = optional("torch_exception_get_what_without_backtrace")
+    lastError = try function("torch_exception_get_what_without_backtrace")
     setThreadCount = optional("omp_set_num_threads")
     allocate = try function("_Znwm")
 
@@ -130,13 +137,8 @@ final class TorchLibrary: @unchecked Sendable {
     deviceTypes = try constants("aoti_torch_device_type")
   }
 
-  /// The message of all errors unless `describesErrors` is true.
-  private static let unknownError = "PyTorch reported an error"
-
-  var describesErrors: Bool { lastError != nil }
-
   var errorMessage: String {
-    guard let message = lastError?() else { return Self.unknownError }
+    guard let message = lastError() else { return "PyTorch reported an error" }
     let lines = String(cString: message).split(whereSeparator: \.isNewline)
     return String(lines.first ?? "")
   }

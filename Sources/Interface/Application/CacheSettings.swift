@@ -27,7 +27,7 @@ package struct CacheSettings {
   /// The cache directory; `nil` if a limit of 0 disables the cache.
   var directory: URL? {
     guard limitInGB > 0 else { return nil }
-    return path.map { URL(filePath: $0) } ?? UserDirectory.chosenCache ?? UserDirectory.cache
+    return path.map { URL(filePath: $0) } ?? UserDirectory.cache()
   }
 
   /// Throws `UsageError` if the limit is out of range.

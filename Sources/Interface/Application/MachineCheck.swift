@@ -1,4 +1,3 @@
-import Attribution
 import CProcessor
 import Cluster
 import Documents
@@ -50,21 +49,17 @@ package enum MachineCheck {
       guard let fix = error.fix else { return [.ok("GPU", message)] }
       return [.warning("GPU", message, fix: fix)]
     }
-    let pyTorch: CheckResult
-    do {
-      let device = try TorchDevice(installation, installation.gpus[0].type, index: installation.gpus[0].index)
-      try device.describingErrors { try DeviceCheck.run(on: device) }
-      pyTorch = .ok("PyTorch", installation.version)
-    } catch {
-      let fix = error is HeatsweepError ? GPUProbe.installFix : GPUProbe.driverFix
-      pyTorch = .warning(
-        "PyTorch", "\(installation.version): \(error)", fix: "\(fix); until then, run studies with --device cpu")
-    }
     return installation.gpus.map { gpu in
+      do {
+        _ = try TorchDevice(testing: gpu, of: installation)
+      } catch {
+        let fix = error is HeatsweepError ? GPUProbe.installFix : GPUProbe.driverFix
+        return .warning("GPU \(gpu.index)", "\(gpu.name) is not used: \(error)", fix: fix)
+      }
       let free = Double(gpu.freeMemory).formattedBytes
       let total = Double(gpu.totalMemory).formattedBytes
       return .ok("GPU \(gpu.index)", "\(gpu.name), \(free) of \(total) free")
-    } + [pyTorch]
+    } + [.ok("PyTorch", installation.version)]
   }
 
   private static func checkMemory() -> CheckResult {

@@ -17,12 +17,13 @@ struct RootCommand: ParsableCommand {
         3    a study is incomplete: trials were cancelled, for example by max_time
         64   invalid command line
         65   the output directory is from a newer heatsweep
+        69   the GPU of a worker has failed; restart the worker
         75   a worker lost contact with its coordinator; restart the worker
         130  stopped by Ctrl-C or 'heatsweep stop'; 'heatsweep run DIRECTORY' resumes
       """,
     subcommands: [
       HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self, ProbeCommand.self,
-      WatchdogCommand.self, DescribeCommand.self, LocateReportCommand.self, PredictorCommand.self,
+      WatchdogCommand.self, DescribeCommand.self, LocateReportCommand.self, PredictorCommand.self, GPUsCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

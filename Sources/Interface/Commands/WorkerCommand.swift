@@ -1,5 +1,6 @@
 import ArgumentParser
 import Cluster
+import Coordination
 import Files
 import Foundation
 import Kernels
@@ -16,7 +17,8 @@ struct WorkerCommand: ParsableCommand {
       Waits up to ten minutes for the coordinator and its output directory. Exits when the study is finished. On \
       SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the coordinator.
 
-      Exit codes: 0 study finished, or stopped by a signal; 1 error; 75 no contact with the coordinator for ten minutes.
+      Exit codes: 0 study finished, or stopped by a signal; 1 error; 69 its GPU has failed; 75 no contact with the \
+      coordinator for ten minutes.
       """)
 
   @Option(
@@ -68,28 +70,50 @@ struct WorkerCommand: ParsableCommand {
     CurrentExecutable.restoreProcessName()
     RemoteScript.restoreLibraryPath()
     Threads.setCount(threads)
+    // A launcher starts no workers during a pause.
+    if identity == nil { waitForEndOfPause() }
+    let (exit, signal) = try work()
+    // By now, the worker is released, so that its socket has sent the last message.
+    if let signal {
+      // A launcher recognizes by the signal that the coordinator still needs the worker.
+      if identity != nil { raise(signal) }
+    } else if exit == Worker.pausedExit {
+      guard identity == nil else { throw ExitCode(WorkerEnding.yieldedCode) }
+      // Only a new process frees all memory, also that of a GPU, for the owner of the machine.
+      execv("/proc/self/exe", CommandLine.unsafeArgv)
+      throw HeatsweepError("the worker cannot start again: \(String(cString: strerror(errno)))")
+    }
+  }
+
+  private func waitForEndOfPause() {
+    guard let pause = HostPause.current else { return }
+    Logger.console.notice("this machine is \(pause); waiting")
+    while HostPause.current != nil {
+      sleep(1)
+    }
+  }
+
+  /// Runs a worker. Throws an exit code for its launcher if the worker has failed or should be restarted.
+  /// - Returns: why the worker has ended, and the signal that has stopped it, if any.
+  private func work() throws -> (exit: WorkerExit, signal: Int32?) {
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     // The copies of the keys are deleted when `podKeys` is released.
     defer { withExtendedLifetime(podKeys) {} }
-    let signal = try runUntilExit(makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) }))
-    // A launcher recognizes by the signal that the coordinator still needs the worker. The worker is released by now,
-    // so that its socket has sent the last message.
-    if identity != nil, let signal { raise(signal) }
-  }
-
-  /// Runs the worker. Throws an exit code for its launcher if the worker has failed or should be restarted.
-  /// - Returns: the signal that has stopped the worker, if any.
-  private func runUntilExit(_ worker: Worker) throws -> Int32? {
-    switch try worker.run() {
+    let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
+    let exit = try worker.run()
+    switch exit {
     case .drained:
       // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.
       let isPreemptible = trialStartedFile != nil || isPod
       if isPreemptible, worker.stopSignal == SIGTERM { throw ExitCode(EX_TEMPFAIL) }
-      return worker.stopSignal
+      return (exit, worker.stopSignal)
     case .yielded: throw ExitCode(WorkerEnding.yieldedCode)
     case .fault(let reason) where identity != nil && worker.isDiskFull:
       Logger.console.error("\(reason)")
       throw ExitCode(WorkerEnding.diskFullCode)
+    case .fault(let reason) where isPod:
+      Logger.console.error("\(reason)")
+      throw ExitCode(WorkerEnding.faultCode)
     case .coordinatorLost where isPod && !worker.hasJoined:
       Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
       // This exit code counts toward the Job's `backoffLimit`, so that the pod is not replaced forever.

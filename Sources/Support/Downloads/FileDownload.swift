@@ -10,6 +10,16 @@ package struct DownloadError: Error, CustomStringConvertible, Equatable {
 
   /// Whether the server asks for a login, or denies access.
   package var isRefusal: Bool { [401, 403].contains(status) }
+
+  /// Whether the server has had too many requests.
+  package var isRateLimit: Bool { status == 429 }
+
+  /// Whether the server is busy or has failed, or the transfer has broken off. A machine without a connection is not
+  /// kept waiting.
+  package var isTemporary: Bool { isRateLimit || [200, 408].contains(status) || (500..<600).contains(status) }
+
+  /// The seconds after which the server asks to be tried again; 0 if it does not say.
+  package var retryAfter = 0
 }
 
 /// Downloads a file with libcurl, which follows redirects and uses the proxy that the environment names.
@@ -22,9 +32,21 @@ package final class FileDownload {
     "/etc/ssl/cert.pem",
   ]
 
-  /// A bearer token, which is sent only if the server refuses the request without it. libcurl keeps it from the other
-  /// hosts to which a request is redirected.
+  /// The seconds before each repetition, as in `huggingface_hub`.
+  private static let retryDelays = [1, 2, 4, 8, 8]
+
+  /// The longest delay in seconds that a server may ask for. The rate limits of the Hub last five minutes.
+  private static let maxRetryDelay = 600
+
+  /// A bearer token, which is sent only if the server refuses or limits requests without it. libcurl keeps it from the
+  /// other hosts to which a request is redirected.
   package var token: String?
+
+  /// Called before each repetition, with the error and the seconds of the delay.
+  package var willRetry: (DownloadError, _ seconds: Int) -> Void = { _, _ in }
+
+  /// The seconds until the rate limit of the latest answer ends, if it is used up.
+  private var rateLimitReset: Int?
 
   private let source: String
   private let reportProgress: (_ bytes: Int) -> Void
@@ -37,11 +59,24 @@ package final class FileDownload {
 
   /// Downloads the file. If an error is thrown, there is no file at `target`.
   package func write(to target: URL) throws(DownloadError) {
-    do throws(DownloadError) {
-      try write(to: target, token: nil)
-    } catch {
-      guard error.isRefusal, let token else { throw error }
-      try write(to: target, token: token)
+    var sentToken: String?
+    var delays = Self.retryDelays[...]
+    while true {
+      do throws(DownloadError) {
+        return try write(to: target, token: sentToken)
+      } catch {
+        if error.isRefusal || error.isRateLimit, sentToken != token {
+          sentToken = token
+          continue
+        }
+        guard error.isTemporary, error.retryAfter <= Self.maxRetryDelay, let delay = delays.popFirst() else {
+          throw error
+        }
+        // The server's time is rounded down.
+        let seconds = error.retryAfter > 0 ? error.retryAfter + 1 : delay
+        willRetry(error, seconds)
+        sleep(UInt32(seconds))
+      }
     }
   }
 
@@ -52,6 +87,7 @@ package final class FileDownload {
     guard let file = fopen(target.path, "we") else {
       throw DownloadError(description: "\(target.path): \(String(cString: strerror(errno)))")
     }
+    rateLimitReset = nil
     configure(handle)
     if let token { heatsweep_curl_set_bearer_token(handle, token) }
     heatsweep_curl_set_output(handle, file)
@@ -59,14 +95,20 @@ package final class FileDownload {
     if fclose(file) != 0, code == CURLE_OK { code = CURLE_WRITE_ERROR }
     guard code != CURLE_OK else { return }
     unlink(target.path)
-    let status = heatsweep_curl_get_number(handle, CURLINFO_RESPONSE_CODE)
-    throw DownloadError(description: reason(for: code, of: handle), status: Int(status))
+    // A full disk is no fault of the server.
+    let status = code == CURLE_WRITE_ERROR ? 0 : heatsweep_curl_get_number(handle, CURLINFO_RESPONSE_CODE)
+    throw DownloadError(
+      description: reason(for: code, of: handle), status: status,
+      retryAfter: rateLimitReset ?? heatsweep_curl_get_retry_after(handle))
   }
 
   /// Describes a failure, with the settings of the environment that may have caused it.
   private func reason(for code: CURLcode, of handle: UnsafeMutableRawPointer) -> String {
     var reason = String(cString: curl_easy_strerror(code))
     guard code != CURLE_WRITE_ERROR else { return reason }
+    if code == CURLE_HTTP_RETURNED_ERROR {
+      reason = "HTTP status \(heatsweep_curl_get_number(handle, CURLINFO_RESPONSE_CODE))"
+    }
     // A redirect may have led to a host with another proxy.
     let address = heatsweep_curl_get_text(handle, CURLINFO_EFFECTIVE_URL).map { String(cString: $0) } ?? source
     if let proxy = Proxy(for: address, environment: ProcessInfo.processInfo.environment) {
@@ -112,6 +154,16 @@ package final class FileDownload {
       return 0
     }
     heatsweep_curl_set_progress(handle, callback, context)
+    let readHeader: curl_write_callback = { bytes, _, count, context in
+      guard let context else { return count }
+      let line = String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self)
+      // The Hub states its limits in this header, with the remaining requests and seconds, instead of `Retry-After`.
+      if let match = line.lowercased().prefixMatch(of: /ratelimit:.*;\s*r=0\s*;\s*t=(\d+)/) {
+        Unmanaged<FileDownload>.fromOpaque(context).takeUnretainedValue().rateLimitReset = Int(match.1)
+      }
+      return count
+    }
+    heatsweep_curl_set_header_reader(handle, readHeader, context)
   }
 
   /// The variable that names the trusted certificates, as for Python's `requests` and the program `curl`.

@@ -3,10 +3,7 @@ import Foundation
 /// The user's directories for files of heatsweep (XDG Base Directory Specification).
 package enum UserDirectory {
   /// `$HOME`, which Foundation ignores, or else the user's directory in the system's database.
-  package static var home: URL {
-    let path = ProcessInfo.processInfo.environment["HOME"] ?? ""
-    return path.hasPrefix("/") ? URL(filePath: path) : FileManager.default.homeDirectoryForCurrentUser
-  }
+  package static var home: URL { home(in: ProcessInfo.processInfo.environment) }
 
   /// Returns a path in which `~/` at the start is replaced by the home directory, as a shell does.
   package static func expandingTilde(in path: String) -> String {
@@ -18,18 +15,30 @@ package enum UserDirectory {
 
   package static var configuration: URL { directory("XDG_CONFIG_HOME", default: ".config") }
 
-  package static var cache: URL { directory("XDG_CACHE_HOME", default: ".cache") }
+  /// Returns the cache of a process with these variables, unless it has the option `--cache`.
+  package static func cache(in environment: [String: String] = ProcessInfo.processInfo.environment) -> URL {
+    chosenCache(in: environment) ?? directory("XDG_CACHE_HOME", default: ".cache", in: environment)
+  }
 
-  /// The directory in `$HEATSWEEP_CACHE`, which replaces `cache`; `nil` if that variable is not set.
-  package static var chosenCache: URL? {
-    ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"].flatMap { $0.isEmpty ? nil : URL(filePath: $0) }
+  /// Returns the directory in `$HEATSWEEP_CACHE`; `nil` if that variable is not set.
+  package static func chosenCache(in environment: [String: String] = ProcessInfo.processInfo.environment) -> URL? {
+    environment["HEATSWEEP_CACHE"].flatMap { $0.isEmpty ? nil : URL(filePath: $0) }
   }
 
   package static var state: URL { directory("XDG_STATE_HOME", default: ".local/state") }
 
-  private static func directory(_ variable: String, default path: String) -> URL {
+  private static func directory(
+    _ variable: String, default path: String, in environment: [String: String] = ProcessInfo.processInfo.environment
+  ) -> URL {
     // The specification requires relative paths to be ignored.
-    let base = ProcessInfo.processInfo.environment[variable].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
-    return (base ?? home.appending(path: path)).appending(path: "heatsweep")
+    (absolutePath(environment[variable]) ?? home(in: environment).appending(path: path)).appending(path: "heatsweep")
+  }
+
+  private static func home(in environment: [String: String]) -> URL {
+    absolutePath(environment["HOME"]) ?? FileManager.default.homeDirectoryForCurrentUser
+  }
+
+  private static func absolutePath(_ value: String?) -> URL? {
+    value.flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
   }
 }

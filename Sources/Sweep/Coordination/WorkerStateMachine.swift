@@ -124,7 +124,7 @@ package struct WorkerStateMachine: Sendable {
       return finishLeaving()
     }
     if case .handingOver = task, !canHandOver(at: now) { return finishTask(at: now) }
-    if task == .idle, now >= idleDeadline, now < yieldEnd { return leave(.yielded, at: now) }
+    if now < yieldEnd, isDispensable(at: now) { return leave(.yielded, at: now) }
     if !isRegistered, now >= nextHello { actions += sendHello(at: now) }
     if isRegistered, now >= nextHeartbeat {
       nextHeartbeat = now + timing.heartbeatInterval
@@ -138,7 +138,18 @@ package struct WorkerStateMachine: Sendable {
     return actions
   }
 
-  /// Makes the worker exit when its trial ends, or if it gets none. The request expires unless it is repeated.
+  /// Whether a worker that has to yield exits now. If its study has died, its result or checkpoint stays on the disk.
+  private func isDispensable(at now: Duration) -> Bool {
+    switch task {
+    case .idle: now >= idleDeadline
+    case .training: now - lastSeen >= timing.leaseDuration
+    case .delivering: now - lastSeen >= timing.suspectTimeout
+    case .stopping, .handingOver: false
+    }
+  }
+
+  /// Makes the worker exit when its trial ends, if it gets none, or if its coordinator is silent. The request expires
+  /// unless it is repeated.
   package mutating func yield(at now: Duration) {
     yieldEnd = now + timing.suspectTimeout
   }

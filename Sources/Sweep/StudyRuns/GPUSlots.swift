@@ -70,6 +70,10 @@ package struct GPUSlots: Sendable {
     }
   }
 
+  func hasWorkers(on gpu: TorchInstallation.GPU) -> Bool {
+    !usedSlots(of: gpu).isEmpty
+  }
+
   /// Throws unless this user owns the directory. Its name is predictable, so others could plant symbolic links in it.
   private func requireOwnDirectory() throws {
     var status = stat()

@@ -54,6 +54,7 @@ extension StudyDirectory {
     FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, to find them again."),
     FieldDefinition(.activeHosts, "The hosts on which workers may be running, for `heatsweep stop`."),
+    FieldDefinition(.hostsWithFiles, "The hosts that may still have images of the study."),
     FieldDefinition(.webToken, "The token of the dashboard of `run`. Only its owner can read it."),
     FieldDefinition(.webAddress, "The address at which `run` has served the dashboard last."),
     FieldDefinition(.webLock, "Locked while `run` serves the dashboard."),
@@ -63,7 +64,7 @@ extension StudyDirectory {
   private static let filesBeforeDatabase: [String] =
     [OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .endpoint, .hostLaunchRecord].map(\.rawValue)
     + BatchSystem.allCases.map(\.folderName)
-    + [StudyStore.activeHostsFileName, WebServerState.tokenName, "keys"]
+    + [OutputEntry.activeHosts.rawValue, OutputEntry.hostsWithFiles.rawValue, WebServerState.tokenName, "keys"]
 
   /// Throws `HeatsweepError` if a directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {

@@ -1,4 +1,5 @@
 import Attribution
+import Cluster
 import Coordination
 import Files
 import Foundation
@@ -31,7 +32,8 @@ package enum TrainingDevice: Sendable {
     case .cpu: return (.cpu, nil)
     case .torchCPU:
       let device = try TorchDevice(TorchInstallation(python: python), .cpu)
-      return (try selfTested(device, name: "PyTorch's CPU", slot: nil), nil)
+      try DeviceCheck.run(on: device)
+      return (.torch(device, name: "PyTorch's CPU", slot: nil), nil)
     case .gpu, .auto:
       do {
         return (try acquireGPU(python: python), nil)
@@ -41,23 +43,20 @@ package enum TrainingDevice: Sendable {
     }
   }
 
+  /// Takes the GPU with the fewest workers among those that work.
   private static func acquireGPU(python: String) throws -> TrainingDevice {
     let installation = try GPUProbe.run(python: python)
-    guard let slot = try slots.acquire(installation.gpus) else {
-      throw HeatsweepError("the GPUs do not have enough memory for more workers")
+    var gpus = installation.gpus
+    var failure: (any Error)?
+    while let slot = try slots.acquire(gpus) {
+      do {
+        return .torch(try TorchDevice(testing: slot.gpu, of: installation), name: slot.gpu.name, slot: slot)
+      } catch {
+        failure = HeatsweepError("\(slot.gpu.name): \(error)")
+        gpus.removeAll { $0 == slot.gpu }
+      }
     }
-    let device = try TorchDevice(installation, slot.gpu.type, index: slot.gpu.index)
-    return try selfTested(device, name: slot.gpu.name, slot: slot)
-  }
-
-  /// - Throws: `HeatsweepError` if the device's results differ from the CPU's.
-  private static func selfTested(_ device: TorchDevice, name: String, slot: GPUSlots.Slot?) throws -> TrainingDevice {
-    do {
-      try device.describingErrors { try DeviceCheck.run(on: device) }
-    } catch {
-      throw HeatsweepError("\(name): \(error)")
-    }
-    return .torch(device, name: name, slot: slot)
+    throw failure ?? HeatsweepError("the GPUs do not have enough memory for more workers")
   }
 
   /// Runs a computation on this device. After an out-of-memory error, `body` may run a second time.
@@ -107,6 +106,14 @@ package enum TrainingDevice: Sendable {
   private static func endProcess(_ reason: String) -> Never {
     Logger.console.error("\(reason)")
     // The handlers of `exit` could crash while other threads are running, so `_exit` skips them.
-    _exit(EXIT_FAILURE)
+    _exit(WorkerEnding.faultCode)
+  }
+}
+
+extension TorchDevice {
+  /// Throws if the GPU cannot be used, or if its results differ from the CPU's.
+  package convenience init(testing gpu: TorchInstallation.GPU, of installation: TorchInstallation) throws {
+    try self.init(installation, gpu.type, index: gpu.index)
+    try DeviceCheck.run(on: self)
   }
 }

@@ -30,6 +30,18 @@ static inline CURLcode heatsweep_curl_set_progress(CURL *handle, curl_xferinfo_c
   return curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, callback);
 }
 
+static inline CURLcode heatsweep_curl_set_header_reader(CURL *handle, curl_write_callback callback, void *context) {
+  curl_easy_setopt(handle, CURLOPT_HEADERDATA, context);
+  return curl_easy_setopt(handle, CURLOPT_HEADERFUNCTION, callback);
+}
+
+// In seconds, also if the header has a date; 0 without the header.
+static inline long heatsweep_curl_get_retry_after(CURL *handle) {
+  curl_off_t seconds = 0;
+  curl_easy_getinfo(handle, CURLINFO_RETRY_AFTER, &seconds);
+  return seconds;
+}
+
 static inline long heatsweep_curl_get_number(CURL *handle, CURLINFO info) {
   long number = 0;
   curl_easy_getinfo(handle, info, &number);

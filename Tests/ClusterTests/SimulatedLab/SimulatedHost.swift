@@ -27,6 +27,7 @@ final class SimulatedHost {
   var agentLastSeen = Duration.zero
   var processes: [String: Process] = [:]
   var isPaused = false
+  var reachesCoordinator = true
 
   /// The time at which `isPaused` has last changed.
   var pauseChange = Duration.zero
@@ -87,11 +88,12 @@ final class SimulatedHost {
       case .kill(let worker): end(worker, .killed, at: now)
       case .yield(let worker): processes[worker]?.machine.yield(at: now)
       case .report(let availability, let count): reports.append(.state(availability, workerCount: count))
-      case .killPreviousAgent, .checkConnection: break
+      case .checkConnection: step(reachesCoordinator ? .coordinatorFound : .coordinatorNotFound, at: now)
+      case .killPreviousAgent: break
       }
     }
     guard case .ended(let reason) = agent?.phase else { return }
-    if case .stopped = reason { reports.append(.stopped) }
+    if case .stopped(let removesFiles) = reason { reports.append(removesFiles ? .cleanedUp : .stopped) }
     agent = nil
   }
 

@@ -62,7 +62,7 @@ final class SimulatedLab {
       let slowness = number > 1 && Bool.random(using: &random) ? 10.0 : 1
       let host = SimulatedHost(name: "lab\(number)", workers: .random(in: 1...2, using: &random), slowness: slowness)
       let machine = HostStateMachine(
-        host: HostSettings(name: host.name, address: host.name), bundle: bundle,
+        host: HostSettings(name: host.name, address: host.name).applyingDevice(.cpu), bundle: bundle,
         coordinatorAddress: ("10.0.0.1", 5555), seed: random.next())
       return Link(host: host, machine: machine)
     }
@@ -88,6 +88,7 @@ final class SimulatedLab {
       excludedNames = excluded
       step(.tick)
       for link in links {
+        link.host.reachesCoordinator = now >= link.partitionEnd
         link.host.advance(by: Self.interval, to: now)
         deliverMessages(of: link)
         check(link)
@@ -105,9 +106,9 @@ final class SimulatedLab {
     if host.isTraining, host.isPaused, now - host.pauseChange > (host.agent == nil ? Worker.agentTimeout : .zero) {
       violations.append("\(now): \(host.name) trains during a pause")
     }
-    // A worker may have to register again before it delivers its result.
+    // A worker may have to register again before it delivers its result. One that is cut off must not wait for that.
     let trialEnd = Duration.seconds(SimulatedHost.trialSeconds * host.slowness + 60)
-    if let (arrival, start) = host.otherStudy, start == nil, now - max(arrival, link.partitionEnd) > trialEnd {
+    if let (arrival, start) = host.otherStudy, start == nil, now - arrival > trialEnd {
       violations.append("\(now): another study does not start on \(host.name)")
     }
     // A worker that has lost its lease registers again after a backoff of up to 32 seconds.

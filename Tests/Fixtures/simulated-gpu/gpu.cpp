@@ -57,6 +57,8 @@ struct SharedState {
 class GPU {
  public:
   SharedState *shared;
+  // cuBLAS and cuDNN have other words for this than PyTorch's allocator.
+  std::string memoryError = "CUDA out of memory";
 
   static GPU &at(int index) {
     // Never deleted, since other threads may still use them when the process exits.
@@ -76,6 +78,9 @@ class GPU {
   void requireWorking() const {
     const bool works = shared->lifetime == 0 || shared->operators < shared->lifetime;
     TORCH_CHECK(works, "CUDA error: unspecified launch failure");
+    // Such a GPU passes the test in `torch.py`, as it does if only cuDNN lacks kernels for it.
+    const char *unsupported = getenv("SIMULATED_UNSUPPORTED_GPU");
+    TORCH_CHECK(!unsupported || atoi(unsupported) != index, "cuDNN error: CUDNN_STATUS_NOT_SUPPORTED_ARCH_MISMATCH");
   }
 
   // Like PyTorch, reserves segments for small tensors, and keeps the memory of large ones for others of the same size.
@@ -160,7 +165,7 @@ class GPU {
     }
     if (!isExhausted()) return;
     *reserved -= size;
-    TORCH_CHECK(false, "CUDA out of memory. Tried to allocate ", size, " bytes. GPU ", index,
+    TORCH_CHECK(false, memoryError, ". Tried to allocate ", size, " bytes. GPU ", index,
                 " has a total capacity of ", shared->memorySize, " bytes");
   }
 };
@@ -448,3 +453,5 @@ TORCH_LIBRARY_IMPL(aten, CUDA, library) {
 
 // The state of a GPU, for tests in the same process.
 extern "C" void *simulated_gpu(int index) { return GPU::at(index).shared; }
+
+extern "C" void simulated_gpu_set_memory_error(int index, const char *text) { GPU::at(index).memoryError = text; }

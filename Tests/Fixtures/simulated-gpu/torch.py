@@ -5,11 +5,15 @@ SIMULATED_DRIVER the version of a driver that is too old.
 """
 
 import array
+import ctypes
 import os
 import types
 
 __version__ = "2.13.0+cu132"
 devices = os.environ["HEATSWEEP_DEVICES"]
+
+# As after `pip install --user`, NVIDIA's libraries are in a folder where the loader does not look.
+ctypes.CDLL(os.path.join(os.path.dirname(os.path.realpath(__file__)), "nvidia/libsimulated_cudart.so"))
 
 
 class Device:

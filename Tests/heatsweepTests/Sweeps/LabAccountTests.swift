@@ -90,7 +90,8 @@ extension EndToEndTests {
         #!/bin/sh
         echo "activated an environment"
         test "$LD_LIBRARY_PATH" = \(module) || { echo "ImportError: $LD_LIBRARY_PATH" >&2; exit 1; }
-        echo '{"version": "2.13", "libraryDirectory": "\(module)/torch", "supportsGPUs": false, "gpus": []}'
+        echo '{"version": "2.13", "libraryDirectory": "\(module)/torch", "supportsGPUs": false, "gpus": [], \
+        "preloadedLibraries": []}'
         """, as: "module/python3")
       let compilation = try PipedProcess([
         "/bin/sh", "-ec",

@@ -89,6 +89,65 @@ extension EndToEndTests {
       #expect(!trialLog.contains("attempt 5") && !trialLog.contains(": lost "), "\(trialLog)")
     }
 
+    @Test(arguments: [true, false]) func `pause holds for workers without a host file`(isManual: Bool) throws {
+      let endpoint = "ipc://\(sandbox.root.path)/socket"
+      let study = ["tiny.yaml", "--output", "output"]
+      if isManual { _ = try sandbox.start(["coordinator", "--bind", endpoint] + study) }
+      let arguments = isManual ? ["worker", "--connect", endpoint] : ["run", "--workers", "1"] + study
+      // This gives the command the `/tmp` of the host `desktop`.
+      let command = "exec " + ([ProgramRun.program.path] + arguments).map(\.shellWord).joined(separator: " ")
+      let run = try ProgramRun(
+        ["desktop", command], in: sandbox.root, program: sandbox.root.appending(path: "programs/ssh"))
+      try awaitTraining(attempt: 1)
+      try pause(until: "2099-01-02 03:04")
+      try eventually("the pause is named: \(run.errors)") { run.errors.contains("until 2099-01-02 03:04") }
+      try eventually("the worker has left") { trialLog.contains("attempt 1: requeued") }
+      #expect(!trialLog.contains("attempt 2") && !sandbox.checkpoints("size-endless-00").isEmpty)
+      try pause(until: "1 minute ago")
+      try awaitTraining(attempt: 2)
+      #expect(!trialLog.contains(": lost "), "\(trialLog)")
+    }
+
+    @Test func `agent starts no worker for a study that has died during a pause, and cleans up when it ends`() throws {
+      try pause(until: "+4 hours")
+      let run = try sandbox.start(FakeHosts.arguments, environment: environment)
+      try eventually("the host is paused: \(run.errors)") { run.errors.contains("desktop: paused by") }
+      run.signal(SIGKILL)
+      try eventually("the coordinator has exited") { WorkerProcess.hasEnded(run.identifier) }
+      try pause(until: "1 minute ago")
+      // By the end of another study on the host, the agent has seen that the pause is over.
+      try sandbox.write(SmallStudy.text(), to: "small.yaml")
+      let other = try sandbox.start(
+        ["run", "small.yaml", "--hosts", "hosts.yaml", "--output", "other"], environment: environment)
+      #expect(try other.waitForExit() == 0 && processes("worker").isEmpty, "\(other.errors)")
+
+      func studyFolders() throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: sandbox.root.path + "/cache").filter {
+          $0.hasPrefix("study-")
+        }
+      }
+
+      #expect(try studyFolders().count == 1)
+      for agent in processes("agent") {
+        kill(agent, SIGTERM)
+      }
+      try eventually("the agent has cleaned up") { try studyFolders().isEmpty }
+    }
+
+    @Test func `dead study gives its cores to another one`() throws {
+      let threads = ProcessInfo.processInfo.activeProcessorCount
+      let hosts = "{directory: \(FakeHosts.directory.path), threads: \(threads), device: cpu, hosts: [here]}"
+      try sandbox.write(hosts, to: "hosts.yaml")
+      try sandbox.write(SmallStudy.text(arms: ["{name: a, epochs: 20}"], trials: 100), to: "tiny.yaml")
+      let dead = try sandbox.start(FakeHosts.arguments, environment: environment)
+      try sandbox.waitForTraining(of: "size-a-00")
+      dead.signal(SIGKILL)
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"]), to: "small.yaml")
+      let other = try sandbox.start(
+        ["run", "small.yaml", "--hosts", "hosts.yaml", "--output", "other"], environment: environment)
+      #expect(try other.waitForExit() == 0, "\(other.errors)")
+    }
+
     @Test func `worker does not train without an agent`() throws {
       let run = try sandbox.start(FakeHosts.arguments, environment: environment)
       try awaitTraining(attempt: 1)

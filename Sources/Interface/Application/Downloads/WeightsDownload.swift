@@ -104,6 +104,10 @@ package enum WeightsDownload {
           "check the name. If the model is gated, accept its terms on its page, and set HF_TOKEN or run `hf auth login`"
         } else if error.status == 404, target.lastPathComponent == HubWeights.weightsFileName {
           HubWeights.conversionAdvice
+        } else if error.isRateLimit, token == nil {
+          "the server limits requests; try again later, or set HF_TOKEN or run `hf auth login` for a higher limit"
+        } else if error.isTemporary {
+          "try again later"
         } else {
           "check the name and the connection"
         }
@@ -141,5 +145,6 @@ private func downloadShowingProgress(_ address: String, to target: URL, token: S
   defer { progress.update(nil) }
   let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
   download.token = token
+  download.willRetry = { progress.print("warning: cannot download \(address) (\($0)); trying again in \($1) s") }
   try download.write(to: target)
 }

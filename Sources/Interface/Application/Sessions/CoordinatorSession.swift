@@ -99,12 +99,19 @@ struct CoordinatorSession {
   private func trainAndReport() throws -> StudyOutcome {
     let start = ContinuousClock.now
     let trials = try train()
+    // The report does not wait for hosts that cannot be reached.
+    defer { cleanUpHosts() }
     studyRun.removeLeftoverCheckpoints(of: trials)
     let (report, conclusion) = try coordinator.conclude(session.writeReport)
     dashboard?.finish(coordinator.status.state, conclusion)
     if studyRun.study.subset != nil { session.logEndOfSubset(after: .now - start, localWorkers: localWorkers.count) }
     return StudyOutcome(
       directory: directory, status: coordinator.status, result: .success(report.finding), trials: trials)
+  }
+
+  private func cleanUpHosts() {
+    let retry = "To try again, run: \(CommandHints.resumeCommand(for: directory))"
+    Logger.console.log(level: .warning, lines: HostCleanup.removeFiles(in: directory).map { "\($0). \(retry)" })
   }
 
   /// Returns the trials when all are finished. Throws an `ExitRequest` if the study was stopped.

@@ -44,6 +44,7 @@ package struct DistributedEvaluator {
     StudyRegistry.add(workload.directory)
     guard try coordinator.run() != nil else { throw Stopped() }
     Logger.console.log(level: .info, lines: launcher.summary)
+    Logger.console.log(level: .warning, lines: HostCleanup.removeFiles(in: workload.directory))
     return try workload.predictions()
   }
 }

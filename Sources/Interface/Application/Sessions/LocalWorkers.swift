@@ -1,28 +1,15 @@
 import Cluster
 import Coordination
-import Documents
 import Files
 import Processes
-import PyTorch
 import StudyRuns
 
 /// The number, device and command line of the workers to start on this machine.
 struct LocalWorkers {
-  private struct Device {
-    /// The value of the workers' option `--device`.
-    let setting: DeviceSetting
+  let plan: LocalLauncher.Plan
 
-    let description: String
-    var gpuCount = 0
-  }
-
-  let count: Int
-
-  /// The path of the program and its first arguments.
-  let command: [String]
-
-  /// The cores or GPUs that the workers reserve, so that other studies on this machine do not use them.
-  let reservation: ResourceReservation
+  /// The workers on the CPU that take over if those on GPUs keep failing; `nil` unless `device` is `auto`.
+  private(set) var fallback: LocalLauncher.Plan?
 
   /// A line for the user that says on which device the workers train.
   let deviceDescription: String
@@ -30,41 +17,35 @@ struct LocalWorkers {
   /// A line for the user if the memory has lowered the default number of workers.
   let memoryNote: String?
 
+  var count: Int { plan.count }
+
   /// Chooses the number and the device of the workers.
   /// - Parameter count: `nil` for the default, which depends on the device and the memory.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
   init(count: Int?, on requested: DeviceSetting, memory: WorkerMemory = WorkerMemory(), launch: LaunchConfiguration)
     throws
   {
-    let threads = launch.options.threads ?? 1
-    let python = launch.python
     // Without local workers, this machine's GPUs do not matter.
-    let device = try Self.findDevice(count == 0 ? .cpu : requested, python: python)
-    deviceDescription = "training on \(device.description)"
-    reservation = ResourceReservation(
-      cores: AvailableCores.count, threads: threads, gpus: device.gpuCount,
-      workersPerGPU: launch.options.workersPerGPU, isRequired: count == nil)
-    let fitting = memory.fitting(
-      reservation.workerCount, usingGPU: device.setting == .gpu, into: AvailableMemory().total)
-    self.count = count ?? fitting.count
+    let gpus = count != 0 && requested.allowsGPU ? try UsableGPUs.find(python: launch.python) : nil
+    if let gpus, gpus.count == 0, requested == .gpu { throw HeatsweepError("device gpu: \(gpus.description)") }
+    let gpuCount = gpus?.count ?? 0
+    let threads = launch.options.threads ?? 1
+    let reservation = ResourceReservation(
+      cores: AvailableCores.count, threads: threads, gpus: gpuCount, workersPerGPU: launch.options.workersPerGPU,
+      isRequired: count == nil)
+    let fitting = memory.fitting(reservation.workerCount, usingGPU: gpuCount > 0, into: AvailableMemory().total)
     memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets the number of workers" } : nil
-    command =
-      [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", device.setting.rawValue]
-      + ["--python", python] + launch.options.cache.arguments
-  }
-
-  private static func findDevice(_ requested: DeviceSetting, python: String) throws -> Device {
-    if requested == .cpu { return Device(setting: .cpu, description: "the CPU") }
-    if requested == .torchCPU { return Device(setting: .torchCPU, description: "the CPU with PyTorch") }
-    do throws(GPUProbe.Failure) {
-      let torch = try GPUProbe.run(python: python)
-      let names = torch.gpus.map(\.name).joined(separator: ", ")
-      let description = "\(torch.gpus.count.counted("GPU")) with PyTorch \(torch.version): \(names)"
-      return Device(setting: .gpu, description: description, gpuCount: torch.gpus.count)
-    } catch {
-      let reason = error.fix.map { "\(error); \($0)" } ?? "\(error)"
-      guard requested == .auto else { throw HeatsweepError("device gpu: \(reason)") }
-      return Device(setting: .cpu, description: "the CPU: \(reason)")
+    let command =
+      [
+        CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device",
+        requested.with(gpus: gpuCount).rawValue,
+      ]
+      + ["--python", launch.python] + launch.options.cache.arguments
+    plan = LocalLauncher.Plan(command: command, count: count ?? fitting.count, reservation: reservation)
+    let device = gpus.map { $0.count > 0 ? $0.description : "the CPU: \($0.description)" }
+    deviceDescription = "training on \(device ?? (requested == .torchCPU ? "the CPU with PyTorch" : "the CPU"))"
+    if gpuCount > 0, requested == .auto {
+      fallback = try LocalWorkers(count: count, on: .cpu, memory: memory, launch: launch).plan
     }
   }
 }

@@ -20,10 +20,11 @@ extension StudySession {
   ) throws -> Coordinator {
     let slurmJobs = settings.backend == .slurm ? SlurmJobs(directory: directory) : nil
     var options = CoordinatorOptions(
-      localWorkers: workers.count, workerCommand: workers.command, build: try CurrentExecutable.buildID())
+      localWorkers: workers.count, workerCommand: workers.plan.command, build: try CurrentExecutable.buildID())
     options.endpoint = launch.endpoint
     options.advertisedAddresses = launch.advertisedAddresses
-    options.reservation = workers.reservation
+    options.reservation = workers.plan.reservation
+    options.fallbackWorkers = workers.fallback
     options.keyDirectory = slurmJobs?.keys ?? launch.options.keyDirectory
     options.usedTimeFile = slurmJobs?.usedTimeFile
     options.dismissesIdleWorkers = slurmJobs != nil

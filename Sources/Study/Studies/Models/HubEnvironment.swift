@@ -10,7 +10,7 @@ package struct HubEnvironment {
   }
 
   /// The address of the Hub, or of a mirror.
-  package var endpoint: String { variables["HF_ENDPOINT"] ?? "https://huggingface.co" }
+  package var endpoint: String { variables["HF_ENDPOINT"]?.replacing(/\/+$/, with: "") ?? "https://huggingface.co" }
 
   /// Whether downloads are forbidden.
   package var isOffline: Bool { isOn("HF_HUB_OFFLINE") }

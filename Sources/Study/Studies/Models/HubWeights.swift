@@ -37,7 +37,8 @@ package struct HubWeights: Sendable {
   /// The folder of the download: in `$HEATSWEEP_CACHE` if that is set, unless the user's data directory has it already.
   package var directory: URL {
     let usual = UserDirectory.data.appending(path: "weights").appending(path: repository)
-    guard let cached = UserDirectory.chosenCache?.perUserFolder("weights", warn: { _ in })?.appending(path: repository)
+    guard
+      let cached = UserDirectory.chosenCache()?.perUserFolder("weights", warn: { _ in })?.appending(path: repository)
     else { return usual }
     return cached.fileStatus == nil && usual.fileStatus != nil ? usual : cached.absoluteURL
   }

@@ -111,10 +111,12 @@ package final class Coordinator {
       incidents: try store.incidents(), durations: configuration.durations, time: startTime)
     status.add(TrialAddition(upcomingCount: upcomingCount))
     status.resumeCommand = options.resumeCommand
+    let workers = LocalLauncher.Plan(
+      command: options.workerCommand, count: options.localWorkers, reservation: options.reservation)
     localLauncher = try LocalLauncher(
-      command: options.workerCommand + (workerKeyFile.map { ["--key", $0.path] } ?? []),
-      count: min(options.localWorkers, upcomingCount + stateMachine.trials.count { !$0.state.isFinal }),
-      logs: OutputEntry.logs.url(in: directory), share: options.reservation)
+      workers, fallback: options.fallbackWorkers, keyFile: workerKeyFile,
+      maxCount: upcomingCount + stateMachine.trials.count { !$0.state.isFinal },
+      logs: OutputEntry.logs.url(in: directory))
     self.launchers = [localLauncher] + launchers
     for launcher in self.launchers {
       try launcher.start(endpoint: socket.lastEndpoint)

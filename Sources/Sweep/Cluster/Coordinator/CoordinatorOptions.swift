@@ -45,6 +45,9 @@ package struct CoordinatorOptions: Sendable {
   /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
   package var reservation: ResourceReservation?
 
+  /// The local workers that take over if the others keep failing.
+  package var fallbackWorkers: LocalLauncher.Plan?
+
   /// The maximum size of the database in pages, for tests of full disks.
   package var maxStorePages: Int?
 

@@ -10,13 +10,33 @@ package final class LocalLauncher: Launcher {
   /// Workers are named `worker-1` and so on, so no host may be named `worker`.
   package static let namePrefix = "worker"
 
-  private let command: [String]
+  /// Which workers to start.
+  package struct Plan: Sendable {
+    /// The worker's program and arguments, except those with which it finds and identifies itself to the coordinator.
+    package let command: [String]
+
+    package let count: Int
+
+    /// The part of this machine that each worker occupies; `nil` to disregard other studies.
+    package let reservation: ResourceReservation?
+
+    package init(command: [String], count: Int, reservation: ResourceReservation?) {
+      self.command = command
+      self.count = count
+      self.reservation = reservation
+    }
+  }
+
+  private var command: [String] = []
+  private var fallback: Plan?
+  private let keyFile: URL?
+  private let maxCount: Int
   private let logDirectory: URL
   private var endpoint = ""
-  private let slots: [WorkerSlot]
+  private var slots: [WorkerSlot] = []
 
   /// The policies of the `slots`.
-  private var restarts: [RestartPolicy]
+  private var restarts: [RestartPolicy] = []
 
   /// A pipe without data. Workers have one end as their standard input, and exit when the system closes the other one,
   /// even after a crash.
@@ -27,24 +47,36 @@ package final class LocalLauncher: Launcher {
 
   private var hasPendingTrials = true
 
-  /// The state that was shown last; `nil` unless another study competes.
-  private var sharingState: String?
+  /// The state that was shown last; `nil` unless another study competes, or the machine is paused.
+  private var shownState: String?
+
+  private var pauses = HostPause.Monitor()
 
   private var hasPolled = false
   private var mayStart = true
   private var lastExit = ""
 
-  /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised`
-  ///   are appended.
-  package init(command: [String], count: Int, logs: URL, share: ResourceReservation? = nil) throws {
-    self.command = command
-    let directory = logs.deletingLastPathComponent().absoluteURL.path
-    shares = count == 0 ? nil : share.map { MachineSharesFile(id: directory, reservation: $0.naming(directory)) }
-    restarts = Array(repeating: RestartPolicy(), count: count)
+  /// - Parameter fallback: the workers on the CPU that take over if those of `plan` keep failing.
+  package init(_ plan: Plan, fallback: Plan?, keyFile: URL?, maxCount: Int, logs: URL) throws {
+    self.fallback = fallback
+    self.keyFile = keyFile
+    self.maxCount = maxCount
     logDirectory = logs
     lifeline = try makePipe()
-    if count > 0 { try logs.makeDirectory(depth: 1) }
-    slots = (0..<count).map { WorkerSlot(name: "\(Self.namePrefix)-\($0 + 1)", in: logs) }
+    adopt(plan)
+    if hasWorkers { try logs.makeDirectory(depth: 1) }
+  }
+
+  /// No worker may be running.
+  private func adopt(_ plan: Plan) {
+    let count = min(plan.count, maxCount)
+    let directory = logDirectory.deletingLastPathComponent().absoluteURL.path
+    command = plan.command + (keyFile.map { ["--key", $0.path] } ?? [])
+    shares?.release()
+    shares =
+      count == 0 ? nil : plan.reservation.map { MachineSharesFile(id: directory, reservation: $0.naming(directory)) }
+    restarts = Array(repeating: RestartPolicy(), count: count)
+    slots = (0..<count).map { WorkerSlot(name: "\(Self.namePrefix)-\($0 + 1)", in: logDirectory) }
   }
 
   deinit {
@@ -65,13 +97,23 @@ package final class LocalLauncher: Launcher {
       let report = slot.recordExit(status)
       // This coordinator dismisses its own workers only when it stops, so any other such exit is a failure.
       restarts[index].record(report.ending == .dismissed ? .failed : report.ending, at: now)
+      // A worker that has yielded has signed off, and its exit must not count against its trial.
+      guard report.ending != .yielded else { continue }
       lastExit = report.description
       events.append(.workerExited(report.identity, description: report.description, crash: report.crash))
     }
-    guard mayStart else { return events }
+    guard mayStart, hasWorkers else { return events }
+    if let plan = fallback, failure != nil {
+      events.append(.notification(.notice("training on the CPU, since the workers on GPUs keep failing: \(lastExit)")))
+      fallback = nil
+      adopt(plan)
+    }
+    // The workers notice a pause themselves.
+    let pause = pauses.poll(at: now)
+    if let pause { events += show(pause.description) }
     let running = slots.compactMap(\.processID)
     var ready = slots.indices.filter {
-      slots[$0].processID == nil && !restarts[$0].hasFailed && restarts[$0].isStartDue(at: now)
+      pause == nil && slots[$0].processID == nil && !restarts[$0].hasFailed && restarts[$0].isStartDue(at: now)
     }
     if shares != nil {
       let demand = MachineShares.Demand(
@@ -80,7 +122,7 @@ package final class LocalLauncher: Launcher {
       for process in running where grant.mustYield {
         Glibc.kill(process, Worker.yieldSignal)
       }
-      events += sharingEvents(grant.competition, waitingCount: ready.count - grant.startCount)
+      if pause == nil { events += sharingEvents(grant.competition, waitingCount: ready.count - grant.startCount) }
       ready = Array(ready.prefix(grant.startCount))
     }
     for index in ready {
@@ -102,9 +144,12 @@ package final class LocalLauncher: Launcher {
   private func sharingEvents(_ competition: String?, waitingCount: Int) -> [LauncherEvent] {
     let consequence =
       waitingCount > 0 ? "waiting to start \(waitingCount.counted("worker"))" : "both studies run more slowly"
-    let state = waitingCount > 0 && !hasPendingTrials ? nil : competition.map { "\($0); \(consequence)" }
-    guard state != sharingState else { return [] }
-    sharingState = state
+    return show(waitingCount > 0 && !hasPendingTrials ? nil : competition.map { "\($0); \(consequence)" })
+  }
+
+  private func show(_ state: String?) -> [LauncherEvent] {
+    guard state != shownState else { return [] }
+    shownState = state
     let name = "this machine"
     guard let state else { return [.notification(.hostRemoved(name: name))] }
     return [.notification(.hostChanged(Event.Host(name: name, state: state, isRunning: false, secondsUntilRetry: nil)))]

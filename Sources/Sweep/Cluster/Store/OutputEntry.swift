@@ -19,6 +19,7 @@ package enum OutputEntry: String, CaseIterable, Sendable {
   case externalTests = "external.json"
   case externalTestLock = ".external.lock"
   case activeHosts = "launch-hosts.yaml"
+  case hostsWithFiles = "launch-files.json"
   case nonce = ".coordinator"
   case slurmJobs = "slurm-jobs"
   case kubernetesJobs = "kubernetes-jobs"

@@ -157,8 +157,7 @@ extension StudyStatus {
         state = .died
         error = crash ?? (isDiskFull ? "\(fullDisk) when the coordinator ended" : nil)
       }
-      let hostsFile = directory.appending(path: StudyStore.activeHostsFileName)
-      mayHaveWorkers = FileManager.default.fileExists(atPath: hostsFile.path)
+      mayHaveWorkers = FileManager.default.fileExists(atPath: OutputEntry.activeHosts.url(in: directory).path)
       return
     }
     if isDiskFull { error = "\(fullDisk); the study continues as soon as there is some" }

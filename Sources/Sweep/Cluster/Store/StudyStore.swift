@@ -9,9 +9,6 @@ import SQLite
 package final class StudyStore {
   package static let fileName = OutputEntry.store.rawValue
 
-  /// The file beside the store that exists as long as workers may be running on hosts.
-  package static let activeHostsFileName = OutputEntry.activeHosts.rawValue
-
   let database: Database
   let path: String
 

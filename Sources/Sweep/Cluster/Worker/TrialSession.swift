@@ -296,7 +296,7 @@ package final class TrialSession: Sendable {
   private func fetchCheckpoint() throws {
     for file in assignment.checkpoints {
       let path = directory.appending(path: file.name).path
-      if FileManager.default.fileExists(atPath: path) { return }
+      if (try? self.file(file.name, in: directory)) == file { return }
       let partial = try PartialFile(path: path, digest: file.digest, maxSize: file.size)
       try fetch(file.digest, size: file.size, from: partial.size) { try partial.append($0) }
       // If the checkpoint is damaged or missing, tries the previous one.

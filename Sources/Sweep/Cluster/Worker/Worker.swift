@@ -58,6 +58,10 @@ package final class Worker {
   /// The time that a worker waits for a new agent.
   package static let agentTimeout = Duration.seconds(10)
 
+  /// The exit of a worker that has found a `HostPause`.
+  package static let pausedExit = WorkerExit.drained(reason: "paused")
+
+  private var pauses = HostPause.Monitor()
   private let options: WorkerOptions
   private let runner: any TrialRunner
   private let log: Logger
@@ -186,6 +190,7 @@ package final class Worker {
     }
     try handle(signals)
     try checkAgent()
+    if pauses.poll(at: now) != nil { try perform(stateMachine.leave(Self.pausedExit, at: now)) }
     if endpoint != nil {
       try perform(stateMachine.tick(at: now))
     } else if now >= options.timing.coordinatorTimeout {

@@ -9,7 +9,11 @@ package enum AgentCommand: String {
   /// Reset the failure counts of the workers. It is sent when a worker of the host gets a trial.
   case resetFailures = "reset-failures"
 
-  /// Trials wait for a worker, which is assumed at first, or no longer do; see `MachineShares.Demand`.
+  /// Trials wait for a worker, which is assumed at first, or no longer do; see `MachineShares.Demand`. One of these is
+  /// repeated every `heartbeatInterval`.
   case trialsPending = "trials-pending"
   case noTrialsPending = "no-trials-pending"
+
+  /// sshd may take hours to notice that the coordinator's machine is gone, so the agent listens for a heartbeat.
+  static let heartbeatInterval = Duration.seconds(10)
 }

@@ -36,6 +36,9 @@ struct AgentConfiguration: Codable {
   /// The `--cache-limit` of the workers in GB; `nil` for their default.
   var cacheLimit: Double?
 
+  /// The study's folder in the host's cache, which goes with its other files; `nil` for the cache itself.
+  var cacheFolderName: String?
+
   /// The hours in which workers may run; `nil` for always.
   var hours: WorkingHours?
 
@@ -52,6 +55,12 @@ struct AgentConfiguration: Codable {
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
+
+  /// The path of `cacheFolderName`, in the cache that the workers' environment names.
+  var cacheFolder: URL? {
+    let cache = UserDirectory.cache(in: ProcessInfo.processInfo.environment.merging(environment) { $1 })
+    return cacheFolderName.map { cache.appending(path: $0).absoluteURL }
+  }
 
   /// The final shell command that starts a worker: executes its command line, `"$@"`.
   var execCommand: String {
@@ -81,7 +90,9 @@ extension AgentConfiguration {
     guard let decoded = try? JSONDecoder().decode(Self.self, from: line) else {
       throw HeatsweepError("the first line of standard input: expected the configuration of an agent of this version")
     }
-    let names = [decoded.studyDirectoryName, decoded.host] + decoded.workers.map(\.name)
+    let names =
+      [decoded.studyDirectoryName, decoded.host] + decoded.workers.map(\.name)
+      + [decoded.cacheFolderName].compactMap(\.self)
     if let name = names.first(where: { !$0.isSafeFileName }) {
       throw HeatsweepError("agent configuration: expected a plain file name, found '\(name.sanitized())'")
     }

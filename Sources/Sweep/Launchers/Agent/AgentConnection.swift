@@ -8,6 +8,10 @@ struct AgentConnection {
   /// The number of unsent bytes at which the connection counts as lost.
   private static let maxUnsentBytes = 4 << 20
 
+  /// The silence after which the connection counts as lost.
+  private static let maxSilence = AgentCommand.heartbeatInterval * 6
+
+  private var lastInput = ContinuousClock.now
   private var input = LineBuffer(maxLineLength: 4 << 20)
   private var unsent = Data()
   private(set) var isOpen = true
@@ -25,8 +29,13 @@ struct AgentConnection {
   mutating func receive() throws {
     var chunk = [UInt8](repeating: 0, count: 65_536)
     let count = read(STDIN_FILENO, &chunk, chunk.count)
+    lastInput = .now
     if count > 0 { return try input.append(chunk[..<count]) }
     if count == 0 || (errno != EINTR && errno != EAGAIN) { close() }
+  }
+
+  mutating func closeIfSilent() {
+    if isOpen, .now - lastInput > Self.maxSilence { close() }
   }
 
   /// Returns the next line that was received, also after the connection was closed.

@@ -17,6 +17,9 @@ package enum AgentReport: Codable, Equatable {
   /// The workers were stopped as requested, and the agent exits.
   case stopped
 
+  /// The same, and the study's files were removed.
+  case cleanedUp
+
   /// The workers keep running, but cannot connect to the coordinator's endpoint.
   case unreachable(reason: String)
 

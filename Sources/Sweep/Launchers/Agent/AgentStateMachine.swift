@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 
 /// Decides what a `HostAgent` does, without processes, files or a clock: gets an input and the time, and returns
 /// actions. Workers are identified by their names.
@@ -7,7 +8,9 @@ import Cluster
 /// - A worker is started only in the phase `running`, and never while its previous process runs.
 /// - While the host is not available, no worker is started, and all have been told to exit.
 /// - A process is terminated once, and killed only after `gracePeriod`, then at every tick until it exits.
-/// - All of this holds without a connection, too. The agent then ends once the coordinator has dismissed its workers.
+/// - All of this holds without a connection, too. Workers are then started only if the coordinator's port answers.
+/// - Without a connection, the agent ends once its workers were dismissed, or after `orphanTimeout`. It then removes
+///   the study's files, since no other agent may ever come.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
     /// Waits for `agent.lock`. A previous agent that holds it is killed, and its workers keep running.
@@ -27,13 +30,13 @@ package struct AgentStateMachine {
   package enum ExitReason: Equatable {
     case lockTimedOut
 
-    /// The workers were stopped on request. Their files are the checkpoints and logs on the host.
+    /// The workers were stopped on request, or the agent has lost its study. For the files, see `HostFiles`.
     case stopped(removesFiles: Bool)
 
     /// Somebody on the host has told the agent to exit.
     case terminated
 
-    /// All workers keep failing or, without a connection, were dismissed.
+    /// All workers keep failing.
     case noWorkerIsLeft
   }
 
@@ -53,6 +56,10 @@ package struct AgentStateMachine {
     case command(AgentCommand)
     case terminated
     case disconnected
+
+    /// The answers to `Action.checkConnection`.
+    case coordinatorFound, coordinatorNotFound
+
     case tick
   }
 
@@ -67,7 +74,7 @@ package struct AgentStateMachine {
     case terminate(worker: String)
     case kill(worker: String)
 
-    /// Warn if workers cannot reach the coordinator's port.
+    /// Find out whether workers can reach the coordinator's port.
     case checkConnection
   }
 
@@ -75,6 +82,22 @@ package struct AgentStateMachine {
     case running(since: Duration)
     case terminating(killTime: Duration)
   }
+
+  /// What the agent knows of its coordinator.
+  private enum Contact: Equatable {
+    case connected
+
+    /// The connection is lost, and the coordinator's port has answered at this time.
+    case found(at: Duration)
+
+    case lost(since: Duration)
+  }
+
+  /// The time without a sign of the coordinator after which the agent gives up its study, as its workers do.
+  private static let orphanTimeout = Timing().coordinatorTimeout
+
+  /// The interval between checks of the port while the host is not available. The coordinator logs each one.
+  private static let pausedCheckInterval = Duration.seconds(120)
 
   /// The time that a worker has to save a checkpoint, and to upload it while the other workers upload theirs.
   private static let gracePeriod = Duration.seconds(120)
@@ -106,9 +129,9 @@ package struct AgentStateMachine {
 
   private var competition: String?
   private var lastReport: Action?
-  private var isConnected = true
+  private var contact = Contact.connected
   private var hasPendingTrials = true
-  private var lastConnectionCheck = Duration.zero
+  private var nextConnectionCheck = Duration.zero
 
   /// - Parameter directory: the workers' directory, for messages.
   package init(workers: [String], directory: String) {
@@ -152,17 +175,25 @@ package struct AgentStateMachine {
     case (.command(.trialsPending), _): hasPendingTrials = true
     case (.command(.noTrialsPending), _): hasPendingTrials = false
     case (.terminated, .locking), (.terminated, .stoppingOutdatedWorkers), (.terminated, .running):
-      return stop(.terminated, at: now)
-    case (.disconnected, _): isConnected = false
+      return stop(isConnected ? .terminated : .stopped(removesFiles: true), at: now)
+    case (.disconnected, _) where isConnected: (contact, nextConnectionCheck) = (.lost(since: now), now)
+    case (.coordinatorFound, _) where !isConnected: contact = .found(at: now)
+    case (.coordinatorNotFound, .running):
+      if case .found = contact { contact = .lost(since: now) }
+      guard case .lost(let start) = contact, now - start >= Self.orphanTimeout else { break }
+      return stop(.stopped(removesFiles: true), at: now)
     case (.tick, .running)
     where processes.isEmpty && workers.allSatisfy(isGivenUp) && (!workers.isEmpty || !isConnected):
-      phase = .ended(.noWorkerIsLeft)
-    case (.tick, _): return expireTimers(at: now) + reportIfChanged()
+      phase = .ended(isConnected ? .noWorkerIsLeft : .stopped(removesFiles: true))
+    case (.tick, _): return killOverdueWorkers(at: now) + checkConnectionIfDue(at: now) + reportIfChanged()
+    case (.disconnected, _), (.coordinatorFound, _), (.coordinatorNotFound, _): break
     // Commands are read only after the startup, so a stop that is ignored here has followed another.
     case (.lockBusy, _), (.locked, _), (.adopted, _), (.granted, _), (.command, _), (.terminated, _): break
     }
     return []
   }
+
+  private var isConnected: Bool { contact == .connected }
 
   private var activeWorkers: [String] { processes.keys.sorted().filter { !isTerminating($0) } }
 
@@ -173,6 +204,11 @@ package struct AgentStateMachine {
   /// Returns the workers that start if the machine has room. One that keeps failing is still tried now and then.
   private func readyWorkers(at now: Duration) -> [String] {
     guard phase == .running, conditions?.availability == .available else { return [] }
+    switch contact {
+    case .connected: break
+    case .found(let time) where now - time < Self.connectionTimeout: break
+    case .found, .lost: return []
+    }
     return workers.filter { worker in
       processes[worker] == nil && restarts[worker]?.isStartDue(at: now) != false && (isConnected || !isGivenUp(worker))
     }
@@ -239,19 +275,21 @@ package struct AgentStateMachine {
     return report == lastReport ? [] : [report]
   }
 
-  private mutating func expireTimers(at now: Duration) -> [Action] {
-    var actions: [Action] = []
-    for (worker, process) in processes.sorted(by: { $0.key < $1.key }) {
-      switch process {
-      case .terminating(let killTime) where now >= killTime:
-        actions.append(.kill(worker: worker))
-      case .running(let start) where isConnected && now - max(start, lastConnectionCheck) >= Self.connectionTimeout:
-        lastConnectionCheck = now
-        actions.append(.checkConnection)
-      case .terminating, .running: break
-      }
+  private func killOverdueWorkers(at now: Duration) -> [Action] {
+    processes.sorted { $0.key < $1.key }.compactMap { worker, process in
+      if case .terminating(let killTime) = process, now >= killTime { .kill(worker: worker) } else { nil }
     }
-    return actions
+  }
+
+  private mutating func checkConnectionIfDue(at now: Duration) -> [Action] {
+    let hasOlderWorker = processes.values.contains {
+      if case .running(let start) = $0 { now - start >= Self.connectionTimeout } else { false }
+    }
+    let isPaused = conditions?.availability != .available
+    let dueTime = isPaused && !isConnected ? nextConnectionCheck + Self.pausedCheckInterval : nextConnectionCheck
+    guard isConnected ? hasOlderWorker : phase == .running, now >= dueTime else { return [] }
+    nextConnectionCheck = now + Self.connectionTimeout
+    return [.checkConnection]
   }
 
   private mutating func advancePhase(at now: Duration) {

@@ -83,6 +83,7 @@ final class AgentWorker {
     command += ["--python", configuration.python, "--name", name, "--identity", identity.description]
     command += ["--directory", directory.path, "--key", keyFile, "--agent-lock", lockFile]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
+    if let folder = configuration.cacheFolder { command += ["--cache", folder.path] }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
     // without a record.
     let (readEnd, writeEnd) = try makePipe(isBlocking: true)

@@ -17,7 +17,7 @@ package final class HostAgent {
   private static let flushTimeout = Duration.seconds(3)
 
   private let configuration: AgentConfiguration
-  private let directory: URL
+  private let files: HostFiles
   private let start = ContinuousClock.now
   private var connection: AgentConnection
   private var monitor: HostMonitor
@@ -30,6 +30,7 @@ package final class HostAgent {
   /// The workers of the configuration, and any others that previous agents have recorded. Loaded under the lock.
   private var workers: [AgentWorker] = []
 
+  private var directory: URL { files.directory }
   private var lockFile: String { directory.appending(path: "agent.lock").path }
   private var keyFile: String { directory.appending(path: "\(configuration.host).key").path }
   private var now: Duration { ContinuousClock.now - start }
@@ -50,9 +51,9 @@ package final class HostAgent {
   private init(_ configuration: AgentConfiguration, connection: AgentConnection, base: URL) {
     self.configuration = configuration
     self.connection = connection
-    directory = base.appending(path: "sweeps/\(configuration.studyDirectoryName)/\(configuration.host)")
-    monitor = HostMonitor(configuration, directory: directory)
-    shares = MachineSharesFile(id: directory.path, reservation: configuration.share)
+    files = HostFiles(configuration, in: base)
+    monitor = HostMonitor(configuration, directory: files.directory)
+    shares = MachineSharesFile(id: files.directory.path, reservation: configuration.share)
     stateMachine = AgentStateMachine(workers: configuration.workers.map(\.name), directory: base.path)
   }
 
@@ -73,8 +74,8 @@ package final class HostAgent {
     case .noWorkerIsLeft: throw HeatsweepError("all its workers have failed: \(lastExit)")
     case .stopped(let removesFiles):
       flushReports()
-      if removesFiles { removeFiles() }
-      connection.send(.stopped)
+      if removesFiles { try files.remove() }
+      connection.send(removesFiles ? .cleanedUp : .stopped)
     }
   }
 
@@ -106,7 +107,7 @@ package final class HostAgent {
       case .yield(let name): worker(named: name)?.signal(Worker.yieldSignal)
       case .terminate(let name): worker(named: name)?.signal(SIGTERM)
       case .kill(let name): worker(named: name)?.kill()
-      case .checkConnection: warnIfCoordinatorIsUnreachable()
+      case .checkConnection: try step(checkConnection() ? .coordinatorFound : .coordinatorNotFound)
       }
     }
   }
@@ -127,7 +128,10 @@ package final class HostAgent {
     for worker in workers where !worker.isRunning {
       connection.send(.absent(name: worker.name, identity: worker.previousIdentity))
     }
-    if !configuration.workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
+    if !configuration.workers.isEmpty {
+      try SecretFile.write(configuration.key, to: keyFile)
+      if let folder = configuration.cacheFolder { try files.adoptCache(folder) }
+    }
     try step(.adopted)
   }
 
@@ -155,7 +159,7 @@ package final class HostAgent {
     guard poll(&entries, nfds_t(entries.count), Self.tickMilliseconds) >= 0 || errno == EINTR else {
       throw HeatsweepError("poll: \(String(cString: strerror(errno)))")
     }
-    if entries[0].revents != 0 { try connection.receive() }
+    if entries[0].revents != 0 { try connection.receive() } else { connection.closeIfSilent() }
     // SIGCHLD only wakes up the event loop, which then reaps the worker. SIGHUP comes with the end of a login.
     if signals.receiveSignals().contains(where: [SIGTERM, SIGINT].contains) { try step(.terminated) }
   }
@@ -183,12 +187,6 @@ package final class HostAgent {
     try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, lockFile: lockFile)
   }
 
-  private func removeFiles() {
-    try? FileManager.default.removeItem(at: directory)
-    // This removes the study's directory only if no host with the same home directory still has files there.
-    rmdir(directory.deletingLastPathComponent().path)
-  }
-
   // MARK: Reports
 
   private func sendLogs() {
@@ -214,13 +212,16 @@ package final class HostAgent {
     }
   }
 
-  private func warnIfCoordinatorIsUnreachable() {
+  /// Returns whether the coordinator's port can be reached, and reports it if that is no longer so.
+  private func checkConnection() -> Bool {
     guard let endpoint = try? Endpoint(configuration.endpoint), case .tcp(_, let port) = endpoint.transport
-    else { return }
+    else { return false }
     // If no worker is connected, a test connection shows whether the network is the cause.
     let error = ConnectionTable.hasConnection(toPort: port) ? nil : endpoint.connectionError
-    defer { wasCoordinatorReachable = error == nil }
-    guard let error, wasCoordinatorReachable else { return }
-    connection.send(.unreachable(reason: "its workers cannot reach \(configuration.endpoint) (\(error))"))
+    if let error, wasCoordinatorReachable {
+      connection.send(.unreachable(reason: "its workers cannot reach \(configuration.endpoint) (\(error))"))
+    }
+    wasCoordinatorReachable = error == nil
+    return error == nil
   }
 }

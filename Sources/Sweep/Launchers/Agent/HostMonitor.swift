@@ -1,3 +1,4 @@
+import Cluster
 import Files
 import Foundation
 
@@ -31,7 +32,7 @@ struct HostMonitor {
   private mutating func ownersConditions(at now: Duration) -> HostConditions? {
     var conditions = HostConditions()
     if configuration.isIdleOnly { load.sample(at: now) }
-    if let pause = HostPause.latest(in: HostPause.directory, at: time(nil)) {
+    if let pause = HostPause.current {
       conditions.availability = .paused(user: pause.user, until: pause.endText)
     } else if let hours = configuration.hours, !hours.contains(minute: WorkingHours.currentMinute) {
       conditions.availability = .outside(hours: hours)

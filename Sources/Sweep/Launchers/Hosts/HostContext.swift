@@ -30,9 +30,6 @@ struct HostContext {
   /// it differs, since two runs must not share workers.
   let studyDirectoryName: String
 
-  /// Whether a previous run of the study may have left workers on the hosts.
-  let mayHaveWorkers: Bool
-
   /// Reads or creates `launch.json`. The output directory must be locked.
   /// - Throws: `HeatsweepError` if the file is damaged. A new ID would lose track of the running workers.
   static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
@@ -43,6 +40,6 @@ struct HostContext {
     if stored == nil { try DurableFile.write(JSONEncoder().encode(record), to: file.path) }
     return HostContext(
       programBundle: bundle, outputDirectory: directory, workerSetup: workerSetup,
-      studyDirectoryName: "\(record.studyID)-\(file.inode)", mayHaveWorkers: stored != nil)
+      studyDirectoryName: "\(record.studyID)-\(file.inode)")
   }
 }

@@ -4,7 +4,7 @@ import Foundation
 /// Properties of a host, determined before anything is copied to it. The host is not trusted, so numbers are clamped.
 package struct HostFacts {
   private enum Key: Substring {
-    case system, architecture, glibc, cores, memory, gpus, instructions
+    case system, architecture, glibc, cores, memory, instructions
     case connection, tar, writable, executable, free, file, end
   }
 
@@ -36,8 +36,8 @@ package struct HostFacts {
 
   package var cores: Int { number(.cores, in: 1...1024) }
 
-  /// The number of GPUs that PyTorch can use there; 0 if the host's `device` excludes GPUs.
-  private var gpus: Int { number(.gpus, in: 0...64) }
+  /// The number of usable GPUs, which a later step finds if the host's `device` allows any.
+  package var gpuCount = 0
 
   /// The coordinator's address, from `SSH_CONNECTION`; `nil` if it is unknown or a link-local IPv6 address.
   package var clientAddress: String? {
@@ -75,14 +75,15 @@ package struct HostFacts {
   package func workers(for host: HostSettings) -> (count: Int, note: String?) {
     if let count = host.workers { return (count, nil) }
     return host.workerMemory.fitting(
-      reservation(for: host).workerCount, usingGPU: host.mayUseGPU && gpus > 0, into: memory)
+      reservation(for: host).workerCount, usingGPU: host.device.allowsGPU && gpuCount > 0, into: memory)
   }
 
   /// Returns the cores or the part of a GPU that each worker reserves.
   func reservation(for host: HostSettings) -> ResourceReservation {
     // Workers wait for free cores or GPUs, unless the user has chosen their number.
     ResourceReservation(
-      cores: cores, threads: host.threads, gpus: host.mayUseGPU ? gpus : 0, workersPerGPU: host.workersPerGPU,
+      cores: cores, threads: host.threads, gpus: host.device.allowsGPU ? gpuCount : 0,
+      workersPerGPU: host.workersPerGPU,
       isRequired: host.workers == nil)
   }
 
@@ -92,15 +93,11 @@ package struct HostFacts {
   }
 
   /// Returns the reasons why the host cannot run the program now, in one line; `nil` if there are none.
-  package func problem(for bundle: ProgramBundle, directory: String, requiresGPU: Bool = false) -> String? {
+  package func problem(for bundle: ProgramBundle, directory: String) -> String? {
     // On another platform, the other facts are not meaningful.
     if let problem = platformProblem(for: bundle) { return problem }
     var problems = missingRequirements(for: bundle)
     if let problem = directoryProblem(directory, for: bundle) { problems.append(problem) }
-    if requiresGPU, gpus == 0 {
-      problems.append(
-        "PyTorch finds no GPU; install PyTorch there, or set `python` in the host file to its interpreter")
-    }
     if !hasIntactCopy(of: bundle), values[.tar] != Self.yes { problems.append("it has no tar or gzip") }
     return problems.isEmpty ? nil : problems.joined(separator: "; ")
   }

@@ -45,6 +45,9 @@ package struct HostSettings: Sendable, Equatable {
 
   package var environment: [String: String] = [:]
 
+  /// Whether images and features stay in the host's cache after the study.
+  package var keepsCache = false
+
   /// The times at which workers run, in the host's time zone; `nil` for always.
   package var hours: WorkingHours?
 
@@ -71,8 +74,6 @@ package struct HostSettings: Sendable, Equatable {
   }
 
   var isLocal: Bool { address == "local" }
-
-  var mayUseGPU: Bool { device == .auto || device == .gpu }
 
   /// Returns these settings adapted to a study with its own `device`. Every host can train on the CPU, but the host
   /// file may exclude GPUs.
@@ -131,6 +132,12 @@ extension HostSettings {
       """),
     FieldDefinition(
       "environment", "Environment variables of the workers. Workers of `local` inherit those of `heatsweep run`."),
+    FieldDefinition(
+      "keep_cache",
+      """
+      Whether images and features stay in the host's cache for later studies; `false` by default. `local` always keeps \
+      them.
+      """),
     FieldDefinition(
       "hours",
       """
@@ -208,6 +215,7 @@ extension HostSettings {
     device = try fields["device"]?.choice(DeviceSetting.self) ?? device
     python = try fields["python"]?.text(expected: Pattern.pythonHint) { $0.fullyMatches(Pattern.python) } ?? python
     workersPerGPU = try fields["workers_per_gpu"]?.integer(in: 1...32) ?? workersPerGPU
+    keepsCache = try fields["keep_cache"]?.bool() ?? keepsCache
     hours = try fields["hours"].map(WorkingHours.init) ?? hours
     isIdleOnly = try fields["idle_only"]?.bool() ?? isIdleOnly
     nice = try fields["nice"]?.integer(in: 0...19) ?? nice

@@ -1,3 +1,4 @@
+import Cluster
 import Coordination
 import Documents
 import Foundation
@@ -8,8 +9,8 @@ import Randomness
 /// and returns actions. All decisions about workers are those of the agent, which does not depend on ssh.
 ///
 /// One ssh process runs at a time: a preflight check, which collects `HostFacts`; a copy of heatsweep's executable to
-/// the host, unless it is there; then the `HostAgent`. After a failure, the next attempt begins with the preflight
-/// check, with exponential backoff.
+/// the host, unless it is there; a test of its GPUs; then the `HostAgent`. After a failure, the next attempt begins
+/// with the preflight check, with exponential backoff.
 package struct HostStateMachine {
   package enum Phase: Equatable {
     /// Waits for the next attempt. `reason` is `nil` unless the previous one has failed.
@@ -19,6 +20,8 @@ package struct HostStateMachine {
 
     /// Copies the executable. There is no deadline, since networks may be slow, and ssh detects a dead connection.
     case copying
+
+    case testingGPUs(deadline: Duration)
 
     /// The agent has not reported its state yet.
     case starting(deadline: Duration)
@@ -39,7 +42,7 @@ package struct HostStateMachine {
   package enum Goal: Equatable {
     case run
 
-    /// Stop the workers and remove their files, because the host was removed from the host file.
+    /// Stop the workers and remove their files, because the host was removed from the host file, or the study is over.
     case remove
 
     /// Stop the workers that a previous run has left running, and keep their files.
@@ -73,8 +76,8 @@ package struct HostStateMachine {
   package private(set) var goal = Goal.run
   package private(set) var phase = Phase.waiting(until: .zero, reason: nil)
 
-  /// Whether the host may need a stop: `true` from the start of workers until an agent confirms their stop.
-  package private(set) var mayHaveWorkers: Bool
+  /// What the study may have on the host: workers from their start, until an agent confirms their stop.
+  package private(set) var remains: HostRemains
 
   /// Whether the host's workers may get trials: not if it was removed, or changed settings have failed to reach it.
   package var mayGetTrials: Bool { goal != .remove && settingsState != .undelivered }
@@ -100,15 +103,18 @@ package struct HostStateMachine {
 
   private var hasWorkerConnectedOrFailed = false
 
-  /// - Parameter mayHaveWorkers: whether a previous run may have left workers or files on the host.
+  /// The latest result of the test of the GPUs, which is shown only once.
+  private var gpus: UsableGPUs?
+
+  /// - Parameter remains: what a previous run may have left on the host.
   package init(
     host: HostSettings, bundle: ProgramBundle, coordinatorAddress: (host: String, port: Int)?, seed: UInt64,
-    mayHaveWorkers: Bool = false
+    remains: HostRemains = .nothing
   ) {
     self.host = host
     self.bundle = bundle
-    self.mayHaveWorkers = mayHaveWorkers
-    settingsState = mayHaveWorkers ? .changed : .delivered
+    self.remains = remains
+    settingsState = remains == .workers ? .changed : .delivered
     random = SplitMix64(seed: seed)
     routes = coordinatorAddress.map { RouteSelector(coordinatorAddress: $0, seed: ~seed) }
   }
@@ -117,7 +123,7 @@ package struct HostStateMachine {
   package var failureReason: String? {
     switch phase {
     case .waiting(_, let reason?), .failed(let reason): reason
-    case .waiting, .checking, .copying, .starting, .running, .ending, .stopped: nil
+    case .waiting, .checking, .copying, .testingGPUs, .starting, .running, .ending, .stopped: nil
     }
   }
 
@@ -141,7 +147,14 @@ package struct HostStateMachine {
   var hasConnectedOrFailed: Bool { hasWorkerConnectedOrFailed || failureReason != nil || isPaused || goal != .run }
 
   /// Whether an agent has to be started, to run workers or to clean up after them.
-  private var needsAgent: Bool { goal == .run || (mayHaveWorkers && !isShuttingDown) }
+  private var needsAgent: Bool {
+    switch goal {
+    case .run: true
+    case .remove: remains != .nothing
+    case .stopOrphans: remains == .workers
+    case .shutDown: false
+    }
+  }
 
   package func status(at now: Duration) -> Event.Host {
     let retryDelay: Double? = if case .waiting(let time, _?) = phase { max(0, (time - now) / .seconds(1)) } else { nil }
@@ -153,7 +166,7 @@ package struct HostStateMachine {
     switch phase {
     case .waiting(_, let reason?): goal == .run ? reason : "cannot stop its workers: \(reason)"
     case .ending(_, let failure?): failure
-    case .waiting, .checking, .starting, .ending: goal == .run ? "connecting" : "stopping its workers"
+    case .waiting, .checking, .testingGPUs, .starting, .ending: goal == .run ? "connecting" : "stopping its workers"
     case .copying: "copying the program"
     case .running(_, let availability, let count):
       availability.reason?.sanitized() ?? "running \(count.counted("worker"))"
@@ -177,6 +190,7 @@ package struct HostStateMachine {
       useUpStartAttempts()
       let timeout = if case .checking = phase { Self.checkTimeout } else { Self.agentTimeout }
       return disconnect("no answer within \(timeout.components.seconds) s; \(SSHFailure.advice(for: host))")
+    case .testingGPUs(let deadline): return now >= deadline ? disconnect("no answer from the test of its GPUs") : []
     // The exit of the killed process schedules the next attempt.
     case .ending(let deadline, _): return now >= deadline ? [.kill] : []
     case .waiting, .copying, .running, .stopped, .failed: return []
@@ -202,14 +216,18 @@ package struct HostStateMachine {
     // The process no longer needs to be told to stop.
     _ = handle(errors: errors, at: now)
     if case .checking = phase, let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
-    if phase == .copying, status == .exited(0), let facts { return startAgent(facts, at: now) }
+    if phase == .copying, status == .exited(0), let facts { return testGPUsOrStartAgent(facts, at: now) }
+    // ssh exits with 255 after its own errors.
+    if case .testingGPUs = phase, case .exited(let code) = status, code != 255, let facts {
+      return startAgent(facts, on: UsableGPUs(output: output, status: status), at: now)
+    }
     return processFailed(with: SSHFailure(status, standardError: errors, host: host), at: now)
   }
 
   /// Handles a process that could not be started, or has exited without leading to the next one.
   package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
     switch phase {
-    case .checking, .starting, .running:
+    case .checking, .testingGPUs, .starting, .running:
       guard failure.needsUserAction else { return scheduleRetry(failure.message, at: now) }
       useUpStartAttempts()
       return scheduleRetry(failure.message, after: Self.failureDelay, at: now)
@@ -231,9 +249,8 @@ package struct HostStateMachine {
       if availability != .available { startAttemptsLeft = nil }
       return [.statusChanged]
     case .unreachable(let reason) where hasAgent: return handleBlockedRoute(reason.sanitized(), at: now)
-    case .stopped:
-      // Workers that have never connected leave no checkpoints to remove.
-      if goal != .run || startAttemptsLeft != nil { mayHaveWorkers = false }
+    case .stopped, .cleanedUp:
+      remains = report == .stopped ? .files : .nothing
       return []
     case .exited(let identity, let description, let crash):
       hasWorkerConnectedOrFailed = true
@@ -254,7 +271,7 @@ package struct HostStateMachine {
     goal = new
     switch phase {
     case .starting, .running: return stopWorkers(at: now)
-    case .checking, .copying: return isShuttingDown ? disconnect() : []
+    case .checking, .copying, .testingGPUs: return isShuttingDown ? disconnect() : []
     case .ending: return []
     case .waiting, .stopped, .failed: return needsAgent ? retryNow() + [.statusChanged] : enterStopped()
     }
@@ -274,7 +291,7 @@ package struct HostStateMachine {
   package mutating func reconnect() -> [HostAction] {
     switch phase {
     case .waiting, .failed: retryNow()
-    case .checking, .copying, .starting, .running: disconnect()
+    case .checking, .copying, .testingGPUs, .starting, .running: disconnect()
     case .ending, .stopped: []
     }
   }
@@ -286,23 +303,39 @@ package struct HostStateMachine {
 
   private mutating func handleCheckResult(_ facts: HostFacts, at now: Duration) -> [HostAction] {
     self.facts = facts
-    if goal == .run,
-      let problem = facts.problem(for: bundle, directory: host.directory, requiresGPU: host.device == .gpu)
-    {
-      guard facts.isCompatible(with: bundle) else { return fail(problem) }
-      startAttemptsLeft = nil
-      defer { awaitsRepair = true }
-      return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
+    if goal == .run, let problem = facts.problem(for: bundle, directory: host.directory) {
+      return facts.isCompatible(with: bundle) ? awaitRepair(of: problem, at: now) : fail(problem)
     }
-    if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
-    // Without this executable, only workers of another build can be running. It is copied in order to stop orphans.
-    guard goal == .run || (goal == .stopOrphans && facts.isCompatible(with: bundle)) else {
-      mayHaveWorkers = false
-      return enterStopped()
-    }
+    if facts.hasIntactCopy(of: bundle) { return testGPUsOrStartAgent(facts, at: now) }
+    // The executable is also copied in order to clean up after another build, unless that cannot have run there.
+    if !facts.isCompatible(with: bundle) { remains = .nothing }
+    guard needsAgent else { return enterStopped() }
     phase = .copying
     guard let damage = facts.damage(comparedTo: bundle) else { return [.statusChanged, .copyExecutable] }
     return [.notify("replacing a damaged copy of the program: \(damage)".sanitized()), .statusChanged, .copyExecutable]
+  }
+
+  private mutating func awaitRepair(of problem: String, at now: Duration) -> [HostAction] {
+    startAttemptsLeft = nil
+    defer { awaitsRepair = true }
+    return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
+  }
+
+  /// Each attempt tests the GPUs, since the previous one may have ended with their failure.
+  private mutating func testGPUsOrStartAgent(_ facts: HostFacts, at now: Duration) -> [HostAction] {
+    guard goal == .run, host.device.allowsGPU else { return startAgent(facts, at: now) }
+    phase = .testingGPUs(deadline: now + Self.checkTimeout + .seconds(UsableGPUs.timeLimit))
+    return [.testGPUs]
+  }
+
+  private mutating func startAgent(_ facts: HostFacts, on found: UsableGPUs, at now: Duration) -> [HostAction] {
+    if goal == .run, host.device == .gpu, found.count == 0 { return awaitRepair(of: found.description, at: now) }
+    var facts = facts
+    facts.gpuCount = found.count
+    self.facts = facts
+    defer { gpus = found }
+    let notice = HostAction.notify("training on \(found.count == 0 ? "the CPU: " : "")\(found.description)")
+    return (found.hasProblem && found != gpus ? [notice] : []) + startAgent(facts, at: now)
   }
 
   private mutating func startAgent(_ facts: HostFacts, at now: Duration) -> [HostAction] {
@@ -315,7 +348,7 @@ package struct HostStateMachine {
     }
     let (count, note) = facts.workers(for: host)
     phase = .starting(deadline: now + Self.agentTimeout)
-    mayHaveWorkers = true
+    remains = .workers
     return (note.map { [.notify($0)] } ?? []) + [.startAgent(route, workers: count)]
   }
 
@@ -387,26 +420,4 @@ extension [HostStateMachine] {
   package var excludedKeyNames: Set<String> {
     Set(map(\.host.name)).subtracting(filter(\.mayGetTrials).map(\.host.name))
   }
-}
-
-/// An action that `HostStateMachine` requests. A new ssh process replaces the previous one, if that still runs.
-package enum HostAction: Equatable {
-  /// Start an ssh process that collects the `HostFacts`, or copies the executable to the host.
-  case runPreflightCheck, copyExecutable
-
-  /// Start an ssh process that runs the agent. Without a route, the agent only stops workers.
-  case startAgent(CoordinatorRoute?, workers: Int)
-
-  case send(AgentCommand)
-  case kill
-  case log(worker: Int, Data)
-
-  /// A worker has exited without being told to; see `WorkerSlot.ExitReport`.
-  case workerExited(identity: String, description: String, crash: String?)
-
-  /// A worker is not running; see `AgentReport.absent`.
-  case workerNotRunning(name: String, identity: String?)
-
-  case notify(String)
-  case statusChanged
 }

@@ -19,18 +19,18 @@ final class ManagedHost {
   private var reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
   private var lastStatus: Event?
 
-  /// What the current agent takes `SSHLauncher.hasPendingTrials` to be.
-  private var hasPendingTrials = true
+  /// What the agent was last told of `SSHLauncher.hasPendingTrials`, and when; `nil` unless the process is an agent.
+  private var heartbeat: (hasPendingTrials: Bool, time: Duration)?
 
   /// Limits the number of messages that a faulty host can cause.
   private var noticeLimiter = LogRateLimiter()
 
-  init(_ settings: HostSettings, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
+  init(_ settings: HostSettings, remains: HostRemains, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
     self.context = context
     self.emit = emit
     state = HostStateMachine(
       host: settings, bundle: context.programBundle, coordinatorAddress: context.workerSetup?.coordinatorAddress,
-      seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.mayHaveWorkers)
+      seed: .random(in: 0...UInt64.max), remains: remains)
   }
 
   var settings: HostSettings { state.host }
@@ -58,10 +58,10 @@ final class ManagedHost {
     }
   }
 
-  /// Tells the agent whether the study needs more workers, if that has changed.
-  func update(hasPendingTrials new: Bool) {
-    guard new != hasPendingTrials, state.availability != nil else { return }
-    hasPendingTrials = new
+  /// Tells the agent whether the study needs more workers, if that has changed or a heartbeat is due.
+  func update(hasPendingTrials new: Bool, at now: Duration) {
+    guard let (old, time) = heartbeat, new != old || now - time >= AgentCommand.heartbeatInterval else { return }
+    heartbeat = (new, now)
     send((new ? AgentCommand.trialsPending : .noTrialsPending).rawValue)
   }
 
@@ -97,6 +97,7 @@ final class ManagedHost {
     let pipes = process.pipes
     guard let status = pipes.exitStatus else { return step(at: now) { $0.handle(errors: pipes.errorText, at: now) } }
     self.process = nil
+    heartbeat = nil
     step(at: now) { $0.processExited(status, output: pipes.outputText, errors: pipes.errorText, at: now) }
   }
 
@@ -104,7 +105,10 @@ final class ManagedHost {
     switch action {
     case .runPreflightCheck: try start(.check)
     case .copyExecutable: try startCopy()
-    case .startAgent(let route, let count): try startAgent(route, workerCount: count)
+    case .testGPUs: try start(.gpus)
+    case .startAgent(let route, let count):
+      try startAgent(route, workerCount: count)
+      heartbeat = (true, now)
     case .send(let command): send(command.rawValue)
     case .kill: process?.end()
     case .log(let number, let bytes):
@@ -143,9 +147,7 @@ final class ManagedHost {
   }
 
   private func script(_ kind: RemoteScript) -> String {
-    // Stopping orphaned workers needs no GPUs, so the slow import of PyTorch is skipped.
-    let python = settings.mayUseGPU && state.goal != .stopOrphans ? settings.python : nil
-    return kind.script(directory: settings.directory, digest: context.programBundle.digest, python: python)
+    kind.script(for: settings, digest: context.programBundle.digest)
   }
 
   private func start(_ kind: RemoteScript, tunnel: SSHTunnel? = nil) throws {
@@ -175,14 +177,17 @@ final class ManagedHost {
       let logSize = UInt64(logFile(of: number).fileStatus?.st_size ?? 0)
       return AgentConfiguration.Worker(number: number, name: settings.workerName(number), logOffset: logSize)
     }
+    // The cache of `local` is the coordinator's.
+    let hasOwnCache = !settings.keepsCache && !settings.isLocal && context.workerSetup?.cacheLimitGB != 0
     let configuration = AgentConfiguration(
       studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route?.endpoint ?? "",
-      key: key?.text ?? "", workers: workers, threads: settings.threads, device: settings.device,
+      key: key?.text ?? "", workers: workers, threads: settings.threads,
+      device: settings.device.with(gpus: state.facts?.gpuCount ?? 0),
       python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimitGB,
+      cacheFolderName: hasOwnCache ? "study-\(context.studyDirectoryName)" : nil,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
       share: state.facts?.reservation(for: settings).naming(context.outputDirectory.absoluteURL.path)
         ?? AgentConfiguration.noShare)
-    hasPendingTrials = true
     try start(.agent, tunnel: route?.tunnel)
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }

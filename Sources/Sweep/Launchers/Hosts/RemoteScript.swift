@@ -1,3 +1,4 @@
+import Cluster
 import Files
 import Foundation
 import Processes
@@ -8,24 +9,22 @@ import Processes
 /// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
 /// The script is sent as one line, so every command in this file has to end with `;`, and `#` comments are not allowed.
 package enum RemoteScript: String {
-  case check, copy, agent
+  case check, copy, gpus, agent
 
   /// The command for `ssh`. `read` consumes only one line, and leaves the rest of the input to the script.
   package var command: String { #"exec /bin/sh -c 'IFS= read -r script && eval "$script"' heatsweep-\#(rawValue)"# }
 
   /// Returns the script as a single line, for the command's input. The arguments must contain no line breaks.
-  /// - Parameters:
-  ///   - directory: heatsweep's working directory on the host, absolute or relative to the home directory.
-  ///   - digest: the digest of the `ProgramBundle`.
-  ///   - python: the interpreter that can import PyTorch; `nil` if GPUs are not used.
-  package func script(directory: String, digest: String, python: String?) -> String {
+  /// - Parameter digest: the digest of the `ProgramBundle`.
+  package func script(for host: HostSettings, digest: String) -> String {
     let body =
       switch self {
       case .check: Self.checkScript
       case .copy: Self.copyScript
+      case .gpus: Self.gpusScript(for: host)
       case .agent: Self.agentScript
       }
-    let variables = "dir=\(directory.shellWord) digest=\(digest.shellWord) python=\((python ?? "").shellWord);"
+    let variables = "dir=\(host.directory.shellWord) digest=\(digest.shellWord);"
     let lines = "\(variables)\n\(Self.prologue)\n\(body)".split(separator: "\n")
     return lines.map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
   }
@@ -51,7 +50,7 @@ package enum RemoteScript: String {
   /// Prints the values that `HostFacts` parses.
   private static let checkScript = """
     emit() { echo "\(linePrefix) $*"; };
-    \(emitSystem) \(emitGPUCount) \(emitDirectoryAccess) \(emitFileDigests)
+    \(emitSystem) \(emitDirectoryAccess) \(emitFileDigests)
     emit end yes;
     """
 
@@ -66,16 +65,6 @@ package enum RemoteScript: String {
     emit instructions "$(grep -m 1 -E "^(flags|Features)" /proc/cpuinfo | cut -d : -f 2)";
     emit connection "$SSH_CONNECTION";
     command -v tar >/dev/null && command -v gzip >/dev/null && emit tar yes;
-    """
-
-  /// Importing PyTorch takes seconds, so it is done only if there is a GPU, as in `GPUProbe`: a known device file, or
-  /// a PCI address (which contains a colon) bound to Intel's driver.
-  private static let emitGPUCount = """
-    has_device_file() { ls /dev | grep -qE "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$"; };
-    has_intel_gpu() { ls /sys/bus/pci/drivers/xe 2>/dev/null | grep -q :; };
-    if test -n "$python" && { has_device_file || has_intel_gpu; }; then
-      emit gpus "$("$python" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null | tail -n 1)";
-    fi;
     """
 
   /// Writes and runs an empty script, since the file system may be read-only or mounted with `noexec`.
@@ -116,16 +105,32 @@ package enum RemoteScript: String {
     exit $status;
     """
 
-  /// Runs the `HostAgent`, which starts the workers. Swift's backtraces need a program that the bundle does not
-  /// contain. The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
-  ///
-  /// The agent may outlive the ssh session, so it runs in the background, and the script ends with its output.
-  private static let agentScript = """
+  /// Prepares for running the program. Swift's backtraces need a program that the bundle does not contain. The
+  /// libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
+  private static let findProgram = """
     cd "$dir" || exit 1;
     export SWIFT_BACKTRACE=enable=no \(originalLibraryPath)="$LD_LIBRARY_PATH";
-    export LD_LIBRARY_PATH="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
+    libraries="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
+    """
+
+  /// Prints the `UsableGPUs` that workers find with the host's `environment`. The exit code is never that of a signal,
+  /// which would look like a lost connection.
+  private static func gpusScript(for host: HostSettings) -> String {
+    let variables = host.environment.map { "\($0)=\($1)".shellWord }.joined(separator: " ")
+    return """
+      \(findProgram)
+      \(UsableGPUs.timeoutCommand.joined(separator: " ")) env \(variables) LD_LIBRARY_PATH="$libraries"
+        "./programs/$digest/\(ProgramBundle.programName)" gpus --python \(host.python.shellWord) </dev/null;
+      exit $?;
+      """
+  }
+
+  /// Runs the `HostAgent`, which starts the workers. It may outlive the ssh session, so it runs in the background, and
+  /// the script ends with its output.
+  private static let agentScript = """
+    \(findProgram)
     exec 3<&0;
-    { "$PWD/programs/$digest/\(ProgramBundle.programName)" agent <&3 3<&- & } | LD_LIBRARY_PATH= cat;
+    { LD_LIBRARY_PATH="$libraries" "$PWD/programs/$digest/\(ProgramBundle.programName)" agent <&3 3<&- & } | cat;
     """
 
   /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the

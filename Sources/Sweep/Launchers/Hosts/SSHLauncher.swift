@@ -83,13 +83,15 @@ package final class SSHLauncher: Launcher {
     let setup = HostContext.WorkerSetup(coordinatorAddress: (address, port), keys: keys, cacheLimitGB: cacheLimit)
     let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
-    // Hosts that were removed since the previous run may still have its workers.
-    let previousHosts = (try? ActiveHostsFile(directory: directory).read()) ?? []
-    hosts = (listedHosts + previousHosts.filter { !isListed($0) }).map { makeHost($0, context) }
+    // Hosts that were removed since the previous run may still have its workers or files.
+    let previous = (try? HostLists(directory: directory).read()) ?? []
+    hosts = (listedHosts + previous.map(\.host).filter { !isListed($0) }).map { settings in
+      makeHost(settings, remains: previous.first { $0.host.isSameHost(as: settings) }?.remains ?? .nothing, context)
+    }
     for host in hosts.dropFirst(listedHosts.count) {
       host.step(at: .zero) { $0.setGoal(.remove, at: .zero) }
     }
-    try writeActiveHosts()
+    try writeLists()
   }
 
   package func poll(at now: Duration) -> [LauncherEvent] {
@@ -106,7 +108,7 @@ package final class SSHLauncher: Launcher {
     let busyNames = hosts.filter { $0.isRemoved && $0.hasProcess }.map(\.settings.name)
     for host in hosts where host.isRemoved || host.hasProcess || !busyNames.contains(host.settings.name) {
       host.step(at: now) { $0.tick(at: now) }
-      host.update(hasPendingTrials: hasPendingTrials)
+      host.update(hasPendingTrials: hasPendingTrials, at: now)
     }
     let excluded = hosts.map(\.state).excludedKeyNames
     if excluded != excludedNames { events.append(.excludedKeysChanged(excluded)) }
@@ -138,7 +140,8 @@ package final class SSHLauncher: Launcher {
     for host in hosts {
       host.tearDown()
     }
-    if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
+    // If this fails, the earlier lists only cause an unnecessary attempt to clean up.
+    try? HostLists(directory: directory).write(hosts.map { ($0.settings, $0.state.remains) })
   }
 
   private var listedHosts: [HostSettings] {
@@ -153,13 +156,13 @@ package final class SSHLauncher: Launcher {
     listedHosts.contains(where: host.isSameHost)
   }
 
-  private func writeActiveHosts() throws {
-    let all = listedHosts + hosts.filter { $0.isRemoved && $0.state.mayHaveWorkers }.map(\.settings)
-    try ActiveHostsFile(directory: directory).write(all.uniqued { $0.name.lowercased() })
+  /// The listed hosts may get workers at any time.
+  private func writeLists() throws {
+    try HostLists(directory: directory).write(hosts.map { ($0.settings, $0.isRemoved ? $0.state.remains : .workers) })
   }
 
-  private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
-    ManagedHost(settings, context: context) { [weak self] in self?.events.append($0) }
+  private func makeHost(_ settings: HostSettings, remains: HostRemains, _ context: HostContext) -> ManagedHost {
+    ManagedHost(settings, remains: remains, context: context) { [weak self] in self?.events.append($0) }
   }
 
   private func notify(_ line: String) {
@@ -194,7 +197,7 @@ package final class SSHLauncher: Launcher {
     }
     for settings in listedHosts {
       guard let host = hosts.first(where: { $0.settings.isSameHost(as: settings) }) else {
-        hosts.append(makeHost(settings, context))
+        hosts.append(makeHost(settings, remains: .nothing, context))
         notify("host file: added \(settings.name)")
         continue
       }
@@ -205,7 +208,7 @@ package final class SSHLauncher: Launcher {
       host.step(at: now) { $0.setGoal(.run, at: now) }
     }
     do {
-      try writeActiveHosts()
+      try writeLists()
     } catch {
       notify("\(error)")
     }

@@ -3,7 +3,7 @@ import Foundation
 import Processes
 
 /// Detects whether this machine is in use: by input in a terminal during the last 15 minutes, or by a desktop session
-/// that is not idle.
+/// that is neither idle nor locked.
 package struct UserActivity {
   private static let terminalTimeoutSeconds = 15 * 60
   private static let checkInterval = Duration.seconds(10)
@@ -54,12 +54,13 @@ package struct UserActivity {
   private static func startSessionQuery() -> PipedProcess? {
     let script = """
       loginctl list-sessions --no-legend | while read -r id rest; do
-      loginctl show-session "$id" -p Name -p Type -p Class -p Active -p IdleHint; echo; done
+      loginctl show-session "$id" -p Name -p Type -p Class -p Active -p IdleHint -p LockedHint; echo; done
       """
     return try? PipedProcess(["timeout", "5", "/bin/sh", "-c", script])
   }
 
-  /// Returns the user of a desktop session that is in the foreground and not idle.
+  /// Returns the user of a desktop session that is in the foreground, and neither idle nor locked. KDE reports only
+  /// the lock. light-locker reports neither, but puts a login screen in the foreground.
   /// - Parameter sessions: a line `NAME=VALUE` per property, and an empty line after each session.
   package static func desktopUser(in sessions: String) -> String? {
     for session in sessions.components(separatedBy: "\n\n") {
@@ -67,7 +68,8 @@ package struct UserActivity {
       let isDesktop = ["Type=x11", "Type=wayland"].contains(where: lines.contains)
       // Login screens have the class `greeter`.
       let isLoggedIn = lines.contains { $0.hasPrefix("Class=user") }
-      guard isDesktop, isLoggedIn, lines.contains("Active=yes"), lines.contains("IdleHint=no") else { continue }
+      let isIdle = ["IdleHint=yes", "LockedHint=yes"].contains(where: lines.contains)
+      guard isDesktop, isLoggedIn, lines.contains("Active=yes"), !isIdle else { continue }
       return lines.first { $0.hasPrefix("Name=") }.map { String($0.dropFirst("Name=".count)) }
     }
     return nil

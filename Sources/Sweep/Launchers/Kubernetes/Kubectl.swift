@@ -70,7 +70,9 @@ package struct Kubectl: CustomStringConvertible {
       return try body()
     } catch let error as HeatsweepError {
       // The API server, an admission webhook or the validation in `kubectl` has rejected the request itself.
-      let permanentRejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
+      // That validation also fails during an outage: "error validating data: failed to download openapi".
+      let permanentRejection =
+        /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|data: \[?(ValidationError|apiVersion|kind)/
       // The path of a temporary manifest means nothing to the user.
       let reason = error.description.replacing(/error when creating "[^"]*":\s/, with: "")
       throw KubernetesError(reason, isPermanent: reason.contains(permanentRejection))

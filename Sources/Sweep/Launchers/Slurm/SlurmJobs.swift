@@ -87,6 +87,9 @@ package struct SlurmJobs: BatchJobs {
 
   /// Holds the coordinator's job in the queue until `release` is called, since it needs the directory's lock.
   package func submit(_ request: Request) throws -> (summary: String, release: () throws -> Void) {
+    for name in SlurmCommand.ignoredDefaults where ProcessInfo.processInfo.environment[name] != nil {
+      Logger.console.warning("\(name) is ignored, since heatsweep chooses that option of sbatch itself")
+    }
     do {
       // Slurm sends SIGTERM this many seconds before the time limit. Workers get longer, to save a checkpoint.
       let coordinatorID = try submit(request.coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
@@ -116,7 +119,7 @@ package struct SlurmJobs: BatchJobs {
     arguments += ["--parsable", "--job-name=\(name(of: job.role))"] + required + [script]
     let output: String
     do {
-      output = try SlurmCommand.start("sbatch", arguments).wait()
+      output = try SlurmCommand.start("sbatch", arguments, allowsGPUs: job.role == .workers).wait()
     } catch {
       throw HeatsweepError("cannot submit the \(job.role.rawValue): \(error)")
     }

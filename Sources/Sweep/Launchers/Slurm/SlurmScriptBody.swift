@@ -60,7 +60,7 @@ let slurmScriptBody = #"""
     exit 0
   }
 
-  # Runs a worker, and starts it again if it has crashed or was killed. Returns its last exit code.
+  # Runs a worker, and starts it again unless it has ended in order. Returns its last exit code.
   heatsweep_supervise_worker() {
     local trial_started_file=$heatsweep_log_directory/.trial-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID
     local threads=() failures=0 code
@@ -76,8 +76,7 @@ let slurmScriptBody = #"""
         scontrol requeue "${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID"
         break
       fi
-      # Only a worker that was ended by a signal is restarted.
-      if ((code <= 128)); then break; fi
+      # The code does not tell which errors last: srun returns 1 after a kill for lack of memory.
       if ((++failures >= heatsweep_max_failures)); then
         echo "Error: the worker has ended $failures times in a row without getting another trial"
         break

@@ -4,9 +4,20 @@ import Foundation
 
 /// A user's request to run no workers on this machine for a while, made by `touch -d '+4 hours' FILE`. The file's owner
 /// is the user, and its modification time is the end.
-package struct HostPause {
+package struct HostPause: CustomStringConvertible {
+  /// Looks for a pause at most once per second.
+  struct Monitor {
+    private var nextCheck = Duration.zero
+    private var pause: HostPause?
+
+    mutating func poll(at now: Duration) -> HostPause? {
+      if now >= nextCheck { (pause, nextCheck) = (HostPause.current, now + .seconds(1)) }
+      return pause
+    }
+  }
+
   /// The one directory that all users can write to. `TMPDIR` may differ between them.
-  static let directory = "/tmp"
+  private static let directory = "/tmp"
 
   private static let prefix = "heatsweep-pause"
 
@@ -14,6 +25,8 @@ package struct HostPause {
 
   /// In seconds since 1970.
   package let end: Int
+
+  package static var current: HostPause? { latest(in: directory, at: time(nil)) }
 
   /// Returns the pause that ends last; `nil` if all have ended. `now` is in seconds since 1970.
   package static func latest(in directory: String, at now: Int) -> HostPause? {
@@ -28,5 +41,7 @@ package struct HostPause {
   }
 
   /// The end in the time zone of this machine, such as `2027-01-04 18:30`.
-  var endText: String { localTime(end, format: "%F %R") }
+  package var endText: String { localTime(end, format: "%F %R") }
+
+  package var description: String { "paused by \(user) until \(endText)" }
 }
