@@ -120,8 +120,8 @@ struct AgentStateMachineTests {
     expect(.adopted, at: 0, gives: [])
     expect(polled(pause), at: 0, gives: [])
     expect(.disconnected, at: 0, gives: [])
-    expect(.tick, at: 120, gives: [.checkConnection, .report(pause, workerCount: 0)])
-    expect(.coordinatorFound, at: 120, gives: [])
+    expect(.tick, at: 121, gives: [.checkConnection, .report(pause, workerCount: 0)])
+    expect(.coordinatorFound, at: 121, gives: [])
     expect(polled(), at: 200, gives: [])
     for second in stride(from: 200, through: 800, by: 20) {
       expect(granted(), at: second, gives: [])
@@ -140,6 +140,15 @@ struct AgentStateMachineTests {
     expect(.tick, at: 2, gives: [.report(.diskFull(directory: "/d"), workerCount: 0)])
     expect(polled(megabytes: megabytes), at: seconds, gives: [])
     expect(granted(), at: seconds, gives: [.start(worker: "a")])
+  }
+
+  @Test mutating func `only the workers of the plan are started`() {
+    var conditions = HostConditions()
+    conditions.workerCount = 1
+    expect(.locked(current: [], outdated: []), at: 0, gives: [])
+    expect(.adopted, at: 0, gives: [])
+    expect(.hostPolled(conditions), at: 0, gives: [])
+    expect(granted(), at: 0, gives: [.start(worker: "a")])
   }
 
   @Test mutating func `workers make room for other studies and users`() {

@@ -114,9 +114,7 @@ import Testing
     host.device = device
     host.workersPerGPU = 3
     host.threads = 2
-    var facts = try facts("tar yes", "tar yes")
-    facts.gpuCount = 2
-    #expect(facts.workers(for: host.applyingDevice(study)).count == workers)
+    #expect(try facts("tar yes", "tar yes").plans(for: host.applyingDevice(study)).prefix(3).last?.count == workers)
   }
 
   @Test(arguments: [("64000000000", 8), ("16000000000", 4), ("1000", 1), ("", 8), ("-5", 8)])
@@ -124,10 +122,10 @@ import Testing
     var host = HostSettings(name: "lab1", address: "lab1")
     host.workerMemory = WorkerMemory(withCPU: 3e9, withGPU: 1e12)
     let facts = try facts("tar yes", "tar yes\nheatsweep-host memory \(memory)")
-    #expect(facts.workers(for: host).count == count)
-    #expect((facts.workers(for: host).note == nil) == (count == 8))
+    #expect(facts.plans(for: host)[0].count == count)
+    #expect((facts.plans(for: host)[0].memoryNote == nil) == (count == 8))
     host.workers = 7
-    #expect(facts.workers(for: host) == (7, nil))
+    #expect(facts.plans(for: host).allSatisfy { $0.count == 7 && $0.memoryNote == nil })
   }
 
   @Test func `the check script runs on this machine`() throws {

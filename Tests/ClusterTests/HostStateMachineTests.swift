@@ -1,4 +1,3 @@
-import Coordination
 import Foundation
 import Launchers
 import Processes
@@ -14,12 +13,11 @@ import Testing
     return try ProgramBundle(files: ["heatsweep": file])
   }
 
-  private func machine(workers: Int? = 2, remains: HostRemains = .nothing, device: DeviceSetting = .cpu) throws
+  private func machine(workers: Int? = 2, remains: HostRemains = .nothing) throws
     -> HostStateMachine
   {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.workers = workers
-    host.device = device
     return HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1,
       remains: remains)
@@ -74,7 +72,7 @@ import Testing
   }
 
   @Test func `the program is not copied to a host that has it`() throws {
-    var machine = try machine(workers: nil)
+    var machine = try machine(workers: 6)
     #expect(machine.tick(at: .zero) == [.runPreflightCheck])
     let route = CoordinatorRoute(
       host: machine.host, coordinatorAddress: ("0.0.0.0", 5555), clientAddress: "10.1.2.3", remotePort: 1)
@@ -415,35 +413,12 @@ import Testing
     #expect(removed.tick(at: .zero) == [.runPreflightCheck] && stopped.phase == .stopped)
   }
 
-  @Test(
-    arguments: [
-      (#"{"count": 2, "description": "2 GPUs", "hasProblem": false}"#, 2, nil),
-      (#"{"count": 0, "description": "no GPU found", "hasProblem": false}"#, 6, nil),
-      (#"{"count": 0, "description": "old\tdriver", "hasProblem": true}"#, 6, "training on the CPU: old driver"),
-      (#"{"count": -1, "description": "", "hasProblem": false}"#, 6, "training on the CPU: the test of the GPUs has"),
-      ("Segmentation fault", 6, "training on the CPU: the test of the GPUs has crashed"),
-    ] as [(String, Int, String?)])
-  func `host gets a worker per usable GPU, or else per core and a notice`(output: String, count: Int, notice: String?)
-    throws
-  {
-    var machine = try machine(workers: nil, device: .auto)
-    _ = machine.tick(at: .zero)
-    #expect(machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero) == [.testGPUs])
-    var lost = machine
-    #expect(lost.processExited(.exited(255), output: "", errors: "", at: .zero) == [.statusChanged])
-    let actions = machine.processExited(.exited(0), output: "welcome\n\(output)\n", errors: "", at: .zero)
-    #expect("\(actions)".contains("workers: \(count))") && actions.count == (notice == nil ? 1 : 2), "\(actions)")
-    #expect("\(actions)".contains(notice ?? "startAgent"))
+  @Test func `notice that each agent repeats is shown once`() throws {
+    var machine = try running()
+    #expect(machine.handle(.notice("old\tdriver"), at: .zero) == [.notify("old driver")])
+    #expect(machine.handle(.notice("old\tdriver"), at: .zero).isEmpty)
   }
 
-  @Test func `host that has to use a GPU waits until one works`() throws {
-    var machine = try machine(device: .gpu)
-    _ = machine.tick(at: .zero) + machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
-    _ = machine.processExited(.exited(139), output: "", errors: "", at: .zero)
-    #expect(machine.isPaused && machine.reason.hasPrefix("cannot run workers: the test of the GPUs has crashed"))
-  }
-
-  /// Lets the next check succeed, and returns the route of the agent; `nil` if none is started.
   private func nextRoute(of machine: inout HostStateMachine) throws -> CoordinatorRoute? {
     _ = machine.tick(at: machine.nextAttempt)
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
@@ -470,7 +445,6 @@ import Testing
   @Test func `a host that forbids a tunnel never gets one`() throws {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = false
-    host.device = .cpu
     host.jump = "gate"
     let bundle = try Self.bundle.get()
     var machine = HostStateMachine(host: host, bundle: bundle, coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
@@ -491,7 +465,6 @@ import Testing
   @Test func `the port of a tunnel changes only if it is in use`() throws {
     var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = true
-    host.device = .cpu
     var machine = HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
 

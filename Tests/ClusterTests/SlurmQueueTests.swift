@@ -47,7 +47,9 @@ import ZeroMQ
   }
 
   @Test func `defaults for sbatch are kept, except GPUs for the coordinator`() {
-    let environment = ["SBATCH_TIMELIMIT": "", "SBATCH_MEM_PER_NODE": "", "SBATCH_GRES": "", "SBATCH_MEM_PER_GPU": ""]
+    let environment = [
+      "SBATCH_TIMELIMIT": "", "SBATCH_MEM_PER_NODE": "", "SBATCH_GRES": "gpu:1", "SBATCH_MEM_PER_GPU": "",
+    ]
     #expect(SlurmCommand.removedVariables(of: environment).isEmpty)
     #expect(SlurmCommand.removedVariables(of: environment, allowsGPUs: false) == ["SBATCH_GRES", "SBATCH_MEM_PER_GPU"])
   }

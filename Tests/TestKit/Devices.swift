@@ -67,7 +67,8 @@ package enum TestDevice {
       import importlib.util, json, runpy
       directory = importlib.util.find_spec("torch").submodule_search_locations[0]
       version = runpy.run_path(directory + "/version.py")["__version__"]
-      print(json.dumps({"version": version, "libraryDirectory": directory + "/lib", "supportsGPUs": False, "gpus": []}))
+      print(json.dumps({"version": version, "libraryDirectory": directory + "/lib", "preloadedLibraries": [],
+                        "supportsGPUs": False, "gpus": []}))
       """
     return try? Python.withModules("torch")?.run(["-c", script]).decoded(as: TorchInstallation.self)
   }

@@ -83,6 +83,23 @@ extension EndToEndTests {
       #expect(sandbox.exists("logs/\(isHost ? "here" : "worker")-\(min(AvailableCores.count, 4)).log"))
     }
 
+    /// The host's Python notes each call.
+    @Test func `GPUs of a host are not tested outside of its hours`() throws {
+      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "")
+      try sandbox.write("", to: "nvidia0")
+      try sandbox.write("#!/bin/sh\necho >>\(sandbox.root.path)/calls\n", to: "python")
+      chmod(sandbox.root.path + "/python", 0o755)
+      let hour = (Calendar.current.component(.hour, from: Date()) + 3) % 23
+      let fields = "python: \(sandbox.root.path)/python, environment: {HEATSWEEP_DEVICES: \(sandbox.root.path)}"
+      try FakeHosts.writeHostFile("  - {host: here, hours: \(hour):00-\(hour + 1):00, \(fields)}", in: sandbox)
+      let run = try sandbox.start(FakeHosts.arguments, environment: environment)
+      try eventually("the host waits: \(run.errors)") { run.errors.contains("runs workers only at") }
+      #expect(sandbox.text("calls") == "")
+      try FakeHosts.writeHostFile("  - {host: here, device: gpu, \(fields)}", in: sandbox)
+      try eventually("the GPU is missed: \(run.errors)") { run.errors.contains("cannot run workers: a GPU was found") }
+      #expect(sandbox.text("calls") == "\n")
+    }
+
     @Test(.needsSimulatedGPU) func `workers avoid a GPU that fails its self-test`() throws {
       let sandbox = try StudySandbox()
       let environment = try SimulatedGPU.makeGPUs([(0, 0), (0, 0)], in: sandbox.root.appending(path: "devices"))

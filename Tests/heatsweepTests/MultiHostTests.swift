@@ -220,11 +220,14 @@ extension String {
       process.standardOutput = try FileHandle(forWritingTo: file)
       try process.run()
       let worker: [String: Any] = ["number": 1, "name": "lab1-1", "logOffset": 0]
+      let share: [String: Any] = [
+        "study": "s", "resource": "cores", "capacity": 1, "unitsPerWorker": 1, "isRequired": false,
+      ]
       let object: [String: Any] = [
         "studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": key, "workers": [worker],
         "threads": 1, "device": "cpu", "python": "python3", "environment": [String: String](), "isIdleOnly": false,
         "nice": 0,
-        "share": ["study": "s", "resource": "cores", "capacity": 1, "unitsPerWorker": 1, "isRequired": false],
+        "plans": [["count": 1, "device": "cpu", "share": share]],
       ]
       input.fileHandleForWriting.write(try JSONSerialization.data(withJSONObject: object) + Data("\n".utf8))
     }
@@ -249,8 +252,7 @@ extension String {
       """
       {"studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": "", "threads": 1, \
       "workers": [{"number": 1, "name": "lab1-1", "logOffset": 0}], "device": "cpu", "python": "python3", \
-      "environment": {}, "isIdleOnly": false, "nice": 0, \
-      "share": {"study": "s", "resource": "cores", "capacity": 1, "unitsPerWorker": 1, "isRequired": false}}
+      "environment": {}, "isIdleOnly": false, "nice": 0, "plans": []}
       finish
 
       """, to: "input")

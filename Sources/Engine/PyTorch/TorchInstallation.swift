@@ -44,7 +44,7 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
   package internal(set) var gpus: [GPU]
 
   /// The reason why a GPU cannot be used, if any.
-  private(set) var problem: String?
+  package private(set) var problem: String?
 
   package init(version: String, libraryDirectory: String, supportsGPUs: Bool = false, gpus: [GPU] = []) {
     self.version = version

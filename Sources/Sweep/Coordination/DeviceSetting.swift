@@ -9,10 +9,4 @@ package enum DeviceSetting: String, Sendable, Codable, CaseIterable {
   case torchCPU = "torch-cpu"
 
   package var allowsGPU: Bool { self == .auto || self == .gpu }
-
-  /// Returns the setting for the workers of a machine with this number of usable GPUs.
-  package func with(gpus count: Int) -> DeviceSetting {
-    guard self == .auto else { return self }
-    return count > 0 ? .gpu : .cpu
-  }
 }

@@ -138,7 +138,7 @@ package struct WorkerStateMachine: Sendable {
     return actions
   }
 
-  /// Whether a worker that has to yield exits now. If its study has died, its result or checkpoint stays on the disk.
+  /// Whether a worker that has to yield exits now. One whose coordinator is silent does not wait to deliver.
   private func isDispensable(at now: Duration) -> Bool {
     switch task {
     case .idle: now >= idleDeadline

@@ -81,8 +81,8 @@ package struct WorkerTable: Sendable, Sequence {
   /// The workers that wait for a trial, longest waiting first.
   private var queue: [PeerIdentity] = []
 
-  /// The time at which the last worker left, separately for workers with and without a GPU.
-  private var lossTimesByDevice: [DeviceKind: Duration] = [:]
+  /// The last worker that has left, and when, separately for workers with and without a GPU.
+  private var lossesByDevice: [DeviceKind: (worker: WorkerEntry, time: Duration)] = [:]
 
   /// The last workers that became inactive or were lost, and when.
   private var lostWorkers: [FailureDomain: (worker: WorkerEntry, time: Duration)] = [:]
@@ -128,13 +128,16 @@ package struct WorkerTable: Sendable, Sequence {
   mutating func remove(_ identity: PeerIdentity) {
     guard let worker = entries.removeValue(forKey: identity) else { return }
     queue.removeAll { $0 == identity }
-    lossTimesByDevice[worker.device] = now
+    lossesByDevice[worker.device] = (worker, now)
     if worker.isActive { lostWorkers[worker.domain] = (worker, now) }
   }
 
-  /// Whether there has been no worker with this kind of device for some time.
+  /// Whether there has been no worker with this kind of device for some time, or the last one is back with another
+  /// kind, as after a fault of its GPU.
   func areGone(using device: DeviceKind, for duration: Duration) -> Bool {
-    !entries.values.contains { $0.device == device } && now - lossTimesByDevice[device, default: .zero] >= duration
+    guard !entries.values.contains(where: { $0.device == device }) else { return false }
+    guard let (last, time) = lossesByDevice[device] else { return now >= duration }
+    return now - time >= duration || entries.values.contains { $0.hello.name == last.hello.name }
   }
 
   /// The number of trials that the workers with each key hold.

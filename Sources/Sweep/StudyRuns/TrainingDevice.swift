@@ -70,10 +70,11 @@ package enum TrainingDevice: Sendable {
       do {
         return try device.run(body)
       } catch let error as DeviceError {
-        guard case .outOfMemory = error else {
-          if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
-          throw error
+        // Some libraries have the same words for a lack of memory and for a GPU that has failed.
+        if case .failure(DeviceError.failed) = Result(catching: device.check) {
+          Self.endProcess("\(name): \(error); the GPU has stopped working")
         }
+        guard case .outOfMemory = error else { throw error }
         if let slot, try Self.slots.lowerWorkerLimit(for: slot) {
           Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
         }

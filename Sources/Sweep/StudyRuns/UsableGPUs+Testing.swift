@@ -11,7 +11,7 @@ extension UsableGPUs {
     } catch {
       return UsableGPUs(error)
     }
-    let process = try PipedProcess(timeoutCommand + [CurrentExecutable.path, "gpus", "--python", python])
+    let process = try PipedProcess(command(program: CurrentExecutable.path, python: python))
     let status = process.wait()
     return UsableGPUs(output: process.outputText, status: status)
   }
@@ -34,6 +34,9 @@ extension UsableGPUs {
       } catch {
         problems.append("\(gpu.name) does not work: \(error); see 'heatsweep doctor'")
       }
+    }
+    if let problem = torch.problem, !problem.contains("out of memory") {
+      problems.append("a GPU does not work: \(problem)")
     }
     let working = "\(names.count.counted("GPU")) with PyTorch \(torch.version): \(names.joined(separator: ", "))"
     let clauses = (names.isEmpty ? [] : [working]) + problems.prefix(1)

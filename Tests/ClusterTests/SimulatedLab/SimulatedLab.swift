@@ -62,7 +62,7 @@ final class SimulatedLab {
       let slowness = number > 1 && Bool.random(using: &random) ? 10.0 : 1
       let host = SimulatedHost(name: "lab\(number)", workers: .random(in: 1...2, using: &random), slowness: slowness)
       let machine = HostStateMachine(
-        host: HostSettings(name: host.name, address: host.name).applyingDevice(.cpu), bundle: bundle,
+        host: HostSettings(name: host.name, address: host.name), bundle: bundle,
         coordinatorAddress: ("10.0.0.1", 5555), seed: random.next())
       return Link(host: host, machine: machine)
     }

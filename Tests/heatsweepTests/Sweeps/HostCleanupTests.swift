@@ -155,6 +155,18 @@ extension EndToEndTests {
       #expect(try !complete(["run", "output"]).errors.contains("may be left") && files == [])
     }
 
+    @Test func `copy of a directory names the files of the original, and leaves them`() throws {
+      try writeHosts([host("a", cache: "a")])
+      let run = try startEndlessStudy()
+      run.signal(SIGINT)
+      try run.waitForExit()
+      try FileManager.default.copyItem(at: sandbox.output, to: sandbox.root.appending(path: "copy"))
+      try sandbox.succeed(["cancel", "copy", "--arm", "tuned"])
+      let errors = try complete(["run", "copy", "--hosts", "hosts.yaml"]).errors
+      let folder = try #require(errors.firstMatch(of: /delete its files on a: (sweeps\/[\w-]+)/), "\(errors)").1
+      #expect(has(".key", in: String(folder)) && has(".images"), "\(files)")
+    }
+
     @Test func `host keeps its cache on request, but no key and no checkpoint`() throws {
       try writeHosts([host("a", cache: "a", "host: here, keep_cache: true")])
       try writeStudy(epochs: 1)

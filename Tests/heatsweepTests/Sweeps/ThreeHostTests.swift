@@ -104,7 +104,10 @@ extension EndToEndTests {
         let isEqual = sandbox.text("output/\(name)") == sandbox.text("alone/\(name)")
         #expect(isEqual && sandbox.exists(name), "\(name)")
       }
-      #expect(!sandbox.exists("tests"))
+      #expect(run.errors.contains("warning: images of the study may be left on lab2: "), "\(run.errors)")
+      try lab.heal(lab.machines[1])
+      let again = try sandbox.start(["run", "output"], environment: lab.environment)
+      #expect(try again.waitForExit() == 0 && !sandbox.exists("tests"), "\(again.errors)")
     }
 
     private func chunkLogs() -> [String] {

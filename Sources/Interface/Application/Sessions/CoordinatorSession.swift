@@ -83,8 +83,10 @@ struct CoordinatorSession {
       session.warnIfDiskSpaceIsLow()
     }
     let datasets = try studyRun.writeDatasetMetadata()
+    if localWorkers.count > 0, isFirstRun || localWorkers.hasUnusableGPU {
+      Logger.console.info("\(localWorkers.deviceDescription)")
+    }
     if isFirstRun {
-      if localWorkers.count > 0 { Logger.console.info("\(localWorkers.deviceDescription)") }
       session.logWarnings(about: datasets)
     } else if let warning = studyRun.buildMismatchWarning(current: try CurrentExecutable.buildID()) {
       Logger.console.notice("\(warning)")
@@ -110,8 +112,8 @@ struct CoordinatorSession {
   }
 
   private func cleanUpHosts() {
-    let retry = "To try again, run: \(CommandHints.resumeCommand(for: directory))"
-    Logger.console.log(level: .warning, lines: HostCleanup.removeFiles(in: directory).map { "\($0). \(retry)" })
+    let warnings = HostCleanup.removeFiles(in: directory) + HostCleanup.removeFilesOfTests(in: directory)
+    Logger.console.log(level: .warning, lines: warnings)
   }
 
   /// Returns the trials when all are finished. Throws an `ExitRequest` if the study was stopped.

@@ -44,7 +44,6 @@ package struct DistributedEvaluator {
     StudyRegistry.add(workload.directory)
     guard try coordinator.run() != nil else { throw Stopped() }
     Logger.console.log(level: .info, lines: launcher.summary)
-    Logger.console.log(level: .warning, lines: HostCleanup.removeFiles(in: workload.directory))
     return try workload.predictions()
   }
 }
@@ -73,7 +72,8 @@ extension StudyDirectory {
       return try evaluator.classify(workload, on: device.setting)
     }
     // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
-    startedWorkload?.removeDirectory()
+    if let startedWorkload { HostCleanup.removeDirectory(ofTest: startedWorkload.directory) }
+    Logger.console.log(level: .warning, lines: HostCleanup.removeFilesOfTests(in: url))
     return isEvidence
   }
 }

@@ -14,6 +14,8 @@ struct LocalWorkers {
   /// A line for the user that says on which device the workers train.
   let deviceDescription: String
 
+  let hasUnusableGPU: Bool
+
   /// A line for the user if the memory has lowered the default number of workers.
   let memoryNote: String?
 
@@ -28,23 +30,18 @@ struct LocalWorkers {
     // Without local workers, this machine's GPUs do not matter.
     let gpus = count != 0 && requested.allowsGPU ? try UsableGPUs.find(python: launch.python) : nil
     if let gpus, gpus.count == 0, requested == .gpu { throw HeatsweepError("device gpu: \(gpus.description)") }
-    let gpuCount = gpus?.count ?? 0
     let threads = launch.options.threads ?? 1
-    let reservation = ResourceReservation(
-      cores: AvailableCores.count, threads: threads, gpus: gpuCount, workersPerGPU: launch.options.workersPerGPU,
-      isRequired: count == nil)
-    let fitting = memory.fitting(reservation.workerCount, usingGPU: gpuCount > 0, into: AvailableMemory().total)
-    memoryNote = count == nil ? fitting.note.map { "\($0). --workers sets the number of workers" } : nil
+    let workers = WorkerPlan(
+      count: count, device: requested, threads: threads, workersPerGPU: launch.options.workersPerGPU, memory: memory,
+      on: (AvailableCores.count, gpus?.count ?? 0, AvailableMemory().total))
+    memoryNote = workers.memoryNote.map { "\($0). --workers sets the number of workers" }
     let command =
-      [
-        CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device",
-        requested.with(gpus: gpuCount).rawValue,
-      ]
+      [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", workers.device.rawValue]
       + ["--python", launch.python] + launch.options.cache.arguments
-    plan = LocalLauncher.Plan(command: command, count: count ?? fitting.count, reservation: reservation)
-    let device = gpus.map { $0.count > 0 ? $0.description : "the CPU: \($0.description)" }
-    deviceDescription = "training on \(device ?? (requested == .torchCPU ? "the CPU with PyTorch" : "the CPU"))"
-    if gpuCount > 0, requested == .auto {
+    plan = LocalLauncher.Plan(command: command, count: workers.count, reservation: workers.share)
+    deviceDescription = gpus?.line ?? "training on the CPU\(requested == .torchCPU ? " with PyTorch" : "")"
+    hasUnusableGPU = gpus?.hasProblem == true
+    if workers.device == .gpu, requested == .auto {
       fallback = try LocalWorkers(count: count, on: .cpu, memory: memory, launch: launch).plan
     }
   }

@@ -110,7 +110,7 @@ package final class PrivateDirectory {
 }
 
 extension Endpoint {
-  /// The reason why no connection can be made; `nil` if the endpoint is reachable. Finding it out may take five
+  /// The reason why no connection can be made; `nil` if the endpoint is reachable. Finding it out may take ten
   /// seconds.
   package var connectionError: String? {
     switch transport {
@@ -129,9 +129,14 @@ extension Endpoint {
       defer { close(descriptor) }
       var timeout = timeval(tv_sec: 5, tv_usec: 0)
       setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
-      guard connect(descriptor, address.ai_addr, address.ai_addrlen) != 0 else { return nil }
-      // The timeout is reported as EINPROGRESS.
-      return errno == EINPROGRESS ? "no answer" : String(cString: strerror(errno))
+      setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
+      guard connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 else {
+        // The timeout is reported as EINPROGRESS.
+        return errno == EINPROGRESS ? "no answer" : String(cString: strerror(errno))
+      }
+      // A tunnel accepts connections even if its other end is gone. ZeroMQ greets at once, beginning with this byte.
+      var byte: UInt8 = 0
+      return recv(descriptor, &byte, 1, 0) == 1 && byte == 0xFF ? nil : "no answer"
     }
   }
 }

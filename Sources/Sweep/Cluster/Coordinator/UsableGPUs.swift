@@ -1,4 +1,3 @@
-import Coordination
 import Foundation
 import Processes
 
@@ -7,7 +6,7 @@ import Processes
 /// That is a process of its own, since a driver may crash or hang, and keeps memory of each GPU until a process ends.
 package struct UsableGPUs: Codable, Equatable, Sendable {
   /// The time for importing PyTorch and testing all GPUs, in seconds.
-  package static let timeLimit = 180
+  private static let timeLimit = 150
 
   package let count: Int
 
@@ -23,17 +22,19 @@ package struct UsableGPUs: Codable, Equatable, Sendable {
     self.hasProblem = hasProblem
   }
 
-  /// Reads the output of `heatsweep gpus`, which may come from a host that is not trusted.
+  /// The line that tells the user on which device workers train.
+  package var line: String { "training on \(count == 0 ? "the CPU: " : "")\(description)" }
+
+  /// Reads the output of `command(program:python:)`.
   package init(output: String, status: ExitStatus) {
-    let line = Data((output.split(separator: "\n").last ?? "").utf8)
-    guard let gpus = try? JSONDecoder().decode(Self.self, from: line), (0...64).contains(gpus.count) else {
-      let reason = "the test of the GPUs has crashed, or timed out (\(status.description)); see 'heatsweep doctor'"
-      self.init(count: 0, description: reason, hasProblem: true)
-      return
-    }
-    self.init(count: gpus.count, description: gpus.description.sanitized(maxLength: 1024), hasProblem: gpus.hasProblem)
+    let reason = "the test of the GPUs has crashed, or timed out (\(status.description)); see 'heatsweep doctor'"
+    self =
+      (try? JSONDecoder().decode(Self.self, from: Data((output.split(separator: "\n").last ?? "").utf8)))
+      ?? UsableGPUs(count: 0, description: reason, hasProblem: true)
   }
 
-  /// The words before the program's path that limit the time of the test.
-  package static let timeoutCommand = ["timeout", "--kill-after=5", "\(timeLimit)"]
+  /// Returns the command that tests the GPUs.
+  package static func command(program: String, python: String) -> [String] {
+    ["timeout", "--kill-after=5", "\(timeLimit)", program, "gpus", "--python", python]
+  }
 }

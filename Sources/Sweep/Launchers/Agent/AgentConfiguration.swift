@@ -25,7 +25,7 @@ struct AgentConfiguration: Codable {
   /// The content of the key file that all workers of the host use; may be empty if there are no `workers`.
   var key: String
 
-  /// The workers to run; empty if the agent should only stop workers.
+  /// The workers that may run; empty if the agent should only stop workers.
   var workers: [Worker]
 
   var threads: Int
@@ -47,11 +47,8 @@ struct AgentConfiguration: Codable {
 
   var nice = 0
 
-  /// Each worker's share of the host: the cores or the part of a GPU that it reserves.
-  var share: ResourceReservation
-
-  /// A `share` that stands for any.
-  static let noShare = ResourceReservation(cores: 1, threads: 1, isRequired: false)
+  /// Which of the `workers` run, for each number of usable GPUs from 0; empty if there are none.
+  var plans: [WorkerPlan]
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
@@ -79,7 +76,7 @@ struct AgentConfiguration: Codable {
     // The agent applies these settings while workers are running.
     configuration.hours = nil
     configuration.isIdleOnly = false
-    configuration.share = Self.noShare
+    configuration.plans = []
     return sha256(try JSONEncoder.stable.encode(configuration) + Data(Self.programPath.utf8))
   }
 }

@@ -11,6 +11,9 @@ package enum AgentReport: Codable, Equatable {
 
   case log(worker: Int, bytes: Data)
 
+  /// A line for the user about the device or the number of the workers.
+  case notice(String)
+
   /// A worker has exited without being told to; see `WorkerSlot.ExitReport`.
   case exited(identity: String, description: String, crash: String?)
 

@@ -176,14 +176,15 @@ package struct AgentStateMachine {
     case (.command(.noTrialsPending), _): hasPendingTrials = false
     case (.terminated, .locking), (.terminated, .stoppingOutdatedWorkers), (.terminated, .running):
       return stop(isConnected ? .terminated : .stopped(removesFiles: true), at: now)
-    case (.disconnected, _) where isConnected: (contact, nextConnectionCheck) = (.lost(since: now), now)
+    // The port of a killed coordinator is open a moment longer than its pipes.
+    case (.disconnected, _) where isConnected: (contact, nextConnectionCheck) = (.lost(since: now), now + .seconds(1))
     case (.coordinatorFound, _) where !isConnected: contact = .found(at: now)
     case (.coordinatorNotFound, .running):
       if case .found = contact { contact = .lost(since: now) }
       guard case .lost(let start) = contact, now - start >= Self.orphanTimeout else { break }
       return stop(.stopped(removesFiles: true), at: now)
     case (.tick, .running)
-    where processes.isEmpty && workers.allSatisfy(isGivenUp) && (!workers.isEmpty || !isConnected):
+    where processes.isEmpty && plannedWorkers.allSatisfy(isGivenUp) && (!workers.isEmpty || !isConnected):
       phase = .ended(isConnected ? .noWorkerIsLeft : .stopped(removesFiles: true))
     case (.tick, _): return killOverdueWorkers(at: now) + checkConnectionIfDue(at: now) + reportIfChanged()
     case (.disconnected, _), (.coordinatorFound, _), (.coordinatorNotFound, _): break
@@ -194,6 +195,8 @@ package struct AgentStateMachine {
   }
 
   private var isConnected: Bool { contact == .connected }
+
+  private var plannedWorkers: ArraySlice<String> { workers.prefix(conditions?.workerCount ?? .max) }
 
   private var activeWorkers: [String] { processes.keys.sorted().filter { !isTerminating($0) } }
 
@@ -209,7 +212,7 @@ package struct AgentStateMachine {
     case .found(let time) where now - time < Self.connectionTimeout: break
     case .found, .lost: return []
     }
-    return workers.filter { worker in
+    return plannedWorkers.filter { worker in
       processes[worker] == nil && restarts[worker]?.isStartDue(at: now) != false && (isConnected || !isGivenUp(worker))
     }
   }

@@ -76,10 +76,12 @@ final class AgentWorker {
   }
 
   /// Starts the process in a new Unix session, which the kernel schedules as a group.
-  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, lockFile: String) throws {
+  func start(
+    _ configuration: AgentConfiguration, device: DeviceSetting, digest: String, keyFile: String, lockFile: String
+  ) throws {
     let identity = slot.makeIdentity()
     var command = [AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint]
-    command += ["--threads", "\(configuration.threads)", "--device", configuration.device.rawValue]
+    command += ["--threads", "\(configuration.threads)", "--device", device.rawValue]
     command += ["--python", configuration.python, "--name", name, "--identity", identity.description]
     command += ["--directory", directory.path, "--key", keyFile, "--agent-lock", lockFile]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }

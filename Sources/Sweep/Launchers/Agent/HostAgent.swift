@@ -21,7 +21,10 @@ package final class HostAgent {
   private let start = ContinuousClock.now
   private var connection: AgentConnection
   private var monitor: HostMonitor
-  private var shares: MachineSharesFile
+
+  /// The plan for the latest test of the GPUs, and its claim on the host; `nil` until the host has been available.
+  private var current: (plan: WorkerPlan, gpus: UsableGPUs?, shares: MachineSharesFile)?
+
   private var stateMachine: AgentStateMachine
   private var lock: FileLock?
   private var wasCoordinatorReachable = true
@@ -53,7 +56,6 @@ package final class HostAgent {
     self.connection = connection
     files = HostFiles(configuration, in: base)
     monitor = HostMonitor(configuration, directory: files.directory)
-    shares = MachineSharesFile(id: files.directory.path, reservation: configuration.share)
     stateMachine = AgentStateMachine(workers: configuration.workers.map(\.name), directory: base.path)
   }
 
@@ -67,7 +69,7 @@ package final class HostAgent {
     try directory.makeDirectory()
     defer { flushReports() }
     let reason = try runEventLoop(signals)
-    if lock != nil { shares.release() }
+    current?.shares.release()
     switch reason {
     case .lockTimedOut: throw HeatsweepError("\(lockFile): locked by another process")
     case .terminated: throw HeatsweepError("heatsweep was told to exit there")
@@ -143,9 +145,22 @@ package final class HostAgent {
       if let command = AgentCommand(rawValue: String(decoding: line, as: UTF8.self)) { try step(.command(command)) }
     }
     if !connection.isOpen { try step(.disconnected) }
-    if let conditions = monitor.poll(at: now) { try step(.hostPolled(conditions)) }
-    if let grant = shares.update(stateMachine.demand(at: now)) { try step(.granted(grant)) }
+    if let conditions = try monitor.poll(at: now) {
+      if conditions.availability == .available { adoptPlan() }
+      try step(.hostPolled(conditions))
+    }
+    let demand = stateMachine.demand(at: now)
+    if let grant = current?.shares.update(demand) { try step(.granted(grant)) }
     sendLogs()
+  }
+
+  private func adoptPlan() {
+    let gpus = monitor.planFinder.gpus
+    guard let plan = monitor.planFinder.plan, current == nil || current?.gpus != gpus else { return }
+    current?.shares.release()
+    current = (plan, gpus, MachineSharesFile(id: directory.path, reservation: plan.share))
+    let notes = [gpus?.hasProblem == true ? gpus?.line : nil, plan.memoryNote].compactMap(\.self)
+    if !notes.isEmpty { connection.send(.notice(notes.joined(separator: "; "))) }
   }
 
   // MARK: Inputs
@@ -183,8 +198,10 @@ package final class HostAgent {
   }
 
   private func startWorker(named name: String) throws {
-    guard let worker = worker(named: name), let settings = worker.settings else { return }
-    try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, lockFile: lockFile)
+    guard let worker = worker(named: name), let settings = worker.settings, let plan = current?.plan else { return }
+    try worker.start(
+      configuration, device: plan.device, digest: configuration.digest(of: settings), keyFile: keyFile,
+      lockFile: lockFile)
   }
 
   // MARK: Reports

@@ -12,6 +12,7 @@ package enum HostAvailability: Codable, Equatable {
   case loaded(user: String)
 
   case diskFull(directory: String)
+  case lacksGPU(reason: String)
 
   /// The user's other studies have all cores or GPUs; see `MachineShares.Grant.competition`.
   case occupied(competition: String)
@@ -25,6 +26,7 @@ package enum HostAvailability: Codable, Equatable {
     case .inUse(let user): "\(user) is using it"
     case .loaded(let user): "the programs of \(user) are using its cores"
     case .diskFull(let directory): "its disk is full, so it gets no trials until there is space in \(directory)"
+    case .lacksGPU(let reason): "cannot run workers: \(reason)"
     case .occupied(let competition): "waiting, since \(competition)"
     }
   }

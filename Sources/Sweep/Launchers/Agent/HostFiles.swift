@@ -50,9 +50,11 @@ struct HostFiles {
 
   /// Throws `HeatsweepError` if a file is left. On NFS, an open file keeps its folder, and is renamed to `.nfs...`.
   private static func removeIfPresent(_ folder: URL) throws {
-    guard let paths = FileManager.default.subpaths(atPath: folder.path) else { return }
+    let paths = FileManager.default.subpaths(atPath: folder.path) ?? []
     for file in paths.sorted(by: >).map({ folder.appending(path: $0) }) + [folder] {
-      guard Glibc.remove(file.path) != 0, ![ENOENT, ENOTEMPTY, EBUSY].contains(errno) else { continue }
+      guard Glibc.remove(file.path) != 0, errno != ENOENT, errno != EBUSY else { continue }
+      // Another host may be removing the folder too. One that could not be listed is an error.
+      guard errno != ENOTEMPTY || access(file.path, R_OK) != 0 else { continue }
       throw HeatsweepError("\(file.path): cannot be removed: \(String(cString: strerror(errno)))")
     }
   }

@@ -10,6 +10,7 @@ struct HostMonitor {
   private let directory: URL
   private var userActivity = UserActivity()
   private var load = ForeignLoad()
+  private(set) var planFinder: PlanFinder
   private var nextPoll = Duration.zero
 
   /// The number of workers that the load of other users allows, and the time before which it does not rise again.
@@ -19,11 +20,19 @@ struct HostMonitor {
   init(_ configuration: AgentConfiguration, directory: URL) {
     self.configuration = configuration
     self.directory = directory
+    planFinder = PlanFinder(configuration)
   }
 
   /// Returns the conditions about once per second; `nil` in between, and while a measurement is in progress.
-  mutating func poll(at now: Duration) -> HostConditions? {
+  mutating func poll(at now: Duration) throws -> HostConditions? {
     guard now >= nextPoll, var conditions = ownersConditions(at: now) else { return nil }
+    if conditions.availability == .available {
+      guard try planFinder.poll(at: now) else { return nil }
+      conditions.workerCount = planFinder.plan?.count ?? 0
+      if let problem = planFinder.problem { conditions.availability = .lacksGPU(reason: problem) }
+    } else {
+      planFinder.reset()
+    }
     nextPoll = now + Self.interval
     conditions.freeBytes = directory.freeBytes ?? .max
     return conditions

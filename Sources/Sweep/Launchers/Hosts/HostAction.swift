@@ -2,8 +2,8 @@ import Foundation
 
 /// An action that `HostStateMachine` requests. A new ssh process replaces the previous one, if that still runs.
 package enum HostAction: Equatable {
-  /// Start an ssh process that collects the `HostFacts`, copies the executable to the host, or finds its `UsableGPUs`.
-  case runPreflightCheck, copyExecutable, testGPUs
+  /// Start an ssh process that collects the `HostFacts`, or copies the executable to the host.
+  case runPreflightCheck, copyExecutable
 
   /// Start an ssh process that runs the agent. Without a route, the agent only stops workers.
   case startAgent(CoordinatorRoute?, workers: Int)

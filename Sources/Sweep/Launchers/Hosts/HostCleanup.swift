@@ -1,4 +1,5 @@
 import Cluster
+import Files
 import Foundation
 
 /// Deals with what a study has left on its hosts after its coordinator has ended. The output directory must be locked.
@@ -14,20 +15,52 @@ package enum HostCleanup {
   package static func removeFiles(in directory: URL) -> [String] {
     do {
       return try reach(.remove, in: directory).map {
-        "images of the study may be left on \($0). If heatsweep still runs there, it removes them within 15 minutes"
+        "images of the study may be left on \($0). The next `heatsweep run` of the study tries again to remove them"
       }
     } catch {
       return ["\(error)"]
     }
   }
 
+  /// Does the same for the external tests of a study that are not running, and removes the lists of finished ones.
+  package static func removeFilesOfTests(in directory: URL) -> [String] {
+    let folder = OutputEntry.tests.url(in: directory)
+    defer { rmdir(folder.path) }
+    return ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).flatMap { name -> [String] in
+      let test = folder.appending(path: name)
+      guard hasListedHosts(in: test), let lock = try? StudyStore.lock(test) else { return [] }
+      let warnings = withExtendedLifetime(lock) { removeFiles(in: test) }
+      if warnings.isEmpty, OutputEntry.store.url(in: test).fileStatus == nil { removeDirectory(ofTest: test) }
+      return warnings
+    }
+  }
+
+  /// Removes the directory of a finished external test, except what is needed to reach hosts that still have its files.
+  package static func removeDirectory(ofTest directory: URL) {
+    let kept = hasListedHosts(in: directory) ? [OutputEntry.hostLaunchRecord, .hostsWithFiles].map(\.rawValue) : []
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
+    for name in names where !kept.contains(name) {
+      try? FileManager.default.removeItem(at: directory.appending(path: name))
+    }
+    rmdir(directory.path)
+  }
+
+  private static func hasListedHosts(in directory: URL) -> Bool {
+    // A link could lead out of the output directory.
+    (try? FileManager.default.destinationOfSymbolicLink(atPath: directory.path)) == nil
+      && OutputEntry.hostsWithFiles.url(in: directory).fileStatus != nil
+  }
+
   /// Polls the hosts' ssh processes until each host has stopped or failed once. Returns a line per failure.
   private static func reach(_ goal: HostStateMachine.Goal, in directory: URL) throws -> [String] {
     let lists = HostLists(directory: directory)
     let items = try lists.read()
-    guard !items.isEmpty else { return [] }
+    guard !items.isEmpty else {
+      try lists.write([])
+      return []
+    }
     // An agent does the work, so the bundle of this executable is needed on the hosts.
-    let context = try HostContext.loadOrCreate(in: directory, bundle: ProgramBundle.current(), workerSetup: nil)
+    let context = try HostContext(in: directory, bundle: ProgramBundle.current(), workerSetup: nil)
     // ssh may exit before it has read its input, and writing to it must not kill this process.
     let previousHandler = signal(SIGPIPE, SIG_IGN)
     defer { signal(SIGPIPE, previousHandler) }

@@ -30,16 +30,22 @@ struct HostContext {
   /// it differs, since two runs must not share workers.
   let studyDirectoryName: String
 
-  /// Reads or creates `launch.json`. The output directory must be locked.
+  /// The output directory must be locked.
+  init(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws {
+    programBundle = bundle
+    outputDirectory = directory
+    self.workerSetup = workerSetup
+    studyDirectoryName = try Self.studyDirectoryName(in: directory)
+  }
+
+  /// Reads or creates `launch.json`.
   /// - Throws: `HeatsweepError` if the file is damaged. A new ID would lose track of the running workers.
-  static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
+  static func studyDirectoryName(in directory: URL) throws -> String {
     let file = OutputEntry.hostLaunchRecord.url(in: directory)
     let fix = "stop any workers of the study on its hosts, and delete the file"
     let stored = try JSONDecoder().decodeIfPresent(Record.self, at: file, fix: fix)
     let record = stored ?? Record()
     if stored == nil { try DurableFile.write(JSONEncoder().encode(record), to: file.path) }
-    return HostContext(
-      programBundle: bundle, outputDirectory: directory, workerSetup: workerSetup,
-      studyDirectoryName: "\(record.studyID)-\(file.inode)")
+    return "\(record.studyID)-\(file.inode)"
   }
 }

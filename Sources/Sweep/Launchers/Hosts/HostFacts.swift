@@ -8,6 +8,7 @@ package struct HostFacts {
     case connection, tar, writable, executable, free, file, end
   }
 
+  private static let maxGPUs = 16
   private static let megabyte = 1_000_000
   static let minFreeBytes = 10 * megabyte
   private static let minFreeBytesAfterCopy = 200 * megabyte
@@ -35,9 +36,6 @@ package struct HostFacts {
   }
 
   package var cores: Int { number(.cores, in: 1...1024) }
-
-  /// The number of usable GPUs, which a later step finds if the host's `device` allows any.
-  package var gpuCount = 0
 
   /// The coordinator's address, from `SSH_CONNECTION`; `nil` if it is unknown or a link-local IPv6 address.
   package var clientAddress: String? {
@@ -71,20 +69,17 @@ package struct HostFacts {
     return bytes > 0 ? bytes : .max
   }
 
-  /// Returns the number of workers and, if the memory has lowered the default, a clause that says so.
-  package func workers(for host: HostSettings) -> (count: Int, note: String?) {
-    if let count = host.workers { return (count, nil) }
-    return host.workerMemory.fitting(
-      reservation(for: host).workerCount, usingGPU: host.device.allowsGPU && gpuCount > 0, into: memory)
+  /// Returns the host's workers for each number of usable GPUs, from 0. Only its agent finds out that number.
+  package func plans(for host: HostSettings) -> [WorkerPlan] {
+    (0...(host.device.allowsGPU ? Self.maxGPUs : 0)).map { gpus in
+      WorkerPlan(
+        count: host.workers, device: host.device, threads: host.threads, workersPerGPU: host.workersPerGPU,
+        memory: host.workerMemory, on: (cores, gpus, memory))
+    }
   }
 
-  /// Returns the cores or the part of a GPU that each worker reserves.
-  func reservation(for host: HostSettings) -> ResourceReservation {
-    // Workers wait for free cores or GPUs, unless the user has chosen their number.
-    ResourceReservation(
-      cores: cores, threads: host.threads, gpus: host.device.allowsGPU ? gpuCount : 0,
-      workersPerGPU: host.workersPerGPU,
-      isRequired: host.workers == nil)
+  func maxWorkers(for host: HostSettings) -> Int {
+    plans(for: host).map(\.count).reduce(0, max)
   }
 
   /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.

@@ -1,6 +1,8 @@
 import Cluster
 import Files
 import Foundation
+import Logging
+import Terminal
 
 /// What a study may have on a host.
 package enum HostRemains: Comparable, Sendable {
@@ -28,6 +30,13 @@ struct HostLists {
     let directory: String
   }
 
+  private struct List: Codable {
+    let hosts: [Entry]
+
+    /// See `HostContext.studyDirectoryName`; `nil` in the lists of version 4.0.
+    let folder: String?
+  }
+
   /// The shorter list comes last, so that a crash in between loses no host.
   private static let lists: [(OutputEntry, HostRemains)] = [(.hostsWithFiles, .files), (.activeHosts, .workers)]
 
@@ -44,7 +53,8 @@ struct HostLists {
         unlink(file.url(in: directory).path)
         continue
       }
-      let json = try JSONEncoder.pretty.encode(["hosts": entries])
+      let json = try JSONEncoder.pretty.encode(
+        List(hosts: entries, folder: HostContext.studyDirectoryName(in: directory)))
       UserRecord.add(String(decoding: json, as: UTF8.self))
       try DurableFile.write(json, to: file.url(in: directory).path)
     }
@@ -66,14 +76,25 @@ struct HostLists {
   private func hosts(in path: String) throws -> [HostSettings] {
     guard FileManager.default.fileExists(atPath: path) else { return [] }
     let text = try HostFile.readUnlessWritableByOthers(path: path, knownContents: nil)
-    guard UserRecord.contains(text) else {
+    let list = try? JSONDecoder().decode(List.self, from: Data(text.utf8))
+    let names = (list?.hosts ?? []).map(\.name).joined(separator: ", ")
+    guard let list, UserRecord.contains(text) else {
       throw HeatsweepError(
         """
-        \(path): your home directory has no record that you started workers on these hosts, so they are not contacted; \
-        remove the file. Workers without a coordinator exit within ten minutes
+        \(path): your home directory has no record that you started workers on these hosts, so they are not contacted. \
+        They may have images of the study: \(names)
         """)
     }
-    return try JSONDecoder().decode([String: [Entry]].self, from: Data(text.utf8))["hosts", default: []].map { entry in
+    if let folder = list.folder, try folder != HostContext.studyDirectoryName(in: directory) {
+      // The original may still be running, so its files are not touched.
+      Logger.console.warning(
+        """
+        \(path): this directory is a copy. If the original is gone, delete its files on \(names): \
+        sweeps/\(folder), and study-\(folder) in the cache
+        """)
+      return []
+    }
+    return list.hosts.map { entry in
       var host = HostSettings(name: entry.name, address: entry.host)
       (host.user, host.port, host.jump) = (entry.user, entry.port, entry.jump)
       (host.identity, host.directory) = (entry.identity, entry.directory)

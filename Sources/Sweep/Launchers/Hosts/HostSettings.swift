@@ -24,7 +24,7 @@ package struct HostSettings: Sendable, Equatable {
   /// Whether workers connect to the coordinator through the ssh connection; `nil` for only if they have to.
   package var tunnel: Bool?
 
-  /// The number of worker processes; `nil` for the default, see `HostFacts.workers(for:)`.
+  /// The number of worker processes; `nil` for the default, see `WorkerPlan`.
   package var workers: Int?
 
   /// What a worker needs for the study, which may lower the default number.

@@ -1,4 +1,3 @@
-import Cluster
 import Coordination
 import Documents
 import Foundation
@@ -9,7 +8,7 @@ import Randomness
 /// and returns actions. All decisions about workers are those of the agent, which does not depend on ssh.
 ///
 /// One ssh process runs at a time: a preflight check, which collects `HostFacts`; a copy of heatsweep's executable to
-/// the host, unless it is there; a test of its GPUs; then the `HostAgent`. After a failure, the next attempt begins
+/// the host, unless it is there; then the `HostAgent`. After a failure, the next attempt begins
 /// with the preflight check, with exponential backoff.
 package struct HostStateMachine {
   package enum Phase: Equatable {
@@ -20,8 +19,6 @@ package struct HostStateMachine {
 
     /// Copies the executable. There is no deadline, since networks may be slow, and ssh detects a dead connection.
     case copying
-
-    case testingGPUs(deadline: Duration)
 
     /// The agent has not reported its state yet.
     case starting(deadline: Duration)
@@ -103,8 +100,8 @@ package struct HostStateMachine {
 
   private var hasWorkerConnectedOrFailed = false
 
-  /// The latest result of the test of the GPUs, which is shown only once.
-  private var gpus: UsableGPUs?
+  /// The latest notice of an agent, which the next ones may repeat.
+  private var lastNotice: String?
 
   /// - Parameter remains: what a previous run may have left on the host.
   package init(
@@ -123,7 +120,7 @@ package struct HostStateMachine {
   package var failureReason: String? {
     switch phase {
     case .waiting(_, let reason?), .failed(let reason): reason
-    case .waiting, .checking, .copying, .testingGPUs, .starting, .running, .ending, .stopped: nil
+    case .waiting, .checking, .copying, .starting, .running, .ending, .stopped: nil
     }
   }
 
@@ -166,10 +163,10 @@ package struct HostStateMachine {
     switch phase {
     case .waiting(_, let reason?): goal == .run ? reason : "cannot stop its workers: \(reason)"
     case .ending(_, let failure?): failure
-    case .waiting, .checking, .testingGPUs, .starting, .ending: goal == .run ? "connecting" : "stopping its workers"
+    case .waiting, .checking, .starting, .ending: goal == .run ? "connecting" : "stopping its workers"
     case .copying: "copying the program"
     case .running(_, let availability, let count):
-      availability.reason?.sanitized() ?? "running \(count.counted("worker"))"
+      availability.reason?.sanitized(maxLength: 1024) ?? "running \(count.counted("worker"))"
     case .stopped: "stopped"
     case .failed(let reason): "cannot run workers: \(reason)"
     }
@@ -190,7 +187,6 @@ package struct HostStateMachine {
       useUpStartAttempts()
       let timeout = if case .checking = phase { Self.checkTimeout } else { Self.agentTimeout }
       return disconnect("no answer within \(timeout.components.seconds) s; \(SSHFailure.advice(for: host))")
-    case .testingGPUs(let deadline): return now >= deadline ? disconnect("no answer from the test of its GPUs") : []
     // The exit of the killed process schedules the next attempt.
     case .ending(let deadline, _): return now >= deadline ? [.kill] : []
     case .waiting, .copying, .running, .stopped, .failed: return []
@@ -216,18 +212,14 @@ package struct HostStateMachine {
     // The process no longer needs to be told to stop.
     _ = handle(errors: errors, at: now)
     if case .checking = phase, let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
-    if phase == .copying, status == .exited(0), let facts { return testGPUsOrStartAgent(facts, at: now) }
-    // ssh exits with 255 after its own errors.
-    if case .testingGPUs = phase, case .exited(let code) = status, code != 255, let facts {
-      return startAgent(facts, on: UsableGPUs(output: output, status: status), at: now)
-    }
+    if phase == .copying, status == .exited(0), let facts { return startAgent(facts, at: now) }
     return processFailed(with: SSHFailure(status, standardError: errors, host: host), at: now)
   }
 
   /// Handles a process that could not be started, or has exited without leading to the next one.
   package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
     switch phase {
-    case .checking, .testingGPUs, .starting, .running:
+    case .checking, .starting, .running:
       guard failure.needsUserAction else { return scheduleRetry(failure.message, at: now) }
       useUpStartAttempts()
       return scheduleRetry(failure.message, after: Self.failureDelay, at: now)
@@ -258,8 +250,11 @@ package struct HostStateMachine {
       return [
         .workerExited(identity: identity, description: description.sanitized(), crash: lines?.joined(separator: "\n"))
       ]
-    case .log(let number, let bytes) where number >= 1 && number <= facts?.workers(for: host).count ?? 0:
+    case .log(let number, let bytes) where number >= 1 && number <= facts?.maxWorkers(for: host) ?? 0:
       return [.log(worker: number, bytes)]
+    case .notice(let line):
+      defer { lastNotice = line }
+      return line == lastNotice ? [] : [.notify(line.sanitized(maxLength: 1024))]
     case .absent(let name, let identity): return [.workerNotRunning(name: name, identity: identity)]
     case .state, .unreachable, .log: return []
     }
@@ -271,7 +266,7 @@ package struct HostStateMachine {
     goal = new
     switch phase {
     case .starting, .running: return stopWorkers(at: now)
-    case .checking, .copying, .testingGPUs: return isShuttingDown ? disconnect() : []
+    case .checking, .copying: return isShuttingDown ? disconnect() : []
     case .ending: return []
     case .waiting, .stopped, .failed: return needsAgent ? retryNow() + [.statusChanged] : enterStopped()
     }
@@ -291,7 +286,7 @@ package struct HostStateMachine {
   package mutating func reconnect() -> [HostAction] {
     switch phase {
     case .waiting, .failed: retryNow()
-    case .checking, .copying, .testingGPUs, .starting, .running: disconnect()
+    case .checking, .copying, .starting, .running: disconnect()
     case .ending, .stopped: []
     }
   }
@@ -304,38 +299,18 @@ package struct HostStateMachine {
   private mutating func handleCheckResult(_ facts: HostFacts, at now: Duration) -> [HostAction] {
     self.facts = facts
     if goal == .run, let problem = facts.problem(for: bundle, directory: host.directory) {
-      return facts.isCompatible(with: bundle) ? awaitRepair(of: problem, at: now) : fail(problem)
+      guard facts.isCompatible(with: bundle) else { return fail(problem) }
+      startAttemptsLeft = nil
+      defer { awaitsRepair = true }
+      return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
     }
-    if facts.hasIntactCopy(of: bundle) { return testGPUsOrStartAgent(facts, at: now) }
+    if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
     // The executable is also copied in order to clean up after another build, unless that cannot have run there.
     if !facts.isCompatible(with: bundle) { remains = .nothing }
     guard needsAgent else { return enterStopped() }
     phase = .copying
     guard let damage = facts.damage(comparedTo: bundle) else { return [.statusChanged, .copyExecutable] }
     return [.notify("replacing a damaged copy of the program: \(damage)".sanitized()), .statusChanged, .copyExecutable]
-  }
-
-  private mutating func awaitRepair(of problem: String, at now: Duration) -> [HostAction] {
-    startAttemptsLeft = nil
-    defer { awaitsRepair = true }
-    return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
-  }
-
-  /// Each attempt tests the GPUs, since the previous one may have ended with their failure.
-  private mutating func testGPUsOrStartAgent(_ facts: HostFacts, at now: Duration) -> [HostAction] {
-    guard goal == .run, host.device.allowsGPU else { return startAgent(facts, at: now) }
-    phase = .testingGPUs(deadline: now + Self.checkTimeout + .seconds(UsableGPUs.timeLimit))
-    return [.testGPUs]
-  }
-
-  private mutating func startAgent(_ facts: HostFacts, on found: UsableGPUs, at now: Duration) -> [HostAction] {
-    if goal == .run, host.device == .gpu, found.count == 0 { return awaitRepair(of: found.description, at: now) }
-    var facts = facts
-    facts.gpuCount = found.count
-    self.facts = facts
-    defer { gpus = found }
-    let notice = HostAction.notify("training on \(found.count == 0 ? "the CPU: " : "")\(found.description)")
-    return (found.hasProblem && found != gpus ? [notice] : []) + startAgent(facts, at: now)
   }
 
   private mutating func startAgent(_ facts: HostFacts, at now: Duration) -> [HostAction] {
@@ -346,10 +321,9 @@ package struct HostStateMachine {
       return fail(
         "it has no route to the coordinator; remove `tunnel: false`, or --bind an IPv4 address that it reaches")
     }
-    let (count, note) = facts.workers(for: host)
     phase = .starting(deadline: now + Self.agentTimeout)
     remains = .workers
-    return (note.map { [.notify($0)] } ?? []) + [.startAgent(route, workers: count)]
+    return [.startAgent(route, workers: facts.maxWorkers(for: host))]
   }
 
   /// Handles workers that cannot reach the coordinator, although ssh reaches them.

@@ -105,7 +105,6 @@ final class ManagedHost {
     switch action {
     case .runPreflightCheck: try start(.check)
     case .copyExecutable: try startCopy()
-    case .testGPUs: try start(.gpus)
     case .startAgent(let route, let count):
       try startAgent(route, workerCount: count)
       heartbeat = (true, now)
@@ -179,15 +178,18 @@ final class ManagedHost {
     }
     // The cache of `local` is the coordinator's.
     let hasOwnCache = !settings.keepsCache && !settings.isLocal && context.workerSetup?.cacheLimitGB != 0
+    var plans = state.facts?.plans(for: settings) ?? []
+    for index in plans.indices {
+      plans[index].share = plans[index].share.naming(context.outputDirectory.absoluteURL.path)
+    }
     let configuration = AgentConfiguration(
       studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route?.endpoint ?? "",
       key: key?.text ?? "", workers: workers, threads: settings.threads,
-      device: settings.device.with(gpus: state.facts?.gpuCount ?? 0),
+      device: settings.device,
       python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimitGB,
       cacheFolderName: hasOwnCache ? "study-\(context.studyDirectoryName)" : nil,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
-      share: state.facts?.reservation(for: settings).naming(context.outputDirectory.absoluteURL.path)
-        ?? AgentConfiguration.noShare)
+      plans: route == nil ? [] : plans)
     try start(.agent, tunnel: route?.tunnel)
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }

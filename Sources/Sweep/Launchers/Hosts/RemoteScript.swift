@@ -1,4 +1,3 @@
-import Cluster
 import Files
 import Foundation
 import Processes
@@ -9,7 +8,7 @@ import Processes
 /// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
 /// The script is sent as one line, so every command in this file has to end with `;`, and `#` comments are not allowed.
 package enum RemoteScript: String {
-  case check, copy, gpus, agent
+  case check, copy, agent
 
   /// The command for `ssh`. `read` consumes only one line, and leaves the rest of the input to the script.
   package var command: String { #"exec /bin/sh -c 'IFS= read -r script && eval "$script"' heatsweep-\#(rawValue)"# }
@@ -21,7 +20,6 @@ package enum RemoteScript: String {
       switch self {
       case .check: Self.checkScript
       case .copy: Self.copyScript
-      case .gpus: Self.gpusScript(for: host)
       case .agent: Self.agentScript
       }
     let variables = "dir=\(host.directory.shellWord) digest=\(digest.shellWord);"
@@ -105,32 +103,16 @@ package enum RemoteScript: String {
     exit $status;
     """
 
-  /// Prepares for running the program. Swift's backtraces need a program that the bundle does not contain. The
-  /// libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
-  private static let findProgram = """
+  /// Runs the `HostAgent`, which starts the workers. Swift's backtraces need a program that the bundle does not
+  /// contain. The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
+  ///
+  /// The agent may outlive the ssh session, so it runs in the background, and the script ends with its output.
+  private static let agentScript = """
     cd "$dir" || exit 1;
     export SWIFT_BACKTRACE=enable=no \(originalLibraryPath)="$LD_LIBRARY_PATH";
-    libraries="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
-    """
-
-  /// Prints the `UsableGPUs` that workers find with the host's `environment`. The exit code is never that of a signal,
-  /// which would look like a lost connection.
-  private static func gpusScript(for host: HostSettings) -> String {
-    let variables = host.environment.map { "\($0)=\($1)".shellWord }.joined(separator: " ")
-    return """
-      \(findProgram)
-      \(UsableGPUs.timeoutCommand.joined(separator: " ")) env \(variables) LD_LIBRARY_PATH="$libraries"
-        "./programs/$digest/\(ProgramBundle.programName)" gpus --python \(host.python.shellWord) </dev/null;
-      exit $?;
-      """
-  }
-
-  /// Runs the `HostAgent`, which starts the workers. It may outlive the ssh session, so it runs in the background, and
-  /// the script ends with its output.
-  private static let agentScript = """
-    \(findProgram)
+    export LD_LIBRARY_PATH="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
     exec 3<&0;
-    { LD_LIBRARY_PATH="$libraries" "$PWD/programs/$digest/\(ProgramBundle.programName)" agent <&3 3<&- & } | cat;
+    { "$PWD/programs/$digest/\(ProgramBundle.programName)" agent <&3 3<&- & } | LD_LIBRARY_PATH= cat;
     """
 
   /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the

@@ -81,10 +81,15 @@ package final class SSHLauncher: Launcher {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
     let setup = HostContext.WorkerSetup(coordinatorAddress: (address, port), keys: keys, cacheLimitGB: cacheLimit)
-    let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
+    let context = try HostContext(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
     // Hosts that were removed since the previous run may still have its workers or files.
-    let previous = (try? HostLists(directory: directory).read()) ?? []
+    var previous: [HostLists.Item] = listedHosts.map { ($0, .workers) }
+    do {
+      previous = try HostLists(directory: directory).read()
+    } catch {
+      notify("warning: \(error)")
+    }
     hosts = (listedHosts + previous.map(\.host).filter { !isListed($0) }).map { settings in
       makeHost(settings, remains: previous.first { $0.host.isSameHost(as: settings) }?.remains ?? .nothing, context)
     }

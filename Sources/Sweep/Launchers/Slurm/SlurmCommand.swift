@@ -31,7 +31,10 @@ package enum SlurmCommand {
     let isInJob = environment["SLURM_JOB_ID"] != nil
     return environment.keys.sorted().filter { name in
       if gpuVariables.contains(name) { return isInJob }
-      if !allowsGPUs, name.hasPrefix("SBATCH_"), ["GPU", "GRES", "TRES"].contains(where: name.contains) { return true }
+      let requestsGPU =
+        name.contains("GPU")
+        || (name.hasSuffix("GRES") || name.contains("TRES")) && environment[name]?.contains("gpu") == true
+      if !allowsGPUs, name.hasPrefix("SBATCH_"), requestsGPU { return true }
       return ignoredDefaults.contains(name)
         || (removedPrefixes.contains(where: name.hasPrefix) && !keptVariables.contains(name))
     }

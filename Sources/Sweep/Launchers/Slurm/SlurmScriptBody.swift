@@ -81,6 +81,7 @@ let slurmScriptBody = #"""
         echo "Error: the worker has ended $failures times in a row without getting another trial"
         break
       fi
+      sleep $((2 ** (failures - 1) - 1))
     done
     return "$code"
   }

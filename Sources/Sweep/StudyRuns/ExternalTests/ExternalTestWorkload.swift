@@ -88,13 +88,6 @@ package struct ExternalTestWorkload: Workload {
     return byJob
   }
 
-  /// Removes the directory of the test, once its results are stored with the study.
-  package func removeDirectory() {
-    try? FileManager.default.removeItem(at: directory)
-    // This fails, as intended, if the parent still contains the directory of another test.
-    rmdir(directory.deletingLastPathComponent().path)
-  }
-
   private static func predictions(in payload: Data) -> [ChunkPredictions]? {
     try? JSONDecoder().decode([ChunkPredictions].self, from: payload)
   }
