@@ -72,12 +72,12 @@ import Testing
         pixels[pixel] = (sharp[pixel] + sharp[pixel + 1] + sharp[pixel + side] + sharp[pixel + side + 1]) / 4
       }
     }
-    #expect(revealed(blurred) == ["sharpness alone reveals the class"])
+    #expect(revealed(blurred) == ["sharpness alone predicts the class"])
     #expect(blurred.properties.first { $0.property == "sharpness" }?.accuracy == 1)
     let bright = try summary { classIndex, pixels, _ in
       if classIndex == 1 { pixels = pixels.map { $0 + 60 } }
     }
-    #expect(revealed(bright) == ["brightness alone reveals the class"])
+    #expect(revealed(bright) == ["brightness alone predicts the class"])
     let large = try summary(side: { $0 == 0 ? 64 : 96 }, { _, _, _ in })
     #expect(large.warnings.contains { $0.text.hasPrefix("Image size alone predicts the class in 100 %") })
   }
@@ -97,9 +97,9 @@ import Testing
           try folder.write(file, to: "\(split)/\(["a", "b"][number % 2])/\(number).png")
         }
       }
-      let scope = testSides == [32, 48] ? "" : " in the training images, but not in the test images"
       let summary = try folder.prepare("folder: .\nsize: [32, 32]").summary
-      #expect(revealed(summary) == ["image size alone reveals the class\(scope)"])
+      #expect(revealed(summary) == (testSides == [32, 48] ? ["image size alone predicts the class"] : []))
+      #expect(summary.warnings.contains { $0.canOverturnConclusion && $0.text.hasPrefix("Image size alone") })
     }
   }
 
@@ -111,7 +111,7 @@ import Testing
         pixels[pixel] = 0.9 * pixels[pixel] + 0.1 * pixels[pixel + 1]
       }
     }
-    #expect(revealed(blurred) == ["sharpness alone reveals the class"], "\(blurred.properties)")
+    #expect(revealed(blurred) == ["sharpness alone predicts the class"], "\(blurred.properties)")
   }
 
   /// The summary of images that are brighter in the first class.
@@ -134,7 +134,7 @@ import Testing
 
   @Test func `small classes are left out of the test, and the summary says so`() throws {
     let partial = try summary(patientCounts: [30, 30, 9])
-    #expect(revealed(partial) == ["brightness alone reveals the class"])
+    #expect(revealed(partial) == ["brightness alone predicts the class"])
     #expect(partial.warnings.contains { $0.text.contains("chance: 50 %") })
     #expect(partial.text.contains("This table covers 2 of the 3 classes"))
     #expect(try summary(patientCounts: [30, 9]).text.contains("Not checked whether properties"))

@@ -37,7 +37,7 @@ import Testing
     try withSites(sites) { folder in
       let prepared = try folder.prepare(images + "split: {folds: 4}")
       #expect(prepared.summary.screening.columns.map(\.patientCounts) == [[[18, 2], [2, 18]]])
-      let warning = prepared.summary.warnings.first { $0.testSetBias == "the site alone reveals the class" }
+      let warning = prepared.summary.warnings.first { $0.testSetBias == "the site is associated with the class" }
       #expect(warning?.text.contains("set `split: {folds: site}`") == true)
     }
   }

@@ -66,6 +66,16 @@ import Testing
     }
   }
 
+  @Test func `masks that images of two classes would share are a misreading`() throws {
+    try ImageFolder.withNoise((0..<12).flatMap { ["images/a/\($0).png", "images/b/\($0).png"] }) { folder in
+      for number in 0..<12 {
+        try folder.write((0..<1024).map { $0 < 300 + number ? 255 : 0 }, to: "masks/\(number).png")
+      }
+      let prepared = try folder.prepare("images: \"images/{label}/{id}.png\"\nmasks: \"masks/{id}.png\"")
+      #expect(prepared.summary.warnings.contains { $0.topic == .misreading && $0.text.contains("mask of another") })
+    }
+  }
+
   @Test(arguments: [0, 12], ["{label}/*", "*/{label}"])
   func `mask of images of two patients is found`(offset: Int, pattern: String) throws {
     let paths = (0..<12).flatMap { ["images/a/c\($0 % 2)/\($0).png", "images/b/c\($0 % 2)/\($0 + offset).png"] }

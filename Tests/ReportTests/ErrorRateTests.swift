@@ -1,6 +1,7 @@
 import Conclusions
 import Evaluation
 import Foundation
+import Mitigations
 import Randomness
 import Report
 import Statistics
@@ -88,6 +89,25 @@ import Testing
     let study = NullStudy(design, seed: 1, conceptEffect: 4)
     #expect(followed(in: study).map(\.concepts) == [[1]])
     #expect(study.report.finding.hasPrefix("“arm0” follows concept 1. It gets"), "\(study.report.finding)")
+  }
+
+  @Test func `followed concept stays on the first screen after an external test`() {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: [100, 100], count: 3)
+    design.externalCounts = [100, 100]
+    design.armCount = 1
+    let report = NullStudy(design, seed: 1, conceptEffect: 4).report
+    #expect(report.findingKinds[0] != .follows)
+    #expect(report.firstScreen.warnings.contains { $0.contains("follows concept 1") }, "\(report.firstScreen.warnings)")
+  }
+
+  @Test func `chosen arm that still follows the named concept is not recommended in silence`() {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: [200, 200], count: 3)
+    design.armCount = 2
+    let report = NullStudy(design, seed: 1, effect: 1, conceptEffect: 4, ignored: Ignored(["1"])).report
+    #expect(report.choice?.arm == "arm1")
+    #expect(report.firstScreen.warnings.contains { $0.contains("“arm1” relies on concept 1") }, "\(report.summary)")
   }
 
   @Test func `mean over rare labels of few patients with many images is rarely taken for a result`() {

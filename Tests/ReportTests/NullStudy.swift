@@ -4,6 +4,7 @@ import Documents
 import Evaluation
 import Foundation
 import Images
+import Mitigations
 import Randomness
 import Report
 import Statistics
@@ -47,8 +48,12 @@ struct NullStudy {
   /// How much the first concept adds to the features of the background; `nil` for a study without concepts.
   private let conceptEffect: Double?
 
+  /// What the second arm is trained to ignore, to no effect.
+  private let ignored: Ignored?
+
   /// - Parameter effect: how much the background, or else the second arm's features, say about the class.
-  init(_ design: NullDesign, seed: Int, effect: Double = 0, conceptEffect: Double? = nil) {
+  init(_ design: NullDesign, seed: Int, effect: Double = 0, conceptEffect: Double? = nil, ignored: Ignored? = nil) {
+    self.ignored = ignored
     self.conceptEffect = conceptEffect
     self.design = design
     random = RandomGenerator(seed: RandomGenerator.derive(UInt64(seed), "study"))
@@ -210,7 +215,7 @@ struct NullStudy {
 
   private func record(of experiment: Experiment, folds: [TestImages]) -> DatasetRecord {
     var record = DatasetRecord(experiment: experiment.name, folds: folds)
-    if let concepts = conceptRecord(of: experiment) { record.add(concepts, named: []) }
+    if let concepts = conceptRecord(of: experiment) { record.add(concepts, named: ignored?.numbers ?? []) }
     guard design.groupAgreement != nil else { return record }
     let column = ScreenedColumn(
       groupColumn(of: images), classes: images.map(\.classIndex), classCount: design.classCount,
@@ -248,6 +253,10 @@ struct NullStudy {
     let arms = (0..<design.armCount).map { number in
       var arm = Arm(name: "arm\(number)", learningRate: 0.01, epochs: 1, batchSize: 8)
       if design.training == .linearProbe || design.training == .search { arm.optimizer = .lbfgs }
+      if number == 1, let ignored {
+        arm.mitigations = [MitigationSettings(.logitPairing)]
+        arm.mitigations[0].ignored = ignored
+      }
       return arm
     }
     return Experiment(

@@ -32,6 +32,15 @@ import Testing
     #expect(report.findingKinds[0] == .chance && report.nextStep == .checkImages)
   }
 
+  @Test func `external test set that shows nothing is no reason to repair a training that has worked`() {
+    var design = NullDesign()
+    design.patientCounts = Array(repeating: [100, 100], count: 3)
+    design.externalCounts = [4, 4]
+    design.signal = 1
+    let reports = (0..<10).map { NullStudy(design, seed: $0).report }.filter { $0.findingKinds[0] == .chance }
+    #expect(!reports.isEmpty && reports.allSatisfy { $0.nextStep == .testExternally })
+  }
+
   @Test func `external images and patients are in the tables`() throws {
     let shape = PatientStudy.Shape(externalSkills: [[1, 1]], trials: 2, patientCount: 10, slicesPerPatient: 3)
     let directory = try PatientStudy(shape).write().directory

@@ -51,10 +51,15 @@ extension EndToEndTests {
       }
     }
 
-    @Test func `files are not taken for separate patients if their headers deny it`() throws {
-      let run = try sandbox.run("run", "scans", "--patients", "none", "--model", "compact", "--output", "output")
+    @Test(arguments: ["none", "{patient}.dcm"])
+    func `files are not taken for separate patients if their headers deny it`(patients: String) throws {
+      let run = try sandbox.run("run", "scans", "--patients", patients, "--model", "compact", "--output", "output")
       #expect(try run.waitForExit() == 1 && !sandbox.exists("study.sqlite"))
       #expect(run.errorLines.last?.contains("in the DICOM headers would be in several") == true, "\(run.errors)")
+    }
+
+    @Test func `headers can be overridden, as the error says`() throws {
+      try sandbox.succeed("run", "scans", "--patients", "{patient}.*", "--model", "compact", "--epochs", "1", "--trials", "1")
     }
 
     @Test func `no class is positive by its place in the alphabet`() throws {

@@ -63,7 +63,11 @@ struct DatasetWriter {
     let all = images.samples
     var leaks = Leaks(
       among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
-    if settings.patients == .eachFile { leaks.noteDividedPatients(related.dividedHeaderCount(in: all)) }
+    // A pattern that captures the number of an image separates the files as `none` does.
+    let areSeparate = settings.patients == .eachFile || Set(all.map(\.patient)).count == all.count
+    if areSeparate, !related.usesHeaders, !settings.patients.overridesHeaders {
+      leaks.noteDividedPatients(related.dividedHeaderCount(in: all))
+    }
     images.samples = leaks.keptIndices.map { all[$0] }
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: described, excludedCount: excludedCount, images: images,

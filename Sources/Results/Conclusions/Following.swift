@@ -61,12 +61,13 @@ package struct Following: Encodable, Sendable, Equatable {
 extension ExperimentAnalysis {
   package var concepts: ConceptRecord? { dataset?.concepts }
 
-  /// What the reference follows of that which the user has named, and what else the chosen arm follows.
+  /// What the reference and the chosen arm follow of that which the user has named, and what else the latter follows.
   package var followings: [Following] {
     let named = settings.ignored
     let others = Following(
       chosenArm.conceptTests, of: concepts?.concepts.all ?? [], besides: named, arm: chosenArm.name, in: name)
-    return [named.flatMap { Following(of: mainReference, named: $0, in: name) }, others].compactMap(\.self)
+    let arms = chosenArm.name == mainReference.name ? [mainReference] : [mainReference, chosenArm]
+    return (arms.map { arm in named.flatMap { Following(of: arm, named: $0, in: name) } } + [others]).compactMap(\.self)
   }
 
   /// The unnamed concepts that mislead in most test images, with the drop by pasting, if both tests show a drop of the

@@ -41,6 +41,11 @@ package enum NextStep: Encodable, Sendable, Equatable {
     switch finding {
     case .incomplete: self = .resume
     case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
+    // The training has worked, so the external test set is too small to show anything.
+    case .chance
+    where task.testSet.name != nil
+      && task.experiments.contains(where: { $0.isAboveChance($0.chosenArm.name, on: $0.testSets[0]) }):
+      self = .testExternally
     case .noModels, .chance:
       let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))
       self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)

@@ -11,6 +11,11 @@ package enum PatientRule: Codable, Sendable, Equatable {
   /// The first pattern that matches the end of an image's path captures its `{patient}`, and any `{view}`.
   case patterns([WildcardPattern])
 
+  /// Whether this is the pattern `{patient}.*`, by which users say that the patients in the DICOM headers are wrong.
+  package var overridesHeaders: Bool {
+    self == .patterns([WildcardPattern(parts: [.field(FieldName.patient), .literal("."), .anything])])
+  }
+
   package init(_ field: DocumentField) throws {
     guard field.node.text != "none" else {
       self = .eachFile

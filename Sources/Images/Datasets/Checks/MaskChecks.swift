@@ -59,7 +59,7 @@ extension DatasetChecks {
     let example = settings.annotations == nil ? "values, such as `irrelevant: [255]`" : "categories"
     warn(
       isSerious: true,
-      "Masks cover \(String(format: "%.1f", 100 * mean)) % of an image on average.",
+      "Masks cover \(String(format: "%.1f", 100 * mean)) % of an image, so little that they may mark artifacts.",
       details: """
         If they mark what models should ignore, such \
         as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only inside the \
@@ -163,7 +163,7 @@ extension DatasetChecks {
       details: """
         If they show the same patient, name the `patient` in a pattern. If each folder has masks of its own, add its \
         field, such as `{label}`, to the pattern in `masks`.
-        """)
+        """, topic: pairs.contains { $0.patient != $1.patient && $0.label != $1.label } ? .misreading : nil)
   }
 
   func checkMaskValues() {

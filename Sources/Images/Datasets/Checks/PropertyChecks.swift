@@ -24,7 +24,7 @@ extension DatasetChecks {
     let failure = Self.failure(best.testAccuracy, after: best.accuracy, chance: summary.propertyChance)
     warn(
       best, finding: "predicts the class in \(percent(best.accuracy)) of the \(images) (\(context))",
-      bias: "reveals the class", testFailure: failure.map { "an accuracy of \(percent($0))" },
+      bias: "predicts the class", testFailure: failure.map { "an accuracy of \(percent($0))" },
       isBlurred: ([best] + others).contains { $0.kind == .sharpness })
   }
 
@@ -58,13 +58,12 @@ extension DatasetChecks {
       on the test images.
       """
     }
-    let scope = absence == nil ? "" : " in the training images, but not in the test images"
     var warning = DatasetWarning(
       """
       \(name.prefix(1).uppercased() + name.dropFirst()) alone \(finding). Unless \(name) is what distinguishes the \
       classes, it is a shortcut, and accuracy on an external test set may be far lower. \(isBlurred ? blurring : "")\
-      \(absence ?? "Test the models on an external test set: heatsweep test DIRECTORY FOLDER")
-      """, canOverturnConclusion: true, testSetBias: "\(name) alone \(bias)\(scope)")
+      \(absence ?? "Only a test on images from another source can show that.")
+      """, canOverturnConclusion: true, testSetBias: absence == nil ? "\(name) alone \(bias)" : nil)
     warning.property = result
     warning.column = name
     warn(warning)

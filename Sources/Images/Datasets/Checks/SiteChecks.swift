@@ -28,7 +28,7 @@ extension DatasetChecks {
         ? "" : " To test on each site with models that were trained on the other sites, set `split: {folds: site}`."
       var warning = DatasetWarning(
         "The site is associated with the class.", details: "Models can learn the site instead.\(advice)",
-        canOverturnConclusion: true, testSetBias: summary.areFoldsSites ? nil : "the site alone reveals the class")
+        canOverturnConclusion: true, testSetBias: summary.areFoldsSites ? nil : "the site is associated with the class")
       warning.column = sites.name
       warn(warning)
     }

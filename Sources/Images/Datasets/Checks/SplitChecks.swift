@@ -69,8 +69,7 @@ extension DatasetChecks {
     let patients = "\(fewest.counted("patient")) of \(className(fewest, in: counts))"
     warn(
       isSerious: true,
-      "The \(test.count) test images show only \(patients): accuracy on other patients may be far lower or higher.",
-      testSetBias: "the test images show only \(patients)")
+      "The \(test.count) test images show only \(patients): accuracy on other patients may be far lower or higher.")
   }
 
   /// Warns of images without a view, which a classifier of patients ignores if it tells views apart.

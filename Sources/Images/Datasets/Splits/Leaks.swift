@@ -64,7 +64,7 @@ struct Leaks {
   mutating func noteDividedPatients(_ count: Int) {
     guard count > 0 else { return }
     obstacle = """
-      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients as `none` \
+      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients \
       or, if the headers are wrong, use the pattern `{patient}.*`
       """
   }
@@ -82,7 +82,7 @@ struct Leaks {
       let subject = pairs.count == 1 ? "1 image has" : "\(pairs.count) images have"
       let effect = areKept ? "the splits are not independent" : "\(pairs.count == 1 ? "it is" : "they are") left out"
       let message = DatasetMessage("\(subject) \(what) in another split", suchAs: examples.list("and"), ": \(effect).")
-      return DatasetWarning(message, canOverturnConclusion: true, topic: .leak)
+      return DatasetWarning(message, canOverturnConclusion: areKept, topic: areKept ? .leak : nil)
     }
   }
 

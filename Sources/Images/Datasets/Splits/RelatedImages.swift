@@ -159,8 +159,7 @@ struct RelatedImages {
       warnings.append(
         DatasetWarning(
           "\(dividedCount) of \(byID.count) patients in the DICOM headers are in several splits.", details: fix,
-          canOverturnConclusion: true, testSetBias: "test images show patients that models were trained on",
-          topic: .leak))
+          canOverturnConclusion: true, topic: .leak))
     }
     let unknownCount = headerPatients.count - known.count
     if usesHeaders, unknownCount > 0 {

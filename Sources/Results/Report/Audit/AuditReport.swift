@@ -200,7 +200,9 @@ package struct AuditReport {
         "look at the pictures in the report and, if they show an artifact, study the model’s training images",
         "heatsweep run FOLDER"
       )
-    case .background: ("train on the model’s training images, with a mitigation", "heatsweep run FOLDER")
+    case .background where audit.region.centerBox != nil:
+      ("train on the model’s training images, without their border", "heatsweep run FOLDER --ignore border")
+    case .background: ("train on the model’s training images, with masks of what matters", "heatsweep run FOLDER")
     case .accuracy: ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
     }
   }

@@ -183,7 +183,7 @@ struct ExperimentWarnings {
     }
     texts += experiment.suspectedConcepts.map { number, drop in
       """
-      \(chosenArm.quotedName) may follow concept \(number), which points to the wrong class in most test images. \
+      \(chosenArm.quotedName) may follow concept \(number), which misleads in the test images. \
       Pasting it into images of another class lowers the accuracy from \(NumberText.percent(drop.before)) to \
       \(NumberText.percent(drop.after)), which is not significant.
       """

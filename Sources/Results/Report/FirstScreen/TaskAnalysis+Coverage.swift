@@ -8,13 +8,12 @@ extension TaskAnalysis {
     let experiment = experiments[0]
     let arms = experiments.flatMap(\.arms)
     guard source.customDataset != nil, !arms.allSatisfy(\.included.isEmpty) else { return nil }
-    let hasReliance = arms.contains { Reliance(of: $0) != nil }
-    guard experiment.concepts == nil else {
-      return hasReliance || !experiments.flatMap(\.followings).isEmpty
-        ? nil : "No concept is shown to mislead the model, but some shortcuts have no place in the image."
-    }
-    guard !hasReliance else {
+    guard !arms.contains(where: { Reliance(of: $0) != nil }) else {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
+    }
+    guard experiment.concepts == nil else {
+      return experiments.flatMap(\.followings).isEmpty
+        ? "No concept is shown to mislead the model, but some shortcuts have no place in the image." : nil
     }
     let reason =
       if let obstacle = arms.obstacle(to: .swapAccuracy) ?? arms.obstacle(to: .robustAccuracy) {

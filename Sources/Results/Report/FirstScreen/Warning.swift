@@ -106,7 +106,9 @@ extension TaskAnalysis {
       case .shortcut(let shortcut) where shortcut.column != nil:
         let label = label(of: shortcut.experiment).map { " (label \($0))" } ?? ""
         columns.append((shortcut.arms, (shortcut.column ?? "").inQuotes + label))
-      case .shortcut, .generalizationGap, .confounded, .chance:
+      // Once the user has named the artifacts, the other concepts are probably signs of the class.
+      case .follows(let following) where !following.isNamed && experiments[0].settings.ignored != nil: break
+      case .shortcut, .follows, .generalizationGap, .confounded, .chance:
         texts.append(sentences(about: finding).joined(separator: " "))
       default: break
       }
