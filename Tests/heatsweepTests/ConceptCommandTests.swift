@@ -149,6 +149,44 @@ extension EndToEndTests {
       #expect(audit.contains(/follows concepts? 1/) && audit.contains("Pasting concept 1"), "\(audit)")
     }
 
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `added labels get the stored concepts, with their numbers`() throws {
+      try sandbox.linkWeights()
+      let rows = (0..<40).flatMap { number in
+        ["healthy", "ill"].map { label in
+          let labels = [label == "ill" ? "a" : nil, number.isMultiple(of: 2) ? "b" : nil, number < 20 ? "c" : nil]
+          return "train/\(label)/train-\(label)\(number).png,\(labels.compactMap(\.self).joined(separator: "|"))\n"
+        }
+      }
+      try sandbox.write("image,label\n" + rows.joined(), to: "scans/labels.csv")
+      var tables: Set<String> = []
+      for labels in ["b", "b, a", "c, b, a"] {
+        try sandbox.write(
+          """
+          name: scans
+          trials_per_arm: 1
+          epochs: 1
+          arms: [{name: baseline}]
+          experiments: [{name: e, data: {table: scans/labels.csv, labels: [\(labels)], patients: none, size: [42, 42]}}]
+          """, to: "study.yaml")
+        try run("run study.yaml --output output")
+        tables.insert(try text("concepts.csv").split(separator: "\n").sorted().joined())
+      }
+      #expect(try tables.count == 1 && text("concepts.json").contains(#""e-c""#))
+      #expect(try text("report.html").contains("Concept 1"))
+    }
+
+    @Test func `arm that ignores something stays chosen while the tests of that are missing`() throws {
+      try writeStudy(arms: ", {name: zoomed, learning_rate: 1e-9, mitigation: {ignore: framing}}", fields: "epochs: 10")
+      try CrossedScans(countsPerClass: [("train", 100)]).write(to: sandbox.root.appending(path: "plain"))
+      try sandbox.write(
+        sandbox.text("study.yaml").replacing("folder: scans", with: "folder: plain/train, split: {test: 0.5}")
+          + "min_validation_accuracy: 0\n", to: "study.yaml")
+      #expect(try run("run study.yaml --output output").contains("* baseline"))
+      try FileManager.default.removeItem(at: sandbox.file("edits.json"))
+      #expect(try run("status output").contains("* zoomed"))
+    }
+
     @Test func `network that is trained on pairs ignores the artifacts that masks mark`() throws {
       try writeStudy(
         arms: ", {name: paired, mitigation: logit_pairing}", data: ", masks: marks, irrelevant: [255]",

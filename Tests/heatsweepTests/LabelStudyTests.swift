@@ -49,6 +49,20 @@ extension EndToEndTests {
       try sandbox.write(lines.joined(separator: "\n"), to: "\(folder)/labels.csv")
     }
 
+    @Test func `search is not said to validate by a swap test that the labels do not take`() throws {
+      try writeFindings(count: 60, to: "scans")
+      try sandbox.write(
+        """
+        name: search
+        trials_per_arm: 2
+        arms: [{name: a, sampler: sobol, learning_rate: {low: 1e-4, high: 1e-2}}]
+        experiments: [{name: e, data: {table: scans/labels.csv, patients: none, labels: [spot, vague]}}]
+        """, to: "search.yaml")
+      let check = try sandbox.succeed("check", "search.yaml")
+      let text = (check.output + check.errors).replacing(/\s+/, with: " ")
+      #expect(text.contains("maximizes") && !text.contains("swap accuracy"), "\(text)")
+    }
+
     @Test func `all labels are trained, tested, exported and predicted at once`() throws {
       try writeFindings(count: 120, to: "scans")
       try writeFindings(count: 30, to: "new")

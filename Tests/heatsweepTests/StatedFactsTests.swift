@@ -59,7 +59,7 @@ extension EndToEndTests {
     }
 
     @Test func `headers can be overridden, as the error says`() throws {
-      try sandbox.succeed("run", "scans", "--patients", "{patient}.*", "--model", "compact", "--epochs", "1", "--trials", "1")
+      try sandbox.succeed(["run", "scans", "--patients", "{patient}.*", "--model", "compact", "--trials", "1"])
     }
 
     @Test func `no class is positive by its place in the alphabet`() throws {

@@ -62,7 +62,8 @@ extension StudyDirectory {
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
   private static let filesBeforeDatabase: [String] =
-    [OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .endpoint, .hostLaunchRecord].map(\.rawValue)
+    [OutputEntry.lock, .logs, .inputs, .concepts, .conceptTable, .laterEdits, .endpoint, .hostLaunchRecord].map(
+      \.rawValue)
     + BatchSystem.allCases.map(\.folderName)
     + [OutputEntry.activeHosts.rawValue, OutputEntry.hostsWithFiles.rawValue, WebServerState.tokenName, "keys"]
 

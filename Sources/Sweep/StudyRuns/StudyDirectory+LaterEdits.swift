@@ -77,9 +77,7 @@ extension StudyDirectory {
       let results = try trainer.run(steps, on: model(of: record), unedited: unedited)
       for (step, result) in zip(steps, results) { stored.add(result, of: step, to: record) }
       if throttle.isReady || index == pending.count - 1 {
-        let duration = try ContinuousClock().measure {
-          try DurableFile.write(JSONEncoder.stable.encode(stored), to: OutputEntry.laterEdits.url(in: url).path)
-        }
+        let duration = try ContinuousClock().measure { try stored.write(to: url) }
         throttle.recordWork(lasting: duration)
       }
       let file = record.examplesFile(in: OutputEntry.models.url(in: url))
@@ -95,8 +93,12 @@ extension StudyDirectory {
 
 extension LaterEdits {
   /// Reads those of an output directory. If the file is missing or damaged, the next run makes them again.
-  init(in directory: URL) {
+  package init(in directory: URL) {
     let data = try? Data(contentsOf: OutputEntry.laterEdits.url(in: directory))
     self = data.flatMap { try? JSONDecoder().decode(Self.self, from: $0) } ?? LaterEdits()
+  }
+
+  package func write(to directory: URL) throws {
+    try DurableFile.write(JSONEncoder.stable.encode(self), to: OutputEntry.laterEdits.url(in: directory).path)
   }
 }

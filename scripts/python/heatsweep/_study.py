@@ -134,7 +134,9 @@ class Study:
     @property
     def concepts(self) -> pandas.DataFrame:
         """concepts.csv: a row per image, with 1 for each concept that it has."""
-        return read_frame((self.directory / "concepts.csv").read_bytes())
+        if not (self.directory / "concepts.csv").exists():
+            raise FileNotFoundError(f"{self.directory}: no concepts; `heatsweep run` looks for them in your own images")
+        return read_frame(regular_file(self.directory, "concepts.csv").read_bytes())
 
     @property
     def labels(self) -> pandas.DataFrame:

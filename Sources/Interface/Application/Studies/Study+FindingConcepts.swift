@@ -12,6 +12,7 @@ import Studies
 import StudyRuns
 import Terminal
 import Training
+import TrialResults
 
 extension Study {
   /// Returns the concepts of all experiments. Those that an output directory lacks are found, and stored there.
@@ -28,19 +29,23 @@ extension Study {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     Threads.setCount(AvailableCores.count)
-    for labels in pending {
+    var edits = LaterEdits(in: directory)
+    for group in pending {
+      let stored = records.filter { record in group.contains { $0.name == record.experiment } }
+      let new = group.filter { !known.contains($0.name) }
+      let labels = stored.flatMap { record in group.filter { $0.name == record.experiment } } + new
       let seed = RandomGenerator.derive(seed, "concepts")
       let images = try labels.compactMap { try examinedImages(of: $0, seed: seed, datasets: datasets) }
       progress.update("Looking for concepts")
-      let found = try device.infer {
+      let finder = try device.infer {
         try ConceptFinder(images, seed: seed, cache: features) { progress.update("Looking for concepts: \($0)") }
-          .records(origins: labels.map(originOfConcepts))
       }
-      records = records.filter { !labels.map(\.name).contains($0.experiment) } + found
+      records += try finder.records(origins: labels.map(originOfConcepts), after: stored)
+      // Concepts that were pasted before may have had other numbers.
+      edits.remove(experiments: new.map(\.name))
     }
     try directory.makeDirectory()
-    // The pasted concepts may have had other numbers.
-    try? FileManager.default.removeItem(at: OutputEntry.laterEdits.url(in: directory))
+    try edits.write(to: directory)
     let table = try conceptTable(of: records, datasets: datasets)
     try DurableFile.write(Data(table.utf8), to: OutputEntry.conceptTable.url(in: directory).path)
     try DurableFile.write(JSONEncoder.stable.encode(records), to: OutputEntry.concepts.url(in: directory).path)
@@ -74,5 +79,21 @@ extension Study {
     }
     // The labels of a dataset have the same concepts.
     return rows.uniqued { Array($0.prefix(2)) }.map(CSVWriter.line).joined()
+  }
+}
+
+extension ConceptFinder {
+  /// Returns the records of the labels after the stored ones. Labels that are added to a study get its concepts, since
+  /// users have named these by their numbers.
+  fileprivate func records(origins: [String], after stored: [ConceptRecord]) throws -> [ConceptRecord] {
+    guard let first = stored.first else { return records(origins: origins) }
+    // Some of the stored labels may have been added as well, and had no part in the choice.
+    for count in (1...stored.count).reversed() {
+      let all = records(origins: origins, chosenBy: count)
+      if all[0].profiles == first.profiles { return Array(all.dropFirst(stored.count)) }
+    }
+    throw HeatsweepError(
+      "\(first.experiment): this machine finds other concepts than the stored ones; to add labels, use another --output"
+    )
   }
 }

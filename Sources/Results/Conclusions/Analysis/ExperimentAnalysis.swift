@@ -146,7 +146,9 @@ package struct ExperimentAnalysis: Sendable {
     let lacksEvidence = arms.flatMap(\.records).compactMap(\.result?.test?.failedMaskCheck).contains {
       source.customDataset != nil && ($0 != .fewMasks || !worstCases.contains(.swapAccuracy))
     }
-    let doubtful = lacksEvidence && experiment.evaluation.metric == .score
+    // Until the tests of what the user has named have run, only the accuracy is known, which the shortcut raises.
+    let lacksTests = experiment.ignored != nil && experiment.metricsOfIgnored(in: arms).isEmpty
+    let doubtful = (lacksEvidence || lacksTests) && experiment.evaluation.metric == .score
     let undecidable = [set.overall, set.accuracy, Metric(.selectionScore), .swapAccuracy].filter {
       !stated.contains($0)
     }

@@ -13,9 +13,11 @@ struct ConceptSection {
   func section() throws -> Section {
     let figures = try analysis.tasks.filter { _ in hasPictures }.map { task -> Figure? in
       let label = task.experiments.first { $0.name == main.name } ?? task.experiments[0]
-      guard let record = label.concepts, let first = task.experiments[0].concepts else { return nil }
+      let illustrated = task.experiments.compactMap(\.concepts).first { $0.profiles.contains { !$0.pictures.isEmpty } }
+      guard let record = label.concepts else { return nil }
       return try ConceptFigure(
-        record: record, illustrated: first, format: label.source.format, className: label.source.className(at:)
+        record: record, illustrated: illustrated ?? record, format: label.source.format,
+        className: label.source.className(at:)
       )
       .figure(followed: label.followings.flatMap(\.concepts))?
       .introduced(by: "Experiment \(label.name)", name: "\(label.name)-concepts")

@@ -7,7 +7,7 @@ import Statistics
 struct ConceptFigure {
   let record: ConceptRecord
 
-  /// The record that has the pictures: that of the first label.
+  /// The record that has the pictures: that of the first label that the study has had.
   let illustrated: ConceptRecord
 
   let format: ImageFormat

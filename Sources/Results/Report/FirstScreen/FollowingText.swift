@@ -25,7 +25,11 @@ extension Following {
       case .zoomed: "Zooming in and out by a seventh lowers its accuracy from \(before) to \(after)."
       }
     }
-    guard !isNamed else { return ["\(model) relies on \(object), which you have named as a shortcut."] + evidence }
+    // The named concepts are tested together.
+    let share = isPlural ? "at least one of " : ""
+    guard !isNamed else {
+      return ["\(model) relies on \(share)\(object), which you have named as a shortcut."] + evidence
+    }
     let doubt = concepts.isEmpty ? "the size of things" : "a concept"
     return ["\(model) follows \(object)."] + evidence
       + ["Only you can tell whether \(doubt) is an artifact or a sign of the class."]

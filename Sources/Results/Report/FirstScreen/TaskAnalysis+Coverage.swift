@@ -1,4 +1,5 @@
 import Conclusions
+import Evaluation
 import Studies
 
 extension TaskAnalysis {
@@ -12,6 +13,10 @@ extension TaskAnalysis {
       return source.region.centerBox != nil && source.stampedClass == nil ? BorderText.limit : nil
     }
     guard experiment.concepts == nil else {
+      // The framing is always tested.
+      guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else {
+        return "The tests on edited images have not ended, so that shortcuts may be missing. `heatsweep run` adds them."
+      }
       return experiments.flatMap(\.followings).isEmpty
         ? "No concept is shown to mislead the model, but some shortcuts have no place in the image." : nil
     }

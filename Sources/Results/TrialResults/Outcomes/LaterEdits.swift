@@ -23,6 +23,10 @@ package struct LaterEdits: Codable, Sendable {
     entries[key]?.stages[step.name] = step.stage
   }
 
+  package mutating func remove(experiments names: [String]) {
+    entries = entries.filter { key, _ in !names.contains { key.hasPrefix("\($0) ") } }
+  }
+
   /// Returns the last stage that a model has taken of a step's edit; `nil` for none.
   package func lastStage(of step: Edit.Step, for record: TrialRecord) -> Edit.Stage? {
     record.modelKey.flatMap { entries[$0]?.stages[step.name] }

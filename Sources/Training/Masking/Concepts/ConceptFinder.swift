@@ -50,10 +50,12 @@ package struct ConceptFinder {
   }
 
   /// Returns the record of each label.
-  /// - Parameter origins: the `ConceptRecord.origin` of each.
-  package func records(origins: [String]) -> [ConceptRecord] {
+  /// - Parameters:
+  ///   - origins: the `ConceptRecord.origin` of each.
+  ///   - count: the number of labels, from the first, that choose the concepts.
+  package func records(origins: [String], chosenBy count: Int = .max) -> [ConceptRecord] {
     let scores = labels.map { label in (0..<clusters.count).map { score(of: $0, in: label) } }
-    let best = (0..<clusters.count).map { cluster in scores.map { $0[cluster] }.max() ?? 0 }
+    let best = (0..<clusters.count).map { cluster in scores.prefix(count).map { $0[cluster] }.max() ?? 0 }
     // Attention tells other patches of a mark, so that they may predict the class as well. The mark itself varies more.
     let spreads = best.indices.map { squaredDeviations(ofScaled: peaks(of: $0, in: labels[0]).map(Double.init)) }
     var chosen: [(cluster: Int, threshold: UInt8)] = []

@@ -82,7 +82,10 @@ extension Experiment {
     }
     // If no arm uses masks, the swap test is skipped. Each label would need its own swapped images, so that the test
     // would take far longer than training all baselines.
-    if evaluation.swapTest == .auto, !arms.contains(where: \.usesMasks) { evaluation.swapTest = .never }
+    if evaluation.swapTest == .auto, !arms.contains(where: \.usesMasks) {
+      evaluation.swapTest = .never
+      evaluation.validatesSwaps = nil
+    }
   }
 }
 
