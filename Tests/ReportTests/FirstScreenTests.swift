@@ -84,6 +84,13 @@ import TrialResults
     #expect(try report(for: .incomplete).trialsAtChance.isEmpty)
   }
 
+  @Test func `small external test set with a good result does not disown a model`() throws {
+    var good = try study(.init(skills: [4], seed: 3))
+    good.addExternalTest("few", [4], of: [0, 1, 2, 3])
+    let report = good.report()
+    #expect(report.findingKinds[0] == .chance && report.trialsAtChance.isEmpty)
+  }
+
   @Test func `external test of a single class says so, and clears no model`() throws {
     var mixed = try study(.init(skills: [0, 4], seed: 3))
     let atChance = mixed.report().trialsAtChance

@@ -36,6 +36,20 @@ extension EndToEndTests {
       try sandbox.results()["scans-plain-00"]?[column].flatMap(Double.init)
     }
 
+    /// Each patient has one of three views twice.
+    @Test func `views that most patients lack do not enter their diagnosis`() throws {
+      let sandbox = try StudySandbox()
+      let scans = GeneratedScans(hasViews: true)
+      let folder = sandbox.root.appending(path: "scans")
+      let rows = try scans.write(0..<60, to: folder, hasMasks: false).enumerated().map { index, row in
+        row.prefix(3) + [["PA", "AP", "L"][index / 2 % 3], ""]
+      }
+      try scans.writeTable(rows.map(Array.init), to: folder.appending(path: "images.csv"), hasMasks: false)
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, region: none", arms: "{name: a}", settings: "epochs: 1\ntrials_per_arm: 1")
+      #expect(try StudyDirectory(sandbox.output).records.map(\.result?.hasPatientClassifier) == [false])
+    }
+
     @Test func `volumes without masks are classified by the slices that show the lesion`() throws {
       let scans = GeneratedScans(sliceCount: 12)
       try runStudy(scans, count: 40, data: "intensities: {range: [0, 255]}")

@@ -70,6 +70,17 @@ extension ExperimentAnalysis {
     return (arms.map { arm in named.flatMap { Following(of: arm, named: $0, in: name) } } + [others]).compactMap(\.self)
   }
 
+  /// Whether a concept that goes with the class lowers the accuracy of the reference much, but not significantly.
+  package var hasUndecidedConcept: Bool {
+    let tests = mainReference.conceptTests
+    let suspects = concepts?.concepts.all.filter {
+      $0.isAssociated || settings.ignored?.numbers.contains($0.number) == true
+    }
+    return (suspects ?? []).compactMap { tests.deciding($0.number) }.contains {
+      !$0.isFollowed && $0.drop.size > Drop.tolerance
+    }
+  }
+
   /// The unnamed concepts that mislead in most test images, with the drop by pasting, if both tests show a drop of the
   /// chosen arm but neither is significant. The validation patients are often too few.
   package var suspectedConcepts: [(number: Int, pasted: Drop)] {

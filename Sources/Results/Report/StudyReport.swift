@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Images
 import Parallelism
+import Statistics
 import Studies
 import TrialResults
 
@@ -64,7 +65,14 @@ package struct StudyReport: Sendable {
       guard let set = [latest, label.testSets[0]].compactMap(\.self).first(where: { $0.chance != nil }) else {
         return []
       }
-      return set.arms.filter { !label.isAboveChance($0.name, on: set) }.flatMap(\.included).map(\.trial.id)
+      // A small external test set on which a model does as well as before takes nothing from its earlier result.
+      func holdsUp(_ arm: ArmAnalysis) -> Bool {
+        let own = label.testSets[0]
+        guard let before = own.arms[named: arm.name]?.mean(of: own.overall) else { return false }
+        return label.isAboveChance(arm.name, on: own) && arm.mean(of: set.overall) ?? 0 > before - Drop.tolerance
+      }
+      return set.arms.filter { !label.isAboveChance($0.name, on: set) && !holdsUp($0) }.flatMap(\.included).map(
+        \.trial.id)
     }
   }
 

@@ -37,10 +37,12 @@ package struct PatientClassifier: Codable, Sendable {
     offsets: [[Float]], classWeights: ([Int]) -> [Double]
   ) {
     let names = PatientFormat.views(among: images.viewNames)
-    let views = names.isEmpty ? [""] : names
+    let patients = images.imagesByPatient
+    // If most patients lack a view, its weights are learned from few, and its mean stands in for the others.
+    let completeCount = patients.count { members in Set(members.map { observations[$0].view }).isSuperset(of: names) }
+    let views = names.isEmpty || 2 * completeCount < patients.count ? [""] : names
     let takesLogits = takesLogits || observations[0].outputs[branch].headInput.isEmpty
     guard views.count > 1 || !takesLogits else { return nil }
-    let patients = images.imagesByPatient
     let inputs = patients.map { members in
       Self.means(of: members.map { observations[$0] }, views: views, branch: branch, takesLogits: takesLogits)
     }

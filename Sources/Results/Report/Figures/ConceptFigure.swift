@@ -62,7 +62,8 @@ struct ConceptFigure {
       name: "concepts", title: "Concepts",
       caption: """
         what recurs in the images and best predicts their class. Each row has enlarged patches of different patients, \
-        and the whole image of the first one, with the concept’s outline. Click to enlarge.
+        and the whole image of the first one, with the concept’s outline. A concept that goes with the class \
+        “perhaps by chance” is tested only if you name it. Click to enlarge.
         """,
       panels: panels, rowLength: 2,
       data: DataTable(
@@ -85,7 +86,11 @@ struct ConceptFigure {
         [RichText(subject), RichText(model), cell(real), cell(edited), $0.isFollowed ? .strong("yes") : "not proven"]
       }
     }
-    let ofConcepts = concepts.filter(\.isAssociated).map(\.number).flatMap { number in
+    // A concept that the user has named is pasted even if its association may be chance.
+    let tested = concepts.filter { concept in
+      concept.isAssociated || tests.contains { $0.all.pasted(concept.number) != nil }
+    }
+    let ofConcepts = tested.map(\.number).flatMap { number in
       tests.compactMap { row("concept \(number)", $0.model, real: $0.all.real(number), edited: $0.all.pasted(number)) }
     }
     return Table(

@@ -167,13 +167,12 @@ struct ExperimentWarnings {
 
   private var untestedShortcuts: [Warning] {
     var texts: [String] = []
-    let reliance = Reliance(of: chosenArm)
-    if reliance?.isFromSpreadEvidence == true {
-      // A model that guesses has found no evidence anywhere.
-      if experiment.isAboveChance(chosenArm.name, on: testSets[0]) {
-        texts.append(BorderText.spreadEvidence(usedBy: chosenArm.quotedName))
-      }
-    } else if let reliance, reliance.drop.isUndecided {
+    // A model that guesses has found no evidence anywhere.
+    for arm in [experiment.mainReference, chosenArm].uniqued(by: \.name)
+    where Reliance(of: arm)?.isFromSpreadEvidence == true && experiment.isAboveChance(arm.name, on: testSets[0]) {
+      texts.append(BorderText.spreadEvidence(usedBy: arm.quotedName))
+    }
+    if let reliance = Reliance(of: chosenArm), !reliance.isFromSpreadEvidence, reliance.drop.isUndecided {
       texts.append(
         """
         \(chosenArm.quotedName) may rely on \(reliance.region(in: source)). \

@@ -56,7 +56,11 @@ extension NextStep {
       }
       return ("set `\(field): \(count)`, and train the new models", run)
     case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
-    case .testExternally: return ("test on images from another source", "heatsweep test DIRECTORY FOLDER")
+    case .testExternally:
+      return (
+        "test on \(task.testSet.name == nil ? "" : "more ")images from another source",
+        "heatsweep test DIRECTORY FOLDER"
+      )
     case .predict(let arm):
       let experiment = study.experimentsByBaseName.count > 1 ? " --experiment \(task.name.shellWord)" : ""
       return (

@@ -17,8 +17,11 @@ extension TaskAnalysis {
       guard experiment.chosenArm.mean(of: Metric(.framingAccuracy)) != nil else {
         return "The tests on edited images have not ended, so that shortcuts may be missing. `heatsweep run` adds them."
       }
-      return experiments.flatMap(\.followings).isEmpty
-        ? "No concept is shown to mislead the model, but some shortcuts have no place in the image." : nil
+      guard experiments.flatMap(\.followings).isEmpty else { return nil }
+      let limit =
+        experiments.contains(where: \.hasUndecidedConcept)
+        ? "the test images are too few to rule that out" : "some shortcuts have no place in the image"
+      return "No concept is shown to mislead the model, but \(limit)."
     }
     let reason =
       if let obstacle = arms.obstacle(to: .swapAccuracy) ?? arms.obstacle(to: .robustAccuracy) {

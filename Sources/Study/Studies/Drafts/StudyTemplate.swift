@@ -40,7 +40,10 @@ package struct StudyTemplate {
     if let folder = options.counterexamples { data.append(.field("counterexamples", .text(folder))) }
     data.append(.field("split", ["folds": 5], comment: "a cross-validation; remove it if the dataset has splits"))
     data.append(.field("size", [side, side], comment: "rows and columns to which images are resized"))
-    let arms: [YAMLEntry] = [.item(["name": "baseline"]), .item(["name": "recommended", "mitigation": "recommended"])]
+    let mitigated = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
+    let further =
+      dataset?.maskFolder == nil ? [.comment("If you describe masks, add:"), .disabled(mitigated)] : [mitigated]
+    let arms = [.item(["name": "baseline"])] + further
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(data)), .field("arms", .block(arms)),
     ]
