@@ -77,3 +77,7 @@ struct DatabaseTests {
     #expect(!FileManager.default.fileExists(atPath: path))
   }
 }
+
+extension StoredValue: Storable {
+  package var stored: StoredValue { self }
+}

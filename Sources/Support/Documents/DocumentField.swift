@@ -217,7 +217,6 @@ extension DocumentField {
   }
 }
 
-/// The fields of a mapping in a document.
 package struct DocumentFields {
   package let mapping: DocumentField
   fileprivate let fields: [String: DocumentField]

@@ -1,7 +1,6 @@
 import Foundation
 import Processes
 
-/// Reads text files.
 package enum DocumentFile {
   /// - Parameter expected: the kind of file in errors, such as `a study file`.
   /// - Throws: `DocumentError` for a file that is missing, too large, not a regular file, or no text.
@@ -136,7 +135,6 @@ package enum DocumentFile {
 }
 
 extension DocumentField {
-  /// Parses the text of a YAML document.
   package init(document text: String, file: String, expected: String) throws {
     // Some editors write a byte order mark, which libyaml would take for the first character.
     let content = text.unicodeScalars.first == "\u{FEFF}" ? String(text.unicodeScalars.dropFirst()) : text

@@ -10,17 +10,15 @@ struct SheetCells {
   }
 
   /// The texts to which cells refer by their indices.
-  var strings: [String] = []
+  private let strings: [String]
 
+  /// Whether dates count the days from 1904, instead of from 1900.
   private let is1904: Bool
-  private var formatsByStyle: [Format] = []
+  private let formatsByStyle: [Format]
 
-  /// - Parameter is1904: whether dates count the days from 1904, instead of from 1900.
-  init(is1904: Bool) {
+  init(strings: [String], styles: XMLTree?, is1904: Bool) {
+    self.strings = strings
     self.is1904 = is1904
-  }
-
-  mutating func setFormats(_ styles: XMLTree?) {
     let defined = styles?["numFmts"]?.children.map { ($0.text("numFmtId"), $0.text("formatCode") ?? "") } ?? []
     let codes = Dictionary(defined) { first, _ in first }
     formatsByStyle = (styles?["cellXfs"]?.children.filter { $0.name == "xf" } ?? []).map { style in

@@ -29,15 +29,15 @@ package struct Workbook {
     let candidates = sheets.filter {
       name == nil ? $0.text("state") ?? "visible" == "visible" : $0.text("name") == name
     }
-    var cells = SheetCells(is1904: ["1", "true"].contains(book["workbookPr"]?.text("date1904")))
     var strings: [String] = []
     let hasStrings = { (link: XMLTree) in link.text("Type")?.hasSuffix("/sharedStrings") == true }
     _ = try tree(where: hasStrings) { element in
       if element.name == "si" { strings.append(SheetCells.text(of: element)) }
       return element.name == "si"
     }
-    cells.strings = strings
-    cells.setFormats(try tree { $0.text("Type")?.hasSuffix("/styles") == true })
+    let cells = SheetCells(
+      strings: strings, styles: try tree { $0.text("Type")?.hasSuffix("/styles") == true },
+      is1904: ["1", "true"].contains(book["workbookPr"]?.text("date1904")))
     var found: [Result<[CSVTable.Row], any Error>] = []
     for sheet in candidates where found.count < 2 {
       // Rows are identified by their file and line, and two tables may be sheets of one file.

@@ -1,4 +1,3 @@
-/// A node of a YAML document.
 package struct YAMLNode {
   package enum Content {
     /// A plain scalar has no quotes. Only plain scalars can be numbers.

@@ -50,7 +50,6 @@ package enum DurableFile {
     return url.deletingLastPathComponent().appendingPathComponent(name).path
   }
 
-  /// Returns whether a file name is that of a `temporaryPath`.
   package static func isTemporary(name: String) -> Bool {
     name.hasPrefix(".") && name.hasSuffix(".partial")
   }

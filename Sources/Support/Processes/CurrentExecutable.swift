@@ -1,7 +1,6 @@
 import Files
 import Foundation
 
-/// The running program.
 package enum CurrentExecutable {
   package static let version = "4.0.0"
 

@@ -232,10 +232,6 @@ package protocol Storable {
   var stored: StoredValue { get }
 }
 
-extension StoredValue: Storable {
-  package var stored: StoredValue { self }
-}
-
 extension Int: Storable {
   package var stored: StoredValue { .integer(Int64(self)) }
 }

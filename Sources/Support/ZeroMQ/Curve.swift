@@ -6,7 +6,6 @@ package struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
   package let publicKey: String
   package let secretKey: String
 
-  /// - Throws: `ZeroMQError`, for example `.curveUnavailable`.
   package static func make() throws -> CurveKeyPair {
     try Curve.require()
     var publicKey = [CChar](repeating: 0, count: Curve.textLength + 1)
@@ -16,7 +15,6 @@ package struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// Derives the public key; `nil` if the text is not a key.
-  /// - Throws: `ZeroMQError` of kind `.curveUnavailable`.
   package init?(secretKey: String) throws {
     try Curve.require()
     guard Curve.isKey(secretKey) else { return nil }
@@ -41,11 +39,11 @@ package enum Curve {
 
   static let byteLength = 32
 
-  /// Throws `.curveUnavailable` if libzmq was built without CURVE, since network connections would not be secure.
+  /// Throws `ZeroMQError` if libzmq was built without CURVE, since network connections would not be secure.
   package static func require() throws {
     guard zmq_has("curve") == 1 else {
       throw ZeroMQError(
-        .curveUnavailable,
+        .other,
         """
         the ZeroMQ library on this machine does not support CURVE, which tcp:// requires; install a version with \
         libsodium

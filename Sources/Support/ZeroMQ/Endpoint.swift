@@ -67,7 +67,7 @@ package struct ZeroMQError: Error, Equatable, CustomStringConvertible {
     /// The endpoint has a syntax error, or its host is not an interface of this machine.
     case invalidEndpoint
 
-    case oversizedMessage, curveUnavailable, other
+    case oversizedMessage, other
   }
 
   package let kind: Kind
