@@ -208,7 +208,7 @@ final class StudyReaderTests {
   @Test func `reader returns all trials first, then only changed ones`() throws {
     let trials = (0..<3).map { PlannedTrial(id: "t\($0)", payload: Data("p".utf8)) }
     let store = try StudyStore(directory: directory, sweep: Sweep(name: "n", studyText: "text", trials: trials))
-    let reader = try StudyReader(directory: directory)
+    let reader = StudyReader(directory: directory)
     #expect(try reader.changedTrials().map(\.id) == ["t0", "t1", "t2"])
     #expect(try reader.changedTrials() == [])
     try store.apply([.leased(TrialAttempt(trialNumber: 1, number: 1), worker: "a")])
@@ -236,7 +236,7 @@ final class StudyReaderTests {
   }
 
   @Test func `directory without a study is an error`() {
-    #expect(throws: HeatsweepError.self) { try StudyReader(directory: self.directory) }
+    #expect(throws: HeatsweepError.self) { try StudyReader(directory: self.directory).changedTrials() }
   }
 }
 

@@ -6,6 +6,8 @@ extension AccessToken {
 }
 
 extension DashboardServer {
+  var port: Int { address.port }
+
   /// The URL without the token.
   var bareURL: String { address.url(on: "localhost") }
 

@@ -192,8 +192,8 @@ extension EndToEndTests {
       defer { server.close() }
       let sandbox = try StudySandbox()
       try expectSingleLineError(
-        try sandbox.start(Self.arguments + ["\(server.port)"]),
-        ["--web 127.0.0.1:\(server.port): the port is in use"])
+        try sandbox.start(Self.arguments + ["\(server.address.port)"]),
+        ["--web 127.0.0.1:\(server.address.port): the port is in use"])
       #expect(!FileManager.default.fileExists(atPath: sandbox.output.path))
     }
   }

@@ -13,7 +13,8 @@ extension CoordinatorStateMachine {
   /// Cancels a trial unless it is finished. The trial keeps its checkpoints, in case it is retried.
   mutating func cancel(_ number: Int, because cause: CancellationCause) {
     guard trials.find(number)?.state.isFinal == false else { return }
-    trials[number].cancel(reason: cause.description)
+    trials[number].stored.cancel(reason: cause.description)
+    trials[number].requeueTime = nil
     actions.changes.append(.cancelled(trial: number, reason: cause.description))
     for lease in trials[number].leases {
       // If the message is lost, the worker's next heartbeat triggers another one.

@@ -1,4 +1,3 @@
-/// The kind of device on which a worker trains.
 package enum DeviceKind: Sendable {
   case cpu, gpu
 

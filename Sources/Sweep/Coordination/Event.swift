@@ -2,7 +2,6 @@
 package enum Event: Sendable, Equatable {
   // MARK: The study
 
-  /// The coordinator started.
   case began
 
   /// Every trial is finished.
@@ -90,7 +89,6 @@ package enum Event: Sendable, Equatable {
 }
 
 extension Event {
-  /// The worker that an event is about.
   package struct Worker: Sendable, Equatable {
     package var identity: PeerIdentity
     package var name: String

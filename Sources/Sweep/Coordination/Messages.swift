@@ -274,7 +274,6 @@ package struct Notice: MessageBody, Equatable {
   var isValid: Bool { text.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
 
-/// The body of messages without content.
 struct EmptyBody: MessageBody {
   var isValid: Bool { true }
 }

@@ -134,11 +134,6 @@ package struct ScheduledTrial: Sendable, Equatable {
     stored.outputFiles = report.outputFiles
     requeueTime = nil
   }
-
-  mutating func cancel(reason: String) {
-    stored.cancel(reason: reason)
-    requeueTime = nil
-  }
 }
 
 extension [ScheduledTrial] {

@@ -1,6 +1,6 @@
 import Foundation
 
-package enum TrialState: String, Sendable, Codable, CaseIterable {
+package enum TrialState: String, Sendable {
   case pending
 
   /// The trial is assigned to a worker that has not confirmed it yet.
@@ -76,7 +76,6 @@ package struct StoredTrial: Sendable, Equatable {
   /// The attempt of the accepted result, which need not be the latest one.
   package var acceptedAttempt: Int?
 
-  /// The kind of the accepted result.
   package var resultKind = ResultKind.done
 
   /// The worker that returned the result.

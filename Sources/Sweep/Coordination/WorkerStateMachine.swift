@@ -379,7 +379,6 @@ package enum WorkerAction: Sendable, Equatable {
   case exit(WorkerExit)
 }
 
-/// The reason for a worker to exit.
 package enum WorkerExit: Sendable, Equatable {
   case drained(reason: String)
   case rejected(reason: String)

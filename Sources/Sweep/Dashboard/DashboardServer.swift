@@ -25,8 +25,6 @@ package final class DashboardServer: Sendable {
     }
   }
 
-  package var port: Int { address.port }
-
   /// Shows a study in place of any earlier one.
   package func open(_ study: DashboardStudy, token: AccessToken, reportStyle: String = "", logs: StudyLogs? = nil) {
     let rules = AccessRules(token: token)

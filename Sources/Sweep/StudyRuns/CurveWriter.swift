@@ -4,17 +4,13 @@ import TrialResults
 
 /// Keeps `curves.csv` of a running study up to date with the epochs that its trials finish.
 struct CurveWriter {
-  private let run: StudyRun
-  private var records: [Int: TrialRecord] = [:]
+  let run: StudyRun
+  var records: [Int: TrialRecord] = [:]
 
   /// The trials that have changed since the file was written, by number.
-  private var changed: [Int: StoredTrial] = [:]
+  var changed: [Int: StoredTrial] = [:]
 
-  private var throttle = Throttle()
-
-  init(of run: StudyRun) {
-    self.run = run
-  }
+  var throttle = Throttle()
 
   mutating func update(_ changes: [StoredTrial], isLastCall: Bool) {
     for trial in changes where trial.result != nil || !trial.epochs.isEmpty {

@@ -23,7 +23,7 @@ package struct InterimReportWriter {
       // On resume, the writer starts throttled, since the final report may be due at once.
       writer.throttle.recordWork(lasting: timePerTrial * status.trials.finished)
       // Reports write the curves, too. On another thread, they could replace them by older ones.
-      var curves = CurveWriter(of: run)
+      var curves = CurveWriter(run: run)
       return { changes, isLastCall in
         curves.update(changes, isLastCall: isLastCall)
         if !isLastCall { writer.update(changes) }

@@ -134,7 +134,7 @@ extension StudyDirectory {
   }
 
   private func makeReport(from inputs: AnalysisInputs, examples: ModelExamples) -> StudyReport {
-    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
+    let isRunning = stored.header.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       replacedRecords: replacedRecords, examples: examples, datasets: inputs.datasets,

@@ -12,7 +12,6 @@ extension StudyRun {
   /// The preprocessed images on the volume. The build ID is empty, since pods only read them and never preprocess.
   private static let volumeCache = DatasetCache(url: volumeImages) { "" }
 
-  /// Returns the study of this pod's volume.
   package static func onVolume() throws -> StudyRun {
     var run = try StudyRun(storedIn: PodFiles.study, datasets: DatasetStore(cache: volumeCache))
     run.generatedImages = volumeImages

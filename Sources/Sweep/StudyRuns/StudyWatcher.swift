@@ -31,12 +31,10 @@ package final class StudyWatcher: Sendable {
   }
 
   private func watch(_ directory: URL, with handle: ChangeHandler) {
-    var reader: StudyReader?
-
+    let reader = StudyReader(directory: directory)
     func changes() -> [StoredTrial] {
       // Errors are ignored: the coordinator reports them, and the next call tries again.
-      if reader == nil { reader = try? StudyReader(directory: directory) }
-      return (try? reader?.changedTrials()) ?? []
+      (try? reader.changedTrials()) ?? []
     }
 
     repeat {

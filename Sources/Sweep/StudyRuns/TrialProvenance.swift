@@ -4,7 +4,6 @@ import TrialResults
 
 /// The provenance fields of a `TrialResult`. Whole results would take far longer to decode.
 struct TrialProvenance: Decodable {
-  /// The version of the training algorithm.
   let trainingVersion: Int
   let machine: MachineInfo?
 

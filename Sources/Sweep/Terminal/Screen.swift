@@ -43,7 +43,8 @@ struct Screen {
     let moveUp = rowsUp > 0 ? "\u{1B}[\(rowsUp)A" : ""
     let erase = drawnWidths.isEmpty ? "" : "\r\(moveUp)\u{1B}[J"
     let permanentText = above.map { $0.safeForTerminal + "\n" }.joined()
-    let liveText = lines.map(styledText).joined(separator: "\n") + (endsWithNewline ? "\n" : "")
+    let styled = lines.map { hasColor ? "\u{1B}[\($0.style.rawValue)m\($0.text)\u{1B}[0m" : $0.text }
+    let liveText = styled.joined(separator: "\n") + (endsWithNewline ? "\n" : "")
     // Between ?2026h and ?2026l, the terminal collects changes and shows them at once, without flicker.
     write("\u{1B}[?2026h\(erase)\(permanentText)\(liveText)\u{1B}[?2026l")
     drawnWidths = lines.map(\.text.count)
@@ -60,10 +61,6 @@ struct Screen {
 
   private static func rowCount(ofWidths widths: [Int], columns: Int) -> Int {
     widths.reduce(0) { $0 + max(1, ($1 + columns - 1) / max(1, columns)) }
-  }
-
-  private func styledText(of line: Line) -> String {
-    hasColor ? "\u{1B}[\(line.style.rawValue)m\(line.text)\u{1B}[0m" : line.text
   }
 
   /// The lines that fit on the screen, followed by the number of omitted lines and the footer.

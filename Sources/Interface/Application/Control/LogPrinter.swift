@@ -26,7 +26,7 @@ package struct LogPrinter {
     let logs = StudyLogs(of: directory)
     self.directory = directory
     self.trial = try trial.map { try study.trial($0).trial }
-    store = try StudyReader(directory: directory)
+    store = StudyReader(directory: directory)
     statusReader = StatusReader(directory: directory)
     log = LogReader(path: self.trial.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath)
     do {

@@ -60,17 +60,15 @@ extension Endpoint {
 
 /// Detects whether a worker can read the random nonce that the coordinator has written into its directory.
 package enum SharedDirectory {
-  private static let fileName = OutputEntry.nonce.rawValue
-
   package static func writeNonce(to directory: URL) throws -> String {
     let nonce = UUID().uuidString
-    try DurableFile.write(Data(nonce.utf8), to: directory.appending(path: fileName).path)
+    try DurableFile.write(Data(nonce.utf8), to: OutputEntry.nonce.url(in: directory).path)
     return nonce
   }
 
   package static func isShared(path: String, nonce: String) -> Bool {
     guard !nonce.isEmpty, path.hasPrefix("/") else { return false }
-    let file = URL(filePath: path).appending(path: fileName)
+    let file = OutputEntry.nonce.url(in: URL(filePath: path))
     return FileManager.default.contents(atPath: file.path) == Data(nonce.utf8)
   }
 }

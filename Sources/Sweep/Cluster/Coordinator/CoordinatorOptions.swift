@@ -2,7 +2,6 @@ import Coordination
 import Foundation
 import ZeroMQ
 
-/// The settings of a coordinator.
 package struct CoordinatorOptions: Sendable {
   /// The address to listen on; `nil` for a private socket that only local workers can use.
   package var endpoint: Endpoint?

@@ -10,7 +10,6 @@ package final class LocalLauncher: Launcher {
   /// Workers are named `worker-1` and so on, so no host may be named `worker`.
   package static let namePrefix = "worker"
 
-  /// Which workers to start.
   package struct Plan: Sendable {
     /// The worker's program and arguments, except those with which it finds and identifies itself to the coordinator.
     package let command: [String]

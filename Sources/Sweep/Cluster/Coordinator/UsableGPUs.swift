@@ -33,7 +33,6 @@ package struct UsableGPUs: Codable, Equatable, Sendable {
       ?? UsableGPUs(count: 0, description: reason, hasProblem: true)
   }
 
-  /// Returns the command that tests the GPUs.
   package static func command(program: String, python: String) -> [String] {
     ["timeout", "--kill-after=5", "\(timeLimit)", program, "gpus", "--python", python]
   }

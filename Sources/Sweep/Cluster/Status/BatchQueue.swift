@@ -23,13 +23,12 @@ package struct BatchQueue: Codable, Sendable, Equatable {
 
     package var count = 0
 
-    package init(role: Role, job: String, state: String, reason: String? = nil, node: String? = nil, count: Int = 0) {
+    package init(role: Role, job: String, state: String, reason: String? = nil, node: String? = nil) {
       self.role = role
       self.job = job
       self.state = state
       self.reason = reason
       self.node = node
-      self.count = count
     }
   }
 

@@ -50,12 +50,6 @@ extension StudyStatus {
     clearLiveData()
   }
 
-  /// Records that the study waits for a batch system, so that no trial is running.
-  package mutating func markAsQueued() {
-    end()
-    state = .queued
-  }
-
   /// Removes the workers, hosts and rates, which only a coordinator that responds can report.
   package mutating func clearLiveData() {
     workers = []

@@ -79,7 +79,6 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   // MARK: Known only to the coordinator, and not published
 
-  /// The time at which the coordinator started.
   var startTime = 0.0
 
   var durations = DurationEstimator()

@@ -1,5 +1,6 @@
 import Files
 import Foundation
+import Processes
 
 /// A private copy of a store that a coordinator on another machine is writing.
 ///
@@ -12,7 +13,7 @@ final class StoreCopy {
 
   /// Returns `nil` if the store can be opened where it is.
   init?(ifNeededFor directory: URL) throws {
-    guard StudyStore.isLockedOnOtherMachine(directory) else { return nil }
+    guard FileLock.isHeldOnOtherMachine(OutputEntry.lock.url(in: directory).path) else { return nil }
     folder = try PrivateDirectory()
     let source = directory.appending(path: StudyStore.fileName).path
     for _ in 0..<20 {

@@ -10,7 +10,6 @@ extension StoreFormat {
     #"]}]},"targetLayers":"#: #"]}]},"startFrom":[],"targetLayers":"#,
   ]
 
-  /// Migrates a store of heatsweep 3.0.
   static func migrateFromVersion3(_ database: Database) throws {
     try database.execute("UPDATE trial SET state = 'pending' WHERE state = 'other_shard'")
     for (table, column) in [("study", "resolved"), ("trial", "payload")] {

@@ -28,7 +28,6 @@ package struct StoreFormat: Sendable {
 
   package var version: Int { firstVersion + migrations.count }
 
-  /// Creates the tables in an empty database.
   func create(in database: Database) throws {
     try createTables(ofVersion: version, in: database)
     try database.execute("PRAGMA user_version = \(version)")

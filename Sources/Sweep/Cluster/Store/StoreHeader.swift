@@ -56,11 +56,10 @@ package struct StoreHeader: Sendable {
     _ directory: URL, _ fileName: String, in format: StoreFormat, _ body: (StoreHeader, Database) throws -> Value
   ) throws -> Value {
     let path = directory.appending(path: fileName).path
-    var isDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
+    guard let status = directory.fileStatus else {
       throw HeatsweepError("\(directory.path): no such directory")
     }
-    guard isDirectory.boolValue else {
+    guard status.st_mode & S_IFMT == S_IFDIR else {
       throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
     }
     // The folders that grow with the trials are left to the commands, since the header is read every second.
@@ -172,18 +171,15 @@ extension StudyStatus {
     omittedWorkers = last.omittedWorkers
     hosts = last.hosts
     // No status is saved while the report is written.
-    if age >= Self.maxAge, !isComplete { markStale(age: age.rounded()) }
+    guard age >= Self.maxAge, !isComplete else { return }
+    staleSeconds = age.rounded()
+    trialsPerHour = nil
+    secondsLeft = nil
+    for index in workers.indices {
+      workers[index].secondsSinceLastSeen += age.rounded()
+    }
   }
 
   /// The age in seconds from which a status is stale. It is saved every second, but the clocks of machines may differ.
   private static let maxAge = 20.0
-
-  private mutating func markStale(age: Double) {
-    staleSeconds = age
-    trialsPerHour = nil
-    secondsLeft = nil
-    for index in workers.indices {
-      workers[index].secondsSinceLastSeen += age
-    }
-  }
 }

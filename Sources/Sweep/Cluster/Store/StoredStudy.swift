@@ -21,8 +21,6 @@ package struct StoredStudy: Sendable {
 
   package var generation: Int { header.generation }
 
-  package var isRunning: Bool { header.isRunning }
-
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
   package init(directory: URL, fileName: String = StudyStore.fileName, format: StoreFormat = .current) throws {
     self = try StoreHeader.read(directory, fileName, in: format) { try StoredStudy(directory, format, $0, $1) }
@@ -101,19 +99,16 @@ extension StoredTrial {
 /// Reads changes of a study's trials, even while a coordinator is running.
 package final class StudyReader {
   private let directory: URL
-  private let path: String
 
   private var lastChecksums: [Int: String] = [:]
 
-  package init(directory: URL) throws {
+  package init(directory: URL) {
     self.directory = directory
-    path = directory.appending(path: StudyStore.fileName).path
-    guard !StudyStore.isLockedOnOtherMachine(directory) else { return }
-    try withUserFacingErrors(path: path) { [path] in try Database.read(path) { _ in } }
   }
 
   /// Returns the trials that have changed, sorted by number. Throws `HeatsweepError` if the store cannot be read.
   package func changedTrials() throws -> [StoredTrial] {
+    let path = OutputEntry.store.url(in: directory).path
     let copy = try StoreCopy(ifNeededFor: directory)
     defer { withExtendedLifetime(copy) {} }
     let (trials, checksums) = try withUserFacingErrors(path: path) {

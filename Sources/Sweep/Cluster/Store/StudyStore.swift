@@ -95,10 +95,6 @@ package final class StudyStore {
     lockHolder(directory) != nil
   }
 
-  static func isLockedOnOtherMachine(_ directory: URL) -> Bool {
-    FileLock.isHeldOnOtherMachine(lockFile(directory))
-  }
-
   /// The ID of the process that is using the directory; `nil` if there is none.
   static func lockHolder(_ directory: URL) -> pid_t? {
     FileLock.holder(lockFile(directory))

@@ -5,7 +5,6 @@ import SQLite
 
 /// Matches the trials of an edited study with stored trials of the same identity, whose IDs may differ.
 package struct TrialMatching: Sendable {
-  /// The trials of the edited study.
   fileprivate let edited: [PlannedTrial]
 
   /// The stored number of each trial of the edited study; `nil` for new trials.

@@ -65,7 +65,9 @@ extension KubernetesJobs {
     if mayBeTraining, status.isRunning {
       status.clearLiveData()
     } else {
-      status.markAsQueued()
+      // No trial is running.
+      status.end()
+      status.state = .queued
     }
     return status
   }

@@ -10,7 +10,6 @@ import Studies
 import TrialResults
 
 extension DashboardStudy {
-  /// Describes the study in an output directory.
   package init(_ study: Study, directory: String) {
     self.init(
       name: study.name, question: study.question, subset: study.subset?.description,

@@ -6,14 +6,10 @@ import Studies
 
 /// Passes the table of labels from each new report of a study, interim or final, to its dashboard.
 struct LabelFeed {
-  private let directory: StudyDirectory
+  let directory: StudyDirectory
 
   /// The time at which the summary that the dashboard shows was written.
-  private var shownDate: Date?
-
-  init(directory: StudyDirectory) {
-    self.directory = directory
-  }
+  var shownDate: Date?
 
   mutating func updates() -> [DashboardUpdate] {
     guard directory.study.experiments.contains(where: { $0.source.labelCount > 1 }) else { return [] }

@@ -18,7 +18,6 @@ package struct WebUILink: Sendable {
   /// The link for standard error. The token is hidden if that is a pipe, which usually leads to a shared log.
   package var stderrText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
 
-  /// The link for standard output.
   package var stdoutText: String { text(showsToken: Self.isOutputPrivate) }
 
   /// The URL for JSON on standard output, without the token if others could read it there.
