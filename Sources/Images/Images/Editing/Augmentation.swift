@@ -6,16 +6,16 @@ package struct Augmentation: Codable, Sendable, Equatable {
     case horizontal, vertical
   }
 
-  package var flips: [Flip]
+  package var flips: [Flip] = []
 
   /// The maximum in each direction as a fraction of the image's side, 0...0.5.
-  package var shift: Double
+  package var shift = 0.0
 
   /// The maximum to either side in degrees, 0...180.
-  package var rotation: Double
+  package var rotation = 0.0
 
   /// The standard deviation of normal noise, as a fraction of the range from black to white, 0...1.
-  package var noise: Double
+  package var noise = 0.0
 
   /// The largest fraction of the area that a random resized crop removes, 0...1: torchvision's `RandomResizedCrop` with
   /// `scale=(1 - crop, 1)`.
@@ -27,12 +27,7 @@ package struct Augmentation: Codable, Sendable, Equatable {
   /// The same for the contrast.
   package var contrast = 0.0
 
-  package init(flips: [Flip] = [], shift: Double = 0, rotation: Double = 0, noise: Double = 0) {
-    self.flips = flips
-    self.shift = shift
-    self.rotation = rotation
-    self.noise = noise
-  }
+  package init() {}
 
   /// Whether any image may be changed. Otherwise, there is no augmentation.
   package var changesImages: Bool { self != Augmentation() }
