@@ -1,7 +1,6 @@
 import Documents
 import Processes
 
-/// The rules for class names.
 package enum ClassName {
   private static let maxLength = InputLimit.className.value
   static let requirement = "a class name of 1 to \(maxLength) characters on one line"

@@ -28,6 +28,16 @@ package enum Folds: Sendable, Equatable {
       throw field.error(expected: "an integer from \(SplitFractions.minFolds) to \(Self.maxCount), `site`, or a column")
     }
   }
+
+  /// Returns a warning if one of the folds that a dataset defines is named -1; otherwise nothing.
+  package static func notes(onNames names: [String]) -> [ManifestNote] {
+    guard names.contains(where: { decimalNumber($0) == -1 }) else { return [] }
+    let text: DatasetMessage = """
+      One fold is named -1, and is tested like the others. In scikit-learn, -1 marks images that are never tested. If \
+      yours are, describe the splits instead of the folds.
+      """
+    return [ManifestNote(text, kind: .warning)]
+  }
 }
 
 /// Folds are encoded in the same form as in study files.
@@ -46,17 +56,5 @@ extension Folds: Codable {
     case .column(let name): try name.encode(to: encoder)
     case .sites: try "site".encode(to: encoder)
     }
-  }
-}
-
-extension Folds {
-  /// Returns a warning if one of the folds that a dataset defines is named -1; otherwise nothing.
-  package static func notes(onNames names: [String]) -> [ManifestNote] {
-    guard names.contains(where: { decimalNumber($0) == -1 }) else { return [] }
-    let text = """
-      One fold is named -1, and is tested like the others. In scikit-learn, -1 marks images that are never tested. If \
-      yours are, describe the splits instead of the folds.
-      """
-    return [ManifestNote(DatasetMessage(stringLiteral: text), kind: .warning)]
   }
 }

@@ -35,16 +35,17 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
   package let kind: Kind
 
   /// For each image that is left out or has contradictory labels, its class or its labels; empty if they are unknown.
-  package var affectedImages: [[String]] = []
+  package let affectedImages: [[String]]
 
   /// The text of another note that this one repeats; `nil` for none.
   package var repeatedText: String?
 
   package var text: String { message.text }
 
-  package init(_ message: DatasetMessage, kind: Kind = .remark) {
+  package init(_ message: DatasetMessage, kind: Kind = .remark, affectedImages: [[String]] = []) {
     self.message = message
     self.kind = kind
+    self.affectedImages = affectedImages
   }
 
   package init(stringLiteral text: String) {
@@ -59,9 +60,9 @@ extension [ManifestNote] {
     _ kind: ManifestNote.Kind, _ text: String, files names: [String], classes: [[String]]? = nil
   ) {
     guard let first = names.first else { return }
-    var note = ManifestNote(DatasetMessage("\(text): \(names.count)", suchAs: quoted(first)), kind: kind)
-    if kind == .omission { note.affectedImages = classes ?? names.map { _ in [] } }
-    append(note)
+    let affected: [[String]] = kind == .omission ? classes ?? names.map { _ in [] } : []
+    let message = DatasetMessage("\(text): \(names.count)", suchAs: quoted(first))
+    append(ManifestNote(message, kind: kind, affectedImages: affected))
   }
 
   /// Appends the note on images without a row.

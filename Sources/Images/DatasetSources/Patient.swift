@@ -10,8 +10,10 @@ package enum Patient: Hashable {
 
   package var isNamed: Bool { name != nil }
 
-  /// Whether the name is one that the user has stated.
-  package var isStated: Bool { if case .named = self { true } else { false } }
+  /// The name, if it is one that the user has stated.
+  package var statedName: String? { if case .named(let name) = self { name } else { nil } }
+
+  package var isStated: Bool { statedName != nil }
 
   /// The name of the patient; `nil` for an unknown patient.
   package var name: String? {

@@ -35,7 +35,6 @@ package enum FileDefect: String, Codable, Sendable, CaseIterable {
   case damagedMask
   case unsupportedMask
   case invalidMaskValues
-  /// The mask and its image differ in size.
   case maskSize
   /// The mask and its volume differ in their position or orientation in scanner coordinates.
   case maskPosition

@@ -57,10 +57,11 @@ struct VolumeAssembler {
   private static func note(_ text: String, _ files: [IndexedFile], withoutNames: String) -> ManifestNote? {
     guard !files.isEmpty else { return nil }
     // `quoted` would cut off the file names, which are at the ends of the paths.
-    let listed = files.sorted { $0.index < $1.index }.prefix(10)
-    var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
-    if files.count > listed.count { items.append("\(files.count - listed.count) more") }
-    return ManifestNote(DatasetMessage("\(text) \(items.list("and")).", withoutNames: withoutNames), kind: .omission)
+    let paths = files.sorted { $0.index < $1.index }.map {
+      "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`"
+    }
+    let message = DatasetMessage("\(text) \(paths.shortList(maxCount: 10)).", withoutNames: withoutNames)
+    return ManifestNote(message, kind: .omission)
   }
 
   /// Adds one volume per time point that has all slice positions, as in a cine series, and leaves out surplus files.

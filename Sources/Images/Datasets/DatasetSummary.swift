@@ -7,7 +7,6 @@ import Statistics
 
 /// The numbers of images in a dataset, their properties, and warnings.
 package struct DatasetSummary: Codable, Sendable, Equatable {
-  /// The counts of a split.
   package struct Split: Codable, Sendable, Equatable {
     package var split: DatasetSplit
 

@@ -11,7 +11,6 @@ package struct DatasetSurvey: Sendable {
   package let classes: [String]
   package let imageCount: Int
 
-  /// Whether the files define the splits.
   package let definesSplits: Bool
 
   /// The median height and width of the images.

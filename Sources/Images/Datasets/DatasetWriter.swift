@@ -45,11 +45,9 @@ struct DatasetWriter {
   }
 
   func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {
-    var images = try ImageDecoder.withReusedMemory {
-      try DatasetReader(
-        settings: settings, classes: classes, entries: manifest.entries, unusable: manifest.unusableFiles, draft: draft
-      ).read(progress: progress)
-    }
+    var images = try DatasetReader(
+      settings: settings, classes: classes, entries: manifest.entries, unusable: manifest.unusableFiles, draft: draft
+    ).read(progress: progress)
     try progress("Looking for related images among \(images.samples.count)")
     if images.masksByLabel.isEmpty { try PreparedMasks(images: images, settings: settings).validate() }
     try checkRange(images)

@@ -92,7 +92,6 @@ package struct ImageFormat: Codable, Sendable, Equatable {
     return isMember
   }
 
-  /// Returns the number of pixels of a region in a mask.
   package func area(of region: Region, in mask: [UInt8]) -> Int {
     let isMember = membership(of: region)
     return mask.count { isMember[Int($0)] }
@@ -225,14 +224,12 @@ package struct ImageDataset: Sendable {
     intensities.slice(valueRange(of: index)).withUnsafeBytes { BLAKE2b($0).digest }
   }
 
-  /// Sets the views of the images.
   /// - Parameter names: the view of each image; `nil` for an unknown view.
   package mutating func setViews(_ names: [String?]) {
     precondition(names.count == count, "expected one view per image")
     metadata.viewNames = names.contains { $0 != nil } ? names.map { $0 ?? "" } : nil
   }
 
-  /// Sets the groups of the images.
   /// - Parameters:
   ///   - names: the names of all groups; `nil` for none.
   ///   - indices: the group of each image; empty without groups.
@@ -242,7 +239,6 @@ package struct ImageDataset: Sendable {
     metadata.groupIndices = indices
   }
 
-  /// Sets the patients of the images.
   /// - Parameters:
   ///   - keys: for each image, a value that all images of the same patient have in common.
   ///   - names: the patient of each image; `nil` unless the user has named the patients.

@@ -157,9 +157,8 @@ package struct ImageSets: Sendable {
 
   /// A copy of the sets whose training set also contains the validation images.
   package var trainingWithValidation: ImageSets {
-    let first = training.count
     let end = training.count + validation.count
-    return selecting(Array(0..<end), validation: Array(first..<end))
+    return selecting(Array(0..<end), validation: Array(training.count..<end))
   }
 
   /// A copy of the sets whose training set contains all images, in their order.
@@ -247,7 +246,6 @@ extension ImageSets {
     DatasetSplit.allCases.prefix { $0 != split }.reduce(index) { $0 + self[$1].count }
   }
 
-  /// Returns the positions of the images of a split.
   package func positions(of split: DatasetSplit) -> [Int] {
     if let origin { return origin.positions[split] ?? [] }
     let first = position(split, 0)
@@ -281,8 +279,7 @@ extension ImageSets {
   ///   - change: a text that identifies the change, from which the new digests are derived.
   package func replacingImages(by records: Data, change: String) -> ImageSets {
     let format = training.format
-    var splits: [SplitMetadata] = []
-    for split in DatasetSplit.allCases {
+    let datasets = DatasetSplit.allCases.map { split -> ImageDataset in
       let images = original[split]
       var metadata = images.metadata
       metadata.digest = sha256("\(images.digest) \(change)".utf8)
@@ -290,9 +287,8 @@ extension ImageSets {
         metadata.intensityPositions[index] = position * format.recordSize
         metadata.maskPositions[index] = position * format.recordSize + format.valuesPerImage * format.bits / 8
       }
-      splits.append(metadata)
+      return ImageDataset(format: format, file: records, metadata: metadata)
     }
-    let datasets = splits.map { ImageDataset(format: format, file: records, metadata: $0) }
     return ImageSets(training: datasets[0], validation: datasets[1], test: datasets[2])
   }
 }

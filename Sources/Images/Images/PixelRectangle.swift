@@ -1,4 +1,3 @@
-/// A rectangle of pixels.
 package struct PixelRectangle: Sendable, Equatable {
   package var rows: Range<Int>
   package var columns: Range<Int>

@@ -79,10 +79,7 @@ extension [Sample] {
   /// The name of each patient. A patient whom the dataset does not name gets the name of their first file, since they
   /// may have been recognized by identifiers in DICOM files, which must not be displayed.
   package var patientNames: [Patient: String] {
-    let names = map { sample -> (Patient, String) in
-      guard case .named(let name) = sample.patient else { return (sample.patient, sample.fileName) }
-      return (sample.patient, name)
-    }
+    let names = map { ($0.patient, $0.patient.statedName ?? $0.fileName) }
     return Dictionary(names) { first, _ in first }
   }
 }

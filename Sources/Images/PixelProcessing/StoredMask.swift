@@ -16,7 +16,6 @@ package struct StoredMask {
 
 /// The kind of content that the mask of an image marks.
 package enum MaskContent {
-  /// The image has no mask.
   case missing
 
   case relevantRegion

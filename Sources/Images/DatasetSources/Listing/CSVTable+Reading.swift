@@ -12,7 +12,7 @@ extension CSVTable {
     naming names: [String] = FieldName.files + FieldName.attributes, isHeader: ([String]) -> Bool = { _ in true }
   ) throws -> CSVTable {
     try withErrorLocation(path) {
-      var rows = try allRows(of: path, sheet: sheet, encoding: encoding).filter { $0.filledCount(upTo: 1) > 0 }
+      var rows = try allRows(of: path, sheet: sheet, encoding: encoding).filter { $0.cells.contains(where: isFilled) }
       let wanted = Set(names.map { $0.lowercased() })
       let isNamed = { (cell: String) in wanted.contains(trimmed(cell).lowercased()) }
       rows.removeFirst(titleCount(in: rows.prefix(sampleSize), isNamed: isNamed))
@@ -29,6 +29,8 @@ extension CSVTable {
 
   static func isWorkbook(_ path: String) -> Bool { path.lowercased().hasSuffix(".xlsx") }
 
+  private static func isFilled(_ cell: String) -> Bool { !cell.allSatisfy(\.isWhitespace) }
+
   private static func allRows(of path: String, sheet: String?, encoding: String?) throws -> [Row] {
     let data = try DocumentFile.data(path: path, expected: "a table", limit: .tableBytes)
     if let archive = try ZipArchive(FileBytes(data, file: path)) {
@@ -43,7 +45,7 @@ extension CSVTable {
   /// Returns the number of rows above the header, which is the row with most of the names. Without such a row, only
   /// single cells in the first column are titles.
   private static func titleCount(in rows: ArraySlice<Row>, isNamed: (String) -> Bool) -> Int {
-    let counts = rows.map { $0.filledCount(upTo: sampleSize) }
+    let counts = rows.map { $0.cells.lazy.filter(isFilled).prefix(sampleSize).count }
     let usual = counts.sorted().dropFirst(counts.count / 2).first ?? 0
     let cells = rows.map { Array($0.cells.prefix(sampleSize)) }
     let starts = cells.map { $0.firstIndex { !$0.isEmpty } ?? 0 }
@@ -58,16 +60,5 @@ extension CSVTable {
       scores[row] > 1 || scores[row] == 1 && counts[..<row].allSatisfy { $0 < max(usual, 2) }
     }
     return headers.max { scores[$0] < scores[$1] } ?? isTitle.firstIndex(of: false) ?? 0
-  }
-}
-
-extension CSVTable.Row {
-  fileprivate func filledCount(upTo limit: Int) -> Int {
-    var count = 0
-    for cell in cells where !cell.allSatisfy(\.isWhitespace) {
-      count += 1
-      if count == limit { break }
-    }
-    return count
   }
 }

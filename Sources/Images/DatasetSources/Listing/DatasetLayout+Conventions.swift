@@ -57,7 +57,6 @@ extension DatasetLayout {
     return hasMaskFolder && !classes.contains(Self.maskFolderName) && PathKind(of: path) == .directory ? path : nil
   }
 
-  /// Returns the error for a folder that has no class folders.
   func classFolderError(found: String) -> DatasetError {
     let expected = "a folder per class with images, such as \(root)/cat and \(root)/dog"
     return DatasetError(root, "expected \(expected), found \(found). `heatsweep check FOLDER` lists what is there")

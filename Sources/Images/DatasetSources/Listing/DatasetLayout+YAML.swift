@@ -127,8 +127,7 @@ extension DatasetLayout {
     }
     if let encoding = (table ?? maskTable)?.encoding { entries.append(.field("encoding", .text(encoding))) }
     if let maskClass { entries.append(.field("label_from_mask", .text(maskClass.rawValue))) }
-    let areListed = table?.columns[FieldName.label] != nil
-    return entries + labelRule.yamlEntries(areListed: areListed)
+    return entries + labelRule.yamlEntries(areListed: table?.columns[FieldName.label] != nil)
   }
 
   /// The YAML lines of the layout for messages, shortened by omitting `root` and the folders of tables.

@@ -147,12 +147,10 @@ package struct DatasetLister {
     let labels = Set(manifest.entries.map(\.label))
     let missing = labels.subtracting(settings.classes ?? []).filter(ClassName.isMissing)
     manifest.rawLabels = RawLabel.all(in: manifest.entries, missing: missing, classes: settings.classes)
-    let images = manifest.entries.filter { missing.contains($0.label) }
-    guard let first = images.first else { return }
+    let names = manifest.entries.filter { missing.contains($0.label) }.map(\.name)
+    guard let first = names.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
-    let text = DatasetMessage("Left out \(images.count.counted("image")) without a label", suchAs: quoted(first.name))
-    var note = ManifestNote(text, kind: .omission)
-    note.affectedImages = images.map { _ in [] }
-    manifest.notes.append(note)
+    let text = DatasetMessage("Left out \(names.count.counted("image")) without a label", suchAs: quoted(first))
+    manifest.notes.append(ManifestNote(text, kind: .omission, affectedImages: names.map { _ in [] }))
   }
 }

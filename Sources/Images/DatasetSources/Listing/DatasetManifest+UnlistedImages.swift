@@ -39,7 +39,7 @@ extension DatasetManifest {
         all += files.filter(ImageFileName.isVisibleImage).map { folder.dropFirst(prefix.count) + $0 }
       }
     } catch {
-      notes.append(ManifestNote("Images that have no row in the table were not counted: \(error)", kind: .warning))
+      notes.warn("Images that have no row in the table were not counted: \(error)")
       return
     }
     let listed = Set(images + masks.map(\.path))

@@ -11,7 +11,6 @@ struct ImageFileIndex {
   /// The files whose names are numbers, by that number. Spreadsheet programs turn `001` into `1`.
   private var filesByNumber: [UInt: FilesByFolder] = [:]
 
-  /// The names of all folders in the paths.
   private let folderNames: Set<String>
 
   init(_ paths: [String], maskFolders: [String] = []) {

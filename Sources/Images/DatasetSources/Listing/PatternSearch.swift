@@ -59,7 +59,7 @@ struct PatternSearch {
 
     let masks = (grouped.images + grouped.unpairedSegmentations).filter { isMask($0.path) }.map(record)
     if !masks.isEmpty { try MaskJoin(masks, layout: layout).apply(to: &found) }
-    found.notes += notes(onUnmatched: unmatched)
+    noteUnmatchedImages(in: &found.notes)
     return found
   }
 
@@ -123,18 +123,16 @@ struct PatternSearch {
     return ImageRecord(file: file, masks: file.segmentations.map(\.pixels), values: values)
   }
 
-  private func notes(onUnmatched paths: [String]) -> [ManifestNote] {
-    var notes: [ManifestNote] = []
+  private func noteUnmatchedImages(in notes: inout [ManifestNote]) {
     let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
-    notes.add(.omission, "Ignored images \(reason)", files: paths)
+    notes.add(.omission, "Ignored images \(reason)", files: unmatched)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
-    let sample = GroupedImages(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
+    let sample = GroupedImages(unmatched.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
     if let file = sample.nonImageFiles.first {
       let message = DatasetMessage(
         "\(quoted(file.path)): \(file.problem).", withoutNames: "One of the ignored files: \(file.problem).")
       notes.append(ManifestNote(message))
     }
-    return notes
   }
 
   /// Throws unless the pattern of the masks, and some pattern of the images, have matched a file.

@@ -25,9 +25,8 @@ extension DatasetManifest {
       // Different images can look alike too, as the two breasts of a patient do.
       let subject = copies.count == 1 ? "1 image looks" : "\(copies.count) images look"
       let message = DatasetMessage("\(subject) like a copy of an image in another class", suchAs: examples.list("and"))
-      var note = ManifestNote(message, kind: .omission)
-      note.affectedImages = copies.map { (names($0) + names($1)).uniqued() }
-      notes.append(note)
+      let affected = copies.map { (names($0) + names($1)).uniqued() }
+      notes.append(ManifestNote(message, kind: .omission, affectedImages: affected))
     }
     let marked = samples.map { sample in
       (sample.name, findings.filter { sample.masksByLabel[$0]?.position != nil && sample.labels[$0] == .negative })
@@ -44,8 +43,8 @@ extension DatasetManifest {
 
   private mutating func warnOfLosses(among images: StoredImages, classes: [String]) {
     let classesByName = Dictionary(entries.map { ($0.name, $0.classes) }) { first, _ in first }
-    var unusable = ManifestNote(images.unusableFiles.summary ?? "")
-    unusable.affectedImages = images.unusable.map { classesByName[$0.name] ?? [] }
+    let unusable = ManifestNote(
+      images.unusableFiles.summary ?? "", affectedImages: images.unusable.map { classesByName[$0.name] ?? [] })
     let causes = (notes + [unusable]).sorted { $0.affectedImages.count > $1.affectedImages.count }
     let affected = causes.flatMap(\.affectedImages)
     let affectedCounts = Dictionary(affected.joined().map { ($0, 1.0) }, uniquingKeysWith: +)
@@ -69,8 +68,7 @@ extension DatasetManifest {
 
   mutating func noteUnknownLabels(of findings: [String]) {
     let counts = findings.map { label in
-      let classes = entries.map { $0.labels[label].classIndex }
-      return (label: label, unknown: classes.count { $0 == nil })
+      (label: label, unknown: entries.count { $0.labels[label].classIndex == nil })
     }.filter { $0.unknown > 0 }.sorted { $0.unknown > $1.unknown }
     guard let most = counts.first?.unknown else { return }
     let list = counts.map { "\($0.unknown) for \(quoted($0.label))" }.shortList(maxCount: 4)

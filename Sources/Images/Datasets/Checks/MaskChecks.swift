@@ -3,7 +3,6 @@ import Documents
 import Foundation
 import PixelProcessing
 
-/// Checks of masks.
 extension DatasetChecks {
   /// The usual range for the fraction of an image that its mask covers. Masks outside this range are hardly useful as a
   /// target for heatmaps.

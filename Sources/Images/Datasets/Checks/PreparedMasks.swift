@@ -13,7 +13,7 @@ struct PreparedMasks {
   /// without masks are valid.
   func validate() throws {
     let hasOnlyIgnoredBoxes = maskValues.irrelevantBoxValue != nil && maskValues.configuredValues.isEmpty
-    guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
+    guard hasOnlyIgnoredBoxes || images.entries.hasMasks else {
       // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
       let defaults = MaskValues.defaults(for: settings.source)
       guard maskValues.configuredValues != defaults.configuredValues else { return }

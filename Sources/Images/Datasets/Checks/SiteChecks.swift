@@ -4,7 +4,7 @@ extension DatasetChecks {
   /// Warns about patient names that occur at several sites. Such a name counts as one patient, since a patient can be
   /// referred from one site to another.
   func checkPatientsOfSites() {
-    let named = samples.filter { if case .named = $0.patient { true } else { false } }
+    let named = samples.filter(\.patient.isStated)
     let sites = Dictionary(grouping: named, by: \.patient).mapValues {
       Set($0.compactMap { $0.site.flatMap(TextNormalization.normalizedValue) })
     }

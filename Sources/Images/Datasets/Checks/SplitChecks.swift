@@ -83,7 +83,6 @@ extension DatasetChecks {
       details: "To use these images, give them a view, such as `other`.")
   }
 
-  /// Returns the number of patients of each class.
   private func patientCounts(_ samples: [Sample]) -> [Int] {
     let byClass = Dictionary(grouping: samples, by: \.classIndex)
     return summary.classes.indices.map { Set(byClass[$0, default: []].map(\.patient)).count }

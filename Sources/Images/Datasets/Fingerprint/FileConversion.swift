@@ -21,11 +21,6 @@ struct FileConversion {
     remark(.window, "has neither the values of an 8-bit image nor a window, and is scaled by its percentiles")
   }
 
-  /// Creates the conversion that changes nothing.
-  init(_ settings: DatasetSettings) {
-    self.settings = settings
-  }
-
   /// Compares a new file with the training files, and derives the settings for preparing it.
   /// - Parameters:
   ///   - file: a file that has been reoriented to the planes of the fingerprint.

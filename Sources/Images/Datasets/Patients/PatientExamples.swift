@@ -14,8 +14,7 @@ struct PatientExamples {
     lines = indices.map { index in
       let (patient, names) = byPatient[index]
       // The IDs in DICOM headers are not displayed.
-      let name = if case .named(let name) = patient { name } else { "one patient" }
-      return "\(name): \(names.shortList(maxCount: 3))".safeForLine
+      return "\(patient.statedName ?? "one patient"): \(names.shortList(maxCount: 3))".safeForLine
     }
   }
 }

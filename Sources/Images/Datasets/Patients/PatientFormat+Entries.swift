@@ -3,7 +3,6 @@ import Documents
 import Images
 
 extension PatientFormat {
-  /// Describes the patients of a dataset.
   init(_ entries: [ManifestEntry], _ settings: DatasetSettings) {
     self.init()
     let named = entries.filter(\.patient.isNamed)

@@ -12,15 +12,14 @@ extension Preprocessing {
   package func read(
     _ list: ImageList, allowsMismatch: Bool = false, progress: (String) throws -> Void = { _ in }
   ) throws -> NewImages {
-    let hasMasks = list.entries.contains { $0.mask != nil }
-    let target = TargetFormat(self, hasMasks: hasMasks, allowsMismatch: allowsMismatch)
+    let target = TargetFormat(self, hasMasks: list.entries.hasMasks, allowsMismatch: allowsMismatch)
     let draft = DatasetDraft(file: nil, checkSpace: DatasetStore.memoryCheck(location: "the new images"))
     let reader = DatasetReader(
       settings: target.settings, classes: format.classes, entries: list.entries, unusable: list.unusableFiles,
       draft: draft, target: target)
-    let stored = try ImageDecoder.withReusedMemory { try reader.read(progress: progress) }
+    let stored = try reader.read(progress: progress)
     let samples = stored.samples
-    let emptyMask = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes { try draft.add($0) }
+    let emptyMask = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes(draft.add)
     let metadata = SplitMetadata(
       intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.mask.position ?? emptyMask },
       classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.mask.position != nil },
@@ -100,7 +99,6 @@ package struct NewImages {
   /// The remarks about headers, and about differences from the training files.
   package let remarks: [FileRemark]
 
-  /// The size of each image in its file.
   package let fileSizes: [PixelSize]
 
   /// The labels of each image in a multi-label test set.

@@ -2,6 +2,7 @@ import DatasetSources
 import Documents
 import Files
 import Foundation
+import Images
 import Parallelism
 import PixelProcessing
 import Processes
@@ -47,7 +48,7 @@ struct DatasetReader {
     var reader = self
     while true {
       do {
-        return try reader.readAll(progress)
+        return try ImageDecoder.withReusedMemory { try reader.readAll(progress) }
       } catch let revised as StorageAssumptions {
         // An image contradicts the assumptions. All images are read again with the revised assumptions.
         reader.assumptions = revised
@@ -239,8 +240,8 @@ extension DatasetReader {
     guard !usable.isEmpty else { return StoredImages(unusable: unusable) }
     var masks = convertMasks(of: &stack)
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.maxResolution == nil)
-    let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
-    var resolved = conversion.settings
+    let conversion = try target?.conversion(of: file, location: first.location)
+    var resolved = conversion?.settings ?? settings
     resolved.maskValues = resolved.maskValues.resolving(assumptions.maskEncoding)
     let preparation = try ImagePreparation(resolved, stack, location: first.location)
     let (selected, others) = slices(of: usable, in: stack, preparation)
@@ -261,7 +262,7 @@ extension DatasetReader {
     guard let format, !samples.isEmpty else { return StoredImages(entries: usable, unusable: unusable) }
     let unselectedSlices = try others.map { try store(preparation.image(of: $1), format, $0, slice: $1, file) }
     let bars: FileRemark? = preparation.hasBars && target == nil ? .bars : nil
-    let remarks = stack.remarks + conversion.remarks + [loss, bars].compactMap(\.self)
+    let remarks: [FileRemark] = stack.remarks + (conversion?.remarks ?? []) + [loss, bars].compactMap(\.self)
     return StoredImages(
       format: format, samples: samples, unselectedSlices: unselectedSlices, files: [file],
       remarks: remarks.map { $0.about(first.name) }, masks: masks, entries: usable,

@@ -251,7 +251,7 @@ package struct ImageList {
 extension DatasetManifest {
   /// Leaves out the files that are named like the masks of the training images, unless all are.
   fileprivate mutating func removeMasks(matching pattern: WildcardPattern) {
-    let matches = [pattern].firstMatches(in: entries.map(\.path), atEnd: true)
+    let matches = pattern.values(atEndOf: entries.map(\.path))
     let masks = Set(zip(entries, matches).filter { $1 != nil }.map(\.0.name))
     guard masks.count < entries.count else { return }
     entries.removeAll { masks.contains($0.name) }

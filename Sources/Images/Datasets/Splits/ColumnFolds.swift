@@ -33,7 +33,7 @@ struct ColumnFolds {
     }
     for (index, first) in images.patientNumbers.enumerated() where cells[index] != cells[first] {
       // This is an error only for patients that the dataset names. Those of DICOM headers get a warning instead.
-      guard case .named = images[index].patient else { continue }
+      guard images[index].patient.isStated else { continue }
       throw error("\(images[index].patient.description) is in the folds \(cells[first]) and \(cells[index])")
     }
     for value in values {

@@ -2,7 +2,6 @@ import DatasetSources
 import Images
 import Randomness
 
-/// The order of images in a dataset.
 package enum ImageOrder {
   /// Alternates between classes as long as they have images, so that the first images already include all classes.
   package static func interleaved(_ byClass: [[Int]]) -> [Int] {

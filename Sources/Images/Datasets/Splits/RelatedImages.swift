@@ -152,13 +152,13 @@ struct RelatedImages {
   /// Warns if the patients in the DICOM headers are missing, or contradict the stated ones.
   private mutating func compareHeaders(with samples: [Sample]) {
     let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (id: $0, sample: sample) } }
-    let byID = Dictionary(grouping: known, by: \.id).values.map { $0.map(\.sample) }
+    let idCount = Set(known.map(\.id)).count
     let dividedCount = dividedHeaderCount(in: samples)
     if dividedCount > 0, !usesHeaders {
       let fix = "Correct the patients, or do not state them."
       warnings.append(
         DatasetWarning(
-          "\(dividedCount) of \(byID.count) patients in the DICOM headers are in several splits.", details: fix,
+          "\(dividedCount) of \(idCount) patients in the DICOM headers are in several splits.", details: fix,
           canOverturnConclusion: true, topic: .leak))
     }
     let unknownCount = headerPatients.count - known.count
@@ -167,14 +167,14 @@ struct RelatedImages {
       warnings.append(DatasetWarning("\(text)", canOverturnConclusion: true))
     }
     guard !usesHeaders else { return }
-    let byPatient = Dictionary(grouping: known, by: \.sample.patient).values
-    let hasOneToOne = Set(known.map { [$0.id: $0.sample.patient] }).count == min(byID.count, byPatient.count)
+    let patientCount = Set(known.map(\.sample.patient)).count
+    let hasOneToOne = Set(known.map { [$0.id: $0.sample.patient] }).count == min(idCount, patientCount)
     guard !hasOneToOne else { return }
     warnings.append(
       DatasetWarning(
         """
-        The DICOM headers contradict the stated patients: the images of \(byPatient.count.counted("patient")) have \
-        \(byID.count) patient IDs, and these do not correspond one to one.
+        The DICOM headers contradict the stated patients: the images of \(patientCount.counted("patient")) have \
+        \(idCount) patient IDs, and these do not correspond one to one.
         """, details: "To use the headers, do not state the patients.", canOverturnConclusion: true))
   }
 
@@ -184,7 +184,7 @@ struct RelatedImages {
 extension Sample {
   /// Returns a hash of the patient's name if it is stated, and on request one of the ID in the DICOM header.
   func patientHashes(withHeader: Bool) -> [UInt64] {
-    let names = [patient.isStated ? patient.name : nil, withHeader ? file.stack.origin.patient : nil].compactMap(\.self)
+    let names = [patient.statedName, withHeader ? file.stack.origin.patient : nil].compactMap(\.self)
     return names.compactMap(TextNormalization.normalizedPatient).uniqued().map { name in
       Array("patient \(name)".utf8).withUnsafeBytes { BLAKE2b($0).shortDigest }
     }

@@ -92,12 +92,9 @@ struct DatasetBuilder {
     format.ctWindow = settings.ctWindow
     format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume)
     // All images without a mask share a mask of zeros.
-    let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes {
-      try draft.add($0)
-    }
+    let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes(draft.add)
     let splits = splits(seed: seed)
-    let firstByPatient = Dictionary(
-      images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
+    let firstByPatient = Dictionary(zip(images.samples.map(\.patient), 0...), uniquingKeysWith: min)
     // The patients of DICOM headers are not named, since their IDs must not be displayed.
     let namesPatients = manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
@@ -208,7 +205,8 @@ struct DatasetBuilder {
     let named = images.maskEncoding == .weights ? values.filter { $0 == 255 || regions[Int($0)] == .marker } : values
     return named.sorted().compactMap { value in
       guard let region = regions[Int(value)] else { return nil }
-      let name = settings.maskValues.name(of: value) ?? settings.source.segmentName(value)
+      let builtIn = settings.source.layout?.isACDC == true ? ACDC.segmentNames[value] : nil
+      let name = settings.maskValues.name(of: value) ?? builtIn ?? (value == 0 ? "background" : "value \(value)")
       return Segment(value: value, name: name, region: region)
     }
   }
@@ -277,14 +275,5 @@ struct DatasetBuilder {
       DatasetSummary.Duplicate(first: $0.original.name, second: $0.leaked.name, isDivided: true)
     }
       + together.map { DatasetSummary.Duplicate(first: $1.name, second: $0.name, isDivided: false) }
-  }
-}
-
-extension DatasetSource {
-  /// The name of a mask value that the study file does not name.
-  fileprivate func segmentName(_ value: UInt8) -> String {
-    if value == 0 { return "background" }
-    if layout?.isACDC == true, let name = ACDC.segmentNames[value] { return name }
-    return "value \(value)"
   }
 }

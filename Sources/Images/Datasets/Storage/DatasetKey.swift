@@ -24,7 +24,6 @@ func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: 
   return hash.digest
 }
 
-/// Computes the hash for `datasetKey`.
 private struct DatasetKeyHash {
   private var hash = BLAKE2b()
 

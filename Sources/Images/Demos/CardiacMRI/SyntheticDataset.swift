@@ -103,11 +103,8 @@ extension ImageDataset {
     for case (let index, let marker?) in markers.enumerated() {
       intensities.paint(marker, start: index * format.valuesPerImage, width: format.width)
     }
-    var variants: ImageVariants?
-    if synthetic.hasMarkers {
-      let positions = synthetic.markerPositions(isMarked: markers.map { $0 != nil })
-      variants = ImageVariants(background: .uint8(unmarked), rectangles: positions)
-    }
+    let positions = synthetic.markerPositions(isMarked: markers.map { $0 != nil })
+    let variants = synthetic.hasMarkers ? ImageVariants(background: .uint8(unmarked), rectangles: positions) : nil
     self.init(
       format: format, intensities: .uint8(intensities), masks: masks,
       classIndices: Diagnosis.classIndices(count: count),

@@ -57,7 +57,7 @@ package struct ImageDetails {
   package init(_ pixels: [Float], width: Int, channels: Int, ignoring ignored: [Bool]? = nil) {
     let pixelCount = pixels.count / channels
     if let ignored, ignored.contains(false) {
-      isIncluded = ignored.map { !$0 }
+      isIncluded = ignored.inverted
     } else {
       isIncluded = [Bool](repeating: true, count: pixelCount)
     }

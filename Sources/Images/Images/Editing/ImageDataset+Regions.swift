@@ -8,7 +8,7 @@ extension ImageDataset {
   /// Whether each pixel of an image is outside an object mask or inside an artifact mask. Without a mask, none is.
   package func irrelevantPixels(of image: Int) -> [Bool] {
     guard hasMask[image] else { return [Bool](repeating: false, count: format.pixelsPerImage) }
-    return mask(of: .inside, image: image).map { !$0 }
+    return mask(of: .inside, image: image).inverted
   }
 
   package func hasIrrelevantPixels(_ image: Int) -> Bool {

@@ -54,7 +54,7 @@ package struct RegionEditor {
   /// Inpaints an image's irrelevant region from the pixels around it.
   package func remove(_ pixels: inout [Float], region: [Bool]) {
     guard region.contains(true) else { return }
-    copy(inpainted(pixels, known: region.map { !$0 }), to: &pixels, where: region)
+    copy(inpainted(pixels, known: region.inverted), to: &pixels, where: region)
   }
 
   /// Replaces an irrelevant region by uniform noise.

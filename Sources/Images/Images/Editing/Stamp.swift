@@ -4,7 +4,7 @@ package struct Stamp {
   package let width: Int
 
   /// The pixels of the stamp, height x width, each 0 or 255.
-  package let pixels: [UInt8]
+  package private(set) var pixels: [UInt8]
 
   /// The shape of the letter: 5 rows x 3 columns, one bit per dot, the upper left one first.
   private static let glyph: UInt16 = 0b110_101_110_101_101
@@ -13,14 +13,13 @@ package struct Stamp {
   package init(dot: Int) {
     height = 7 * dot
     width = 5 * dot
-    var pixels = [UInt8](repeating: 0, count: height * width)
+    pixels = [UInt8](repeating: 0, count: height * width)
     for bit in 0..<15 where Self.glyph >> (14 - bit) & 1 == 1 {
       let corner = dot * (1 + bit / 3) * width + dot * (1 + bit % 3)
       for offset in 0..<dot * dot {
         pixels[corner + offset / dot * width + offset % dot] = 255
       }
     }
-    self.pixels = pixels
   }
 
   package func rectangle(top: Int, left: Int) -> PixelRectangle {

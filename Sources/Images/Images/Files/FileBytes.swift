@@ -33,18 +33,6 @@ package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendab
   package var description: String { "\(file): \(reason)".inOneLine }
 }
 
-extension ImageFileError {
-  /// - Parameter code: the `errno` of looking for the file.
-  fileprivate init(opening url: URL, code: Int32) {
-    let isMissing = code == ENOENT || code == ENOTDIR
-    var reason = "cannot be opened: \(String(cString: strerror(code)))"
-    if isMissing, let target = try? FileManager.default.destinationOfSymbolicLink(atPath: url.path) {
-      reason = "the link `\(url.lastPathComponent)` leads to `\(target)`, which does not exist"
-    }
-    self.init(file: url.path, reason: reason, cause: isMissing ? .missing : .damaged)
-  }
-}
-
 extension String {
   /// Creates a string from a C array of characters, up to the first zero.
   init<Characters>(cArray characters: Characters) {
@@ -53,8 +41,9 @@ extension String {
 
   /// The text with line breaks and other control characters replaced, as names in files can contain them.
   var inOneLine: String {
-    guard unicodeScalars.contains(where: { $0.isLineBreakOrControl }) else { return self }
-    return String(String.UnicodeScalarView(unicodeScalars.map { $0.isLineBreakOrControl ? "\u{FFFD}" : $0 }))
+    let replaced: [Unicode.GeneralCategory] = [.control, .lineSeparator, .paragraphSeparator]
+    return String(
+      UnicodeScalarView(unicodeScalars.map { replaced.contains($0.properties.generalCategory) ? "\u{FFFD}" : $0 }))
   }
 
   /// The text for errors: quoted, on one line and truncated.
@@ -62,12 +51,6 @@ extension String {
     let prefix = unicodeScalars.prefix(60)
     let ellipsis = prefix.endIndex < unicodeScalars.endIndex ? "..." : ""
     return "'\(String(prefix).inOneLine)\(ellipsis)'"
-  }
-}
-
-extension Unicode.Scalar {
-  fileprivate var isLineBreakOrControl: Bool {
-    [.control, .lineSeparator, .paragraphSeparator].contains(properties.generalCategory)
   }
 }
 
@@ -90,7 +73,15 @@ package struct FileBytes: Sendable {
     }
 
     var status = stat()
-    guard stat(path, &status) == 0 else { throw ImageFileError(opening: url, code: errno) }
+    guard stat(path, &status) == 0 else {
+      let code = errno
+      var reason = "cannot be opened: \(String(cString: strerror(code)))"
+      guard code == ENOENT || code == ENOTDIR else { throw failure(reason) }
+      if let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path) {
+        reason = "the link `\(url.lastPathComponent)` leads to `\(target)`, which does not exist"
+      }
+      throw ImageFileError(file: path, reason: reason, cause: .missing)
+    }
     // Pipes and devices may have no end.
     let fileType = status.st_mode & S_IFMT
     guard fileType == S_IFREG else {

@@ -242,7 +242,6 @@ extension DecodedImage {
     values = frames.count == 1 ? frames[0] : frames.flatMap(\.self)
   }
 
-  /// Returns the image with some of its frames.
   package func selecting(frames indices: [Int]) -> DecodedImage {
     let length = values.count / frameCount
     var image = self

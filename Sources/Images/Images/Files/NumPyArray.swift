@@ -133,9 +133,9 @@ extension NumPyArray {
 /// The arrays of a `.npz` file, compressed or not.
 package struct NumPyArchive: Sendable {
   /// The names of the arrays in file order, without `.npy`. Other entries of the archive are ignored.
-  package let names: [String]
+  package private(set) var names: [String] = []
 
-  private let entries: [String: ZipEntry]
+  private var entries: [String: ZipEntry] = [:]
   private let bytes: FileBytes
 
   /// Opens a `.npz` file, which must not change while the archive or its arrays are in use.
@@ -145,8 +145,6 @@ package struct NumPyArchive: Sendable {
 
   package init(_ bytes: FileBytes) throws(ImageFileError) {
     self.bytes = bytes
-    var names: [String] = []
-    var entries: [String: ZipEntry] = [:]
     for entry in try ZipDirectory(bytes).entries where entry.name.hasSuffix(".npy") {
       let name = String(entry.name.dropLast(4))
       guard entries.updateValue(entry, forKey: name) == nil else {
@@ -154,8 +152,6 @@ package struct NumPyArchive: Sendable {
       }
       names.append(name)
     }
-    self.names = names
-    self.entries = entries
   }
 
   /// Verifies the array's checksum. Errors name it `FILE: NAME`. A compressed array, of at most 2 GiB, is decompressed

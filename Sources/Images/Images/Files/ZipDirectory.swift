@@ -13,7 +13,7 @@ private enum ZipSignature {
 /// The central directory of a zip file, in the 32-bit or the 64-bit format ("zip64") of PKWARE's APPNOTE 6.3.
 /// libzip is not used, because it would copy uncompressed entries. Here, they stay mapped into memory.
 struct ZipDirectory {
-  let entries: [ZipEntry]
+  private(set) var entries: [ZipEntry] = []
 
   /// The size of an entry's record in the directory, without its name, in bytes.
   private static let entrySize = 46
@@ -27,7 +27,6 @@ struct ZipDirectory {
     guard location.size <= end, location.start <= end - location.size, location.count <= location.size / Self.entrySize
     else { throw bytes.failure("the zip file's directory of \(location.count) entries does not fit before its end") }
     let directory = try bytes.slice(location.start, count: location.size)
-    var entries: [ZipEntry] = []
     var position = 0
     for _ in 0..<location.count {
       entries.append(try ZipEntry(directory, at: &position, limit: location.start))
@@ -35,7 +34,6 @@ struct ZipDirectory {
     guard position == location.size else {
       throw bytes.failure("expected \(location.count) entries in the zip file's directory, found more")
     }
-    self.entries = entries
   }
 
   /// Returns the offset of the end record. It must be searched for, since a comment may follow it.

@@ -37,7 +37,6 @@ package struct ExampleMap: Sendable, Equatable {
   /// The predicted class with its probability, such as `dog 98 %`.
   package var prediction = ""
 
-  /// Whether the image is an example of an error.
   package var isError = false
 
   package init(

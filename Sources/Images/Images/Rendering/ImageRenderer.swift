@@ -88,7 +88,6 @@ package enum ImageRenderer {
   }
 }
 
-/// Renders the outlines of masks.
 package enum MaskOutline {
   /// The outline of the region `inside` along pixel edges, as an SVG path in pixel units; empty if no pixel is inside.
   package static func path(_ mask: [UInt8], _ format: ImageFormat) -> String {
@@ -116,7 +115,6 @@ package enum MaskOutline {
   }
 }
 
-/// An 8-bit RGB color.
 package struct RGB: Sendable, Equatable {
   package var red: UInt8
   package var green: UInt8

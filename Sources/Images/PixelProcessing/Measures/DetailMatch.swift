@@ -16,8 +16,8 @@ struct DetailMatch {
 
   /// Fails if too few parts have details.
   init?(_ firstPixels: [Float], _ secondPixels: [Float]) {
-    first = Self.details(firstPixels, side: Self.side)
-    second = Self.details(secondPixels, side: Self.side)
+    first = Self.details(firstPixels)
+    second = Self.details(secondPixels)
     // Near the edge, a cropped image has no counterpart.
     let starts = stride(from: 4, to: Self.side - Self.partSide, by: Self.partSide)
     for top in starts {
@@ -58,7 +58,7 @@ struct DetailMatch {
   }
 
   /// The difference between each pixel and the mean of its neighborhood, 5 x 5 pixels.
-  private static func details(_ pixels: [Float], side: Int) -> [Float] {
+  private static func details(_ pixels: [Float]) -> [Float] {
     // The mean of five neighbors along lines whose pixels are `step` apart. Edge pixels are repeated.
     func smoothed(_ pixels: [Float], lineStep: Int, step: Int) -> [Float] {
       var result = pixels

@@ -42,7 +42,6 @@ package struct PropertyTest {
   /// The indices of the test images of these classes, unless they count as training images.
   private let testImagesByClass: [[Int]]
 
-  /// An image with its properties.
   private struct MeasuredImage {
     /// The index of its class among those that take part.
     let classIndex: Int
@@ -74,7 +73,7 @@ package struct PropertyTest {
     isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
     let splits: [DatasetSplit?] = randomSplits.contains(.training) ? randomSplits : [.training]
     let training = samples.indices.filter { splits.contains(samples[$0].split) }
-    let all = Dictionary(grouping: training) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
+    let all = Dictionary(grouping: training) { samples[$0].classIndex }.valuesInKeyOrder
     let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
     imagesByClass = large.count > 1 ? large.evenlySpacedSample(of: Self.maxClasses) : []
     let test = splits.contains(.test) ? [] : samples.indices.filter { samples[$0].split == .test }

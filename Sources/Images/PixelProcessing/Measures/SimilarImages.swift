@@ -17,7 +17,9 @@ package struct SimilarImageFinder: Sendable {
     self.pixels = pixels
     self.samples = samples
     self.acceptsUnspecificDetails = acceptsUnspecificDetails
-    test = CopyTest(count: samples.count, size: pixels.size) { Thumbnail(pixels, samples[$0]) }
+    test = CopyTest(count: samples.count, size: pixels.size) {
+      Thumbnail(gray: pixels.gray(of: samples[$0]), size: pixels.size)
+    }
   }
 
   /// Returns the pairs of images with the same details, and those with nearly the same pixels, as indices in `samples`,

@@ -12,10 +12,6 @@ struct Thumbnail: Sendable {
   private let mean: Float
   let deviation: Float
 
-  init(_ stored: StoredPixels, _ image: Sample) {
-    self.init(gray: stored.gray(of: image), size: stored.size)
-  }
-
   init(_ images: ImageDataset, _ index: Int) {
     let format = images.format
     let gray = Intensities.gray(images.bytes(of: index).map(Float.init), channels: format.channels)

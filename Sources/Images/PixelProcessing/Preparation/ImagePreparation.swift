@@ -54,8 +54,7 @@ package struct ImagePreparation {
       settings.rules?.usualValues?.hasBars == true ? stack.scan(settings) : PixelRectangle(stack.size)
     }
     hasBars = scan.map { $0 != PixelRectangle(stack.size) } ?? false
-    let window = scan.map { stated.limited(to: $0.scaled(from: stack.size, to: resampled)) } ?? stated
-    cropWindow = window
+    cropWindow = scan.map { stated.limited(to: $0.scaled(from: stack.size, to: resampled)) } ?? stated
     reducedSize = settings.maxResolution.map(cropWindow.size.reduced) ?? cropWindow.size
     preparedSize = settings.size ?? stated.size
     convertsToGray = settings.color == .gray && stack.channels == 3
@@ -64,7 +63,7 @@ package struct ImagePreparation {
     // 8-bit images that are only cropped stay exactly as they are.
     let keepsSize = resampled == stack.size && reducedSize == cropWindow.size && preparedSize == cropWindow.size
     let keepsIntensities = fitsIn8Bits && keepsSize && !convertsToGray
-    let center = settings.rules?.measuredBox.pixels(in: window.rectangle).scaled(from: resampled, to: stack.size)
+    let center = settings.rules?.measuredBox.pixels(in: cropWindow.rectangle).scaled(from: resampled, to: stack.size)
     intensityWindows = keepsIntensities ? nil : Self.intensityWindows(of: stack, settings, center: center)
   }
 

@@ -15,7 +15,6 @@ package struct MaskHistogram {
   /// The part of `variation` in steps that have the same direction as the step before.
   private var rampVariation = 0
 
-  /// The values that occur in the prepared masks.
   package private(set) var preparedValues: Set<UInt8> = []
 
   package init() {}
