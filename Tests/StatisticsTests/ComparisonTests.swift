@@ -65,7 +65,7 @@ import Testing
   @Test func `JSON has the documented keys`() throws {
     let statistics = try compareGroups([1, 2, 3.5], [4, 5, 6, 8])
     let object = try object(Comparison(experiment: "size", metric: "dice", a: "x", b: "y", statistics: statistics))
-    #expect(Set(object.keys) == Self.fields.union(["experiment", "metric", "a", "b"]))
+    #expect(Set(object.keys) == Self.fields.union(["experiment", "metric", "a", "b", "p_holm"]))
     #expect(object["experiment"] as? String == "size")
     #expect(object["n_b"] as? Int == 4)
     #expect(object["cles"] as? Double == 1)

@@ -9,15 +9,19 @@ import TrialResults
 
 /// Compares groups of rows in a CSV file by rank tests.
 package struct TableComparison {
+  package typealias Row = Comparison
+
   /// The column of `results.csv` that has the arms, which are the groups by default.
   package static let armColumn = "arm"
 
   private let file: String
   private let table: CSVTable
-  private let rules: ResultsTableRules
   private let groupColumn: String
   private let pairColumn: String?
   private let filter: [RowCondition]
+
+  /// The column within whose values the groups are compared, since experiments are not comparable with each other.
+  private let experimentColumn: String?
 
   /// - Parameters:
   ///   - group: the column with the group of each row.
@@ -29,28 +33,38 @@ package struct TableComparison {
     if group == Self.armColumn, !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
-    let rules = ResultsTableRules(columns: table.columns, namedByUser: [group] + conditions.map(\.column))
-    self.rules = rules
+    // A study's `results.csv` is compared within experiments, and without the models that the study has excluded.
+    // Naming one of these columns turns its default off.
+    let studyColumns: Set = ["experiment", "included"]
+    let named = [group] + conditions.map(\.column)
+    let defaults = studyColumns.isSubset(of: table.columns) ? studyColumns.subtracting(named) : []
     groupColumn = group
-    pairColumn = pair ?? rules.defaultPairColumn
-    filter = conditions + rules.defaultConditions
+    pairColumn = pair ?? table.columns.first { $0 == "match_id" }
+    filter = conditions + (defaults.contains("included") ? [RowCondition(column: "included", value: "true")] : [])
+    experimentColumn = defaults.contains("experiment") ? "experiment" : nil
   }
 
   /// Compares every two groups by the values of some columns, with Holm's correction within each experiment.
-  package func comparisons(by metrics: [String]) throws -> [CorrectedComparison] {
-    if let pooled = metrics.first(where: rules.isPooledOverFolds) {
+  package func comparisons(by metrics: [String]) throws -> [Row] {
+    // The rows of all folds repeat one value of a pooled metric. A test would treat these as independent samples.
+    let hasFolds = ["trial_id", "fold"].allSatisfy(table.columns.contains)
+    if hasFolds, let pooled = metrics.first(where: Metric.Quantity.minima.map(\.rawValue).contains) {
       throw HeatsweepError(
         "\(file): \(pooled) is pooled over the folds, so the rows are not independent; compare the study's directory")
     }
     let all = try metrics.uniqued().flatMap(uncorrectedComparisons)
     return try all.map(\.experiment).uniqued().flatMap { experiment in
       let family = all.filter { $0.experiment == experiment }
-      return zip(family, try holm(family.map { $0.statistics.p })).map(CorrectedComparison.init)
+      return zip(family, try holm(family.map { $0.statistics.p })).map { comparison, p in
+        var corrected = comparison
+        corrected.adjustedP = p
+        return corrected
+      }
     }
   }
 
   private func uncorrectedComparisons(by metric: String) throws -> [Comparison] {
-    guard let experimentColumn = rules.experimentColumn else {
+    guard let experimentColumn else {
       let values = try GroupedColumn(
         table: table, value: metric, group: groupColumn, matchID: pairColumn, where: filter)
       if let problem = problem(with: values, metric: metric) { throw problem }
@@ -108,49 +122,5 @@ package struct TableComparison {
         return Comparison(experiment: experiment, metric: metric, a: a.name, b: b.name, statistics: statistics)
       }
     }
-  }
-}
-
-/// The rules for tables with columns of a study's `results.csv`. For other tables, they have no effect.
-private struct ResultsTableRules {
-  let columns: [String]
-
-  /// The columns of `--group` and `--where`. Naming a column turns off the default that uses it.
-  let namedByUser: [String]
-
-  /// `included=true`, which leaves out the models that the study has excluded.
-  var defaultConditions: [RowCondition] {
-    isDefaultActive(for: "included") ? [RowCondition(column: "included", value: "true")] : []
-  }
-
-  /// The column within whose values the groups are compared, since experiments are not comparable with each other.
-  var experimentColumn: String? { isDefaultActive(for: "experiment") ? "experiment" : nil }
-
-  /// The column in which paired trials have the same value.
-  var defaultPairColumn: String? { columns.first { $0 == "match_id" } }
-
-  /// Returns whether every fold's row repeats one value of the metric. A test would treat these as independent samples.
-  func isPooledOverFolds(_ metric: String) -> Bool {
-    Metric.Quantity.minima.map(\.rawValue).contains(metric) && ["trial_id", "fold"].allSatisfy(columns.contains)
-  }
-
-  private func isDefaultActive(for column: String) -> Bool {
-    ["experiment", "included"].allSatisfy(columns.contains) && !namedByUser.contains(column)
-  }
-}
-
-/// A comparison with its p-value after Holm's correction, which is encoded as `p_holm`.
-package struct CorrectedComparison: Encodable {
-  package let comparison: Comparison
-  package let adjustedP: Double?
-
-  private enum CodingKeys: String, CodingKey {
-    case adjustedP = "p_holm"
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    try comparison.encode(to: encoder)
-    var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(adjustedP, forKey: .adjustedP)
   }
 }

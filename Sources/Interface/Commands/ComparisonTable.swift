@@ -44,15 +44,15 @@ struct ComparisonTable {
   }
 
   /// Lists comparisons of groups of rows in a CSV file. `shift` is the Hodges-Lehmann estimate of their difference.
-  init(_ results: [CorrectedComparison], format: Format) {
+  init(_ results: [TableComparison.Row], format: Format) {
     self.format = format
     header = [
       "experiment", "a", "b", "n_a", "n_b", "pairs", "median_a", "median_b", "shift", "shift_lower", "shift_upper", "p",
       "p_holm",
     ]
     rows = results.map { result in
-      let statistics = result.comparison.statistics
-      let names = [result.comparison.experiment ?? "", result.comparison.a, result.comparison.b]
+      let statistics = result.statistics
+      let names = [result.experiment ?? "", result.a, result.b]
       let counts = [statistics.countA, statistics.countB, statistics.pairs].map { $0?.description ?? "" }
       let numbers: [Double?] = [
         statistics.medianA, statistics.medianB, statistics.shift, statistics.lowerShift, statistics.upperShift,
@@ -60,7 +60,7 @@ struct ComparisonTable {
       ]
       return names + counts + numbers.map(format.cell)
     }
-    prependColumn("metric", ifVarying: results.map(\.comparison.metric))
+    prependColumn("metric", ifVarying: results.map(\.metric))
   }
 
   func show() {

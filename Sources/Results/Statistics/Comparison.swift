@@ -10,6 +10,9 @@ package struct Comparison: Encodable, Sendable, Equatable {
   package var b: String
   package var statistics: GroupComparison
 
+  /// The p-value after Holm's correction; `nil` until it is made.
+  package var adjustedP: Double?
+
   package init(experiment: String?, metric: String, a: String, b: String, statistics: GroupComparison) {
     self.experiment = experiment
     self.metric = metric
@@ -20,6 +23,7 @@ package struct Comparison: Encodable, Sendable, Equatable {
 
   private enum CodingKeys: String, CodingKey {
     case experiment, metric, a, b
+    case adjustedP = "p_holm"
   }
 
   package func encode(to encoder: any Encoder) throws {
@@ -28,6 +32,7 @@ package struct Comparison: Encodable, Sendable, Equatable {
     try container.encode(metric, forKey: .metric)
     try container.encode(a, forKey: .a)
     try container.encode(b, forKey: .b)
+    try container.encode(adjustedP, forKey: .adjustedP)
     try statistics.encode(to: encoder)
   }
 }
