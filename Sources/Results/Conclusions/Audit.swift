@@ -61,6 +61,8 @@ package struct Audit: Sendable {
   /// The number of classes that the test set has.
   package var testedClassCount: Int { counted.outcomes.testedClassCount }
 
+  private var chance: Double { 1 / Double(testedClassCount) }
+
   /// The balanced accuracy or, if all images are of one class, the accuracy.
   package var accuracy: Estimate {
     // There is at least one prediction.
@@ -78,16 +80,14 @@ package struct Audit: Sendable {
 
   /// See `Drop.isFromSpreadEvidence`.
   package var hasSpreadEvidence: Bool {
-    let chance = 1 / Double(testedClassCount)
-    return backgroundGap?.isFromSpreadEvidence(in: [test], swapped: mean(of: .swapAccuracy), chance: chance) == true
+    backgroundGap?.isFromSpreadEvidence(in: [test], swapped: mean(of: .swapAccuracy), chance: chance) == true
   }
 
   package var conceptTests: ConceptTest.All {
     let unzoomed = test.subset(test.outcomes(for: Metric(.framingAccuracy))?.images ?? [])
     return ConceptTest.All(
       scores: { ModelScores(test.score(of: Metric($0))) },
-      unzoomed: ModelScores(unzoomed.score(of: Metric(.balancedAccuracy))),
-      chance: 1 / Double(testedClassCount))
+      unzoomed: ModelScores(unzoomed.score(of: Metric(.balancedAccuracy))), chance: chance)
   }
 
   package var following: Following? { Following(conceptTests, of: concepts?.concepts.all ?? []) }
@@ -95,7 +95,6 @@ package struct Audit: Sendable {
   /// The findings, the most important first. There is at least one.
   package var findings: [Finding] {
     let accuracy = accuracy
-    let chance = 1 / Double(testedClassCount)
     let start = [inference.map(Finding.inference)].compactMap(\.self)
     let missed = MissedClass.all(in: MeanConfusion(counted.outcomes), classes: format.classes)
     let failures =

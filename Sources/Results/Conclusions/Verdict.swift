@@ -41,7 +41,6 @@ package enum Verdict: Sendable, Equatable {
     case fewPatients = "few_patients"
   }
 
-  /// The verdict in one word.
   package var word: String {
     switch self {
     case .better: "better"

@@ -105,11 +105,10 @@ extension DataReport.Item {
   private static let maxDuplicateCount = 500
 
   fileprivate func sections(id: String) throws -> [Section] {
-    var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
-    blocks += [try meanFigure(id: id)].blocks
-    if let figure = try centerFigure(id: id) { blocks.append(.figure(figure)) }
-    blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
-    if let figure = try duplicateFigure(id: id) { blocks.append(.figure(figure)) }
+    let figures =
+      try [meanFigure(id: id), centerFigure(id: id)] + sets.splits.map { try figure($0.name, $0.images, id: id) }
+      + [duplicateFigure(id: id)]
+    var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)] + figures.blocks
     if let summary {
       blocks.append(.details(summary: "Details: columns, sizes, properties and masks", [.preformatted(summary.text)]))
     }

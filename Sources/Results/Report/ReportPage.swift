@@ -63,7 +63,7 @@ struct ReportPage {
     let main = report.main
     let examples = examples(of: main)
     let heatmaps = try [
-      HeatmapFigures(main, examples: examples).overlays(),
+      HeatmapFigures(experiment: main, saved: examples).overlays(),
       SliceFigure(experiment: main, saved: examples.slices).figure(),
     ]
     let property = try PropertyFigure(experiment: main, images: examples.images).figure()

@@ -167,8 +167,7 @@ package struct StudyReport: Sendable {
 
   private func writeTables(to directory: URL) throws {
     let records = analysis.records + replacedRecords
-    let results = ResultsTable(records, in: table)
-    try directory.writeFile("results.csv", text: results.csv)
+    try directory.writeFile("results.csv", text: ResultsTable(records, in: table).csv)
     let classes = ResultsTable.byClass(records, in: table)
     if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     try ResultsTable.writeCurves(of: records, to: directory)

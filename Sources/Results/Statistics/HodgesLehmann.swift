@@ -106,11 +106,8 @@ private func medianEstimate(count: Int, rank: Int, confidence: Double, countNotA
   let lower = orderStatistic((count + 1) / 2, countNotAbove: countNotAbove)
   let median = count % 2 == 1 ? lower : lower / 2 + orderStatistic(count / 2 + 1, countNotAbove: countNotAbove) / 2
   guard rank > 0 else { return Estimate(value: median) }
-  return Estimate(
-    value: median,
-    interval: ConfidenceInterval(
-      lower: orderStatistic(rank, countNotAbove: countNotAbove),
-      upper: orderStatistic(count + 1 - rank, countNotAbove: countNotAbove), confidence: confidence))
+  let ends = [rank, count + 1 - rank].map { orderStatistic($0, countNotAbove: countNotAbove) }
+  return Estimate(value: median, interval: ConfidenceInterval(lower: ends[0], upper: ends[1], confidence: confidence))
 }
 
 /// The `rank`-th smallest of numbers that aren't stored, counted from 1: the smallest value for which `countNotAbove`

@@ -36,8 +36,7 @@ package func crossValidatedPredictions(of values: [Double], from inputs: [[Doubl
   let penalty = 10.0
   let parts = 5
   let size = (inputs.first?.count ?? 0) + 1
-  let (means, deviations) = standardization(of: inputs)
-  let rows = inputs.map { row in row.indices.map { (row[$0] - means[$0]) / deviations[$0] } + [1] }
+  let rows = standardized(inputs).map { $0 + [1] }
   var predictions = values
   for part in 0..<parts {
     var matrix = [Double](repeating: 0, count: size * size)
@@ -61,7 +60,7 @@ package func crossValidatedPredictions(of values: [Double], from inputs: [[Doubl
   return predictions
 }
 
-private func standardization(of inputs: [[Double]]) -> (means: [Double], deviations: [Double]) {
+private func standardized(_ inputs: [[Double]]) -> [[Double]] {
   let count = Double(max(inputs.count, 1))
   let size = inputs.first?.count ?? 0
   let means = (0..<size).map { column in inputs.reduce(0) { $0 + $1[column] } / count }
@@ -69,5 +68,5 @@ private func standardization(of inputs: [[Double]]) -> (means: [Double], deviati
     let variance = inputs.reduce(0) { $0 + ($1[column] - means[column]) * ($1[column] - means[column]) } / count
     return variance > 1e-18 ? variance.squareRoot() : 1
   }
-  return (means, deviations)
+  return inputs.map { row in row.indices.map { (row[$0] - means[$0]) / deviations[$0] } }
 }

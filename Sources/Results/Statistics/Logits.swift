@@ -22,7 +22,6 @@ package func logOdds(logits: some Sequence<Float>) -> [Double] {
   }
 }
 
-/// Returns the logarithm of the softmax of the logits.
 func logSoftmax(_ logits: [Double]) -> [Double] {
   let normalizer = logSumExp(logits)
   return logits.map { $0 - normalizer }

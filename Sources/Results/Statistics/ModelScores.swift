@@ -37,10 +37,8 @@ package struct ModelScores: Sendable {
   }
 
   /// Creates the scores of models for which the influences of the patients are unknown.
-  package init(values: [Int: Double], foldCount: Int?, observationCount: Int = 0) {
-    self.init(
-      byReplicate: values.mapValues { LinearizedMetric(value: $0) }, foldCount: foldCount,
-      observationCount: observationCount)
+  package init(values: [Int: Double], foldCount: Int?) {
+    self.init(byReplicate: values.mapValues { LinearizedMetric(value: $0) }, foldCount: foldCount, observationCount: 0)
   }
 
   /// Creates the score of a single model on independent observations.

@@ -98,9 +98,7 @@ extension Outcomes {
   /// Returns the true positive rate of the mean ROC curve at each given false positive rate.
   /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
   package func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
-    let curves = rankings.map { $0.truePositiveRates(at: falsePositiveRates) }
-    guard !curves.isEmpty else { return nil }
-    return falsePositiveRates.indices.map { index in curves.reduce(0) { $0 + $1[index] } / Double(curves.count) }
+    rankings.map { $0.truePositiveRates(at: falsePositiveRates) }.meanCurve
   }
 
   // MARK: 95 % intervals for independent rows
@@ -146,4 +144,9 @@ extension Outcomes {
       lower: max(score.value - halfWidth, range.lowerBound), upper: min(score.value + halfWidth, range.upperBound),
       confidence: 0.95)
   }
+}
+
+extension [[Double]] {
+  /// The mean of some curves at each of their points; `nil` without curves.
+  package var meanCurve: [Double]? { first?.indices.map { index in reduce(0) { $0 + $1[index] } / Double(count) } }
 }

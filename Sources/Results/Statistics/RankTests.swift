@@ -45,10 +45,7 @@ package func wilcoxonSignedRank(_ differences: [Double]) throws -> Double {
   let nonzero = differences.filter { $0 != 0 }
   guard !nonzero.isEmpty else { return 1 }
   let midranks = Midranks(nonzero.map(abs))
-  var positiveRankSum = 0.0
-  for (difference, rank) in zip(nonzero, midranks.ranks) where difference > 0 {
-    positiveRankSum += rank
-  }
+  let positiveRankSum = zip(nonzero, midranks.ranks).filter { $0.0 > 0 }.map(\.1).reduce(0, +)
   let n = Double(nonzero.count)
   let totalRankSum = n * (n + 1) / 2
   let statistic = min(positiveRankSum, totalRankSum - positiveRankSum)

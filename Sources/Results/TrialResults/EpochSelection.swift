@@ -18,16 +18,11 @@ extension Arm {
     return bestEpoch(of: results) { $0.isWorse(than: $1) } ?? last
   }
 
-  /// Returns the index of the best of the `comparedEpochs`, the earliest in case of a tie; `nil` if there are none.
+  /// Returns the index of the best epoch in which all mitigations were active, the earliest in case of a tie; `nil` if
+  /// there is none. Earlier epochs are not candidates, since their models were trained without a delayed mitigation.
   private func bestEpoch(of results: [EpochResult], by isWorse: (EpochResult, EpochResult) -> Bool) -> Int? {
-    comparedEpochs(results).max { isWorse(results[$0], results[$1]) }
-  }
-
-  /// Returns the indices of the epochs in which all mitigations were active. Earlier epochs are not candidates, since
-  /// their models were trained without a delayed mitigation.
-  private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
     let lastStart = mitigations.map(\.delayEpochs).max() ?? 0
-    return min(lastStart, results.count)..<results.count
+    return results.indices.dropFirst(lastStart).max { isWorse(results[$0], results[$1]) }
   }
 }
 

@@ -25,9 +25,7 @@ extension Study {
         let counts = experiment.images
         let fullCounts = fullExperiment.images
 
-        func mean(_ value: (TrialResult) -> Double) -> Double {
-          results.reduce(0) { $0 + value($1) } / Double(results.count)
-        }
+        func mean(_ value: (TrialResult) -> Double) -> Double { results.map(value).mean ?? 0 }
 
         let trainingSeconds = mean(\.trainingSeconds) * Double(fullCounts.training) / Double(counts.training)
         // Slow attribution methods are computed for a fixed number of test images, or for all if there are fewer.

@@ -48,11 +48,9 @@ package struct AuditReport {
       TerminalText.lines(["On \(testSetTitle):"])
       + TerminalText.lines(ofTable: [["metric", "value", "95 % interval"]] + rows)
     let (purpose, command) = nextStep
-    let blocks = [
-      TerminalText.lines(sentences), table + details,
-      TerminalText.lines(ofStep: "Next, \(purpose):", command: command),
-    ]
-    return Array(blocks.joined(separator: [""]))
+    return TerminalText.joined([
+      TerminalText.lines(sentences), table + details, TerminalText.lines(ofStep: "Next, \(purpose):", command: command),
+    ])
   }
 
   /// Writes `report.html` and its figures into a directory, which is created if necessary, and returns the page's path.

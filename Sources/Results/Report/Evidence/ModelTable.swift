@@ -15,8 +15,8 @@ struct ModelTable: Encodable {
     /// The estimates, keyed by `Metric.columnName(in:)`.
     let metrics: [String: Estimate]
 
-    /// The key of each metric in `metrics`, and its title, which says whether it is computed per patient.
-    let titles: [Quantity: (key: String, text: String)]
+    /// The same estimates with their titles, which say whether they are computed per patient.
+    let cells: [(quantity: Quantity, title: String, estimate: Estimate)]
 
     /// The lowest and the highest threshold at which the metrics were measured; empty for more than two classes.
     let thresholds: [Double]
@@ -62,34 +62,22 @@ struct ModelTable: Encodable {
     threshold =
       points.isEmpty ? nil : OperatingPoint(meanOf: points).threshold(ofClass: experiment.source.format.positiveClass)
     testSets = experiment.testSets.map { set in
-      let estimates = Self.quantities.filter { experiment.settings.evaluates(Metric($0)) }.map {
-        quantity -> (String, Estimate?) in
-        let metric = Metric(quantity, scope: set.accuracy.scope)
-        return (
-          Metric(quantity).columnName(in: experiment.source),
-          set.name == nil
-            ? chosen.estimate(of: metric) : set.arms[0].table.estimate(ofMeanOf: members, by: metric)
-        )
-      }
-      let scope = set.accuracy.scope.subtracting(.external)
-      let titles = Self.quantities.map {
-        (
-          $0,
-          (
-            key: Metric($0).columnName(in: experiment.source),
-            text: Metric($0, scope: scope).title(in: experiment.source)
-          )
-        )
-      }
+      let source = experiment.source
       let table = set.arms[0].table
+      let scope = set.accuracy.scope.subtracting(.external)
+      let cells = Self.quantities.filter { experiment.settings.evaluates(Metric($0)) }.compactMap { quantity in
+        let metric = Metric(quantity, scope: set.accuracy.scope)
+        let estimate = set.name == nil ? chosen.estimate(of: metric) : table.estimate(ofMeanOf: members, by: metric)
+        return estimate.map { (quantity, Metric(quantity, scope: scope).title(in: source), $0) }
+      }
+      let metrics = cells.map { quantity, _, estimate in (Metric(quantity).columnName(in: source), estimate) }
       let tests =
         set.name == nil
         ? chosen.included.flatMap { table.tests(of: $0, scope: scope) }
         : table.tests(ofMeanOf: members, scope: set.accuracy.scope)
       let thresholds = tests.flatMap(\.outcomes.thresholds)
       return Row(
-        name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: estimates).compactMapValues(\.self),
-        titles: Dictionary(uniqueKeysWithValues: titles),
+        name: set.name ?? "internal", metrics: Dictionary(uniqueKeysWithValues: metrics), cells: cells,
         thresholds: [thresholds.min(), thresholds.max()].compactMap(\.self).uniqued())
     }
   }
@@ -97,8 +85,7 @@ struct ModelTable: Encodable {
   var table: Table {
     // One test set may have patients, and another only images.
     let shown = Self.quantities.flatMap { quantity in
-      testSets.compactMap { row in row.titles[quantity].flatMap { row.metrics[$0.key] == nil ? nil : $0 } }
-        .uniqued(by: \.text).map { (quantity: quantity, key: $0.key, title: $0.text) }
+      testSets.flatMap(\.cells).filter { $0.quantity == quantity }.uniqued(by: \.title)
     }
     return Table(
       caption: """
@@ -112,8 +99,8 @@ struct ModelTable: Encodable {
           RichText(arm).noting(trials.count.counted("member")), RichText(row.name),
           RichText(row.thresholdText),
         ]
-          + shown.map {
-            .estimate(row.titles[$0.quantity]?.text == $0.title ? row.metrics[$0.key] : nil, $0.quantity.unit)
+          + shown.map { column in
+            .estimate(row.cells.first { $0.title == column.title }?.estimate, column.quantity.unit)
           }
       })
   }

@@ -16,10 +16,9 @@ struct SettingsSection {
   var section: Section {
     let searches = analysis.experiments.compactMap { SweepAnalysis($0, isInterim: isInterim) }
     let blocks = searches.flatMap { sweep -> [Block] in
-      var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
-      blocks += [SettingsFigure(experiment: sweep.experiment).figure].blocks
-      if let winners = sweep.winners { blocks.append(.table(winners)) }
-      return blocks + [.table(sweep.ranking), .table(sweep.effects)]
+      let heading: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
+      let tables = [sweep.winners, sweep.ranking, sweep.effects].compactMap(\.self).map(Block.table)
+      return heading + [SettingsFigure(experiment: sweep.experiment).figure].blocks + tables
     }
     return Section(
       id: "settings", title: "Effects of the settings", style: analysis.tasks[0].hasLabels ? .collapsed : .plain,

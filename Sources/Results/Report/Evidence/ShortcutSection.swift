@@ -135,6 +135,6 @@ struct ShortcutSection {
     return Table(
       caption: "Metrics on the internal test set by site and group, with 95\u{A0}% confidence intervals.\(design)",
       columns: [.text("site or group"), .text("arm"), .number("size")]
-        + Table.Column.metrics(quantities.map { Metric($0) }, in: source), rows: rows)
+        + quantities.enumerated().map { .number(Metric($1).title(in: source), isHiddenOnPhones: $0 > 1) }, rows: rows)
   }
 }

@@ -13,7 +13,7 @@ struct FigureSection {
   let isMain: Bool
 
   func section() throws -> Section {
-    let maps = HeatmapFigures(experiment, examples: examples)
+    let maps = HeatmapFigures(experiment: experiment, saved: examples)
     let training = TrainingFigures(experiment: experiment)
     var figures = [isMain ? nil : try maps.overlays(), ROCCurves(experiment: experiment).figure, training.curves]
     // Dozens of labels would not fit on the page with all their figures.

@@ -8,46 +8,17 @@ import TrialResults
 /// that heatsweep implements (see `README.md`).
 struct HeatmapFigures {
   let experiment: ExperimentAnalysis
-  private let images: [ExampleMap]
 
-  /// The examples: one image per class, the same in all arms.
-  private let examples: [ExampleMap]
-
-  /// The images that the user has chosen instead; empty for none.
-  private let chosen: [ExampleMap]
-
-  /// The best, the median and the worst heatmap of each model.
-  private let rankedExamples: [ExampleMap]
-
-  /// Misclassified images, those with the most probable predictions first.
-  private let errorExamples: [ExampleMap]
-
-  /// The regions that the network's attention has found in the images of `examples`; empty if the images have masks.
-  private let regions: [TrialExamples.Example]
-
-  /// - Parameter saved: the examples of this experiment.
-  init(_ experiment: ExperimentAnalysis, examples saved: ModelExamples) {
-    let own = saved.regions.filter { $0.testSet == nil && !experiment.source.hasMasks }
-    regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
-    self.experiment = experiment
-    images = saved.images
-    chosen = saved.chosen
-    errorExamples = saved.maps.filter { $0.isError }
-    rankedExamples = saved.maps.filter { !$0.isError && $0.rank != nil }
-    examples = saved.maps.filter { !$0.isError && $0.rank == nil }
-  }
-
-  /// Returns the class name of an example for a label.
-  private func className(of example: ExampleMap) -> String {
-    experiment.source.className(example.className)
-  }
+  /// The examples of this experiment.
+  let saved: ModelExamples
 
   /// The example heatmaps of each arm. All arms must show the same images, so an arm whose images differ from the first
   /// arm's is left out.
   private var examplesByArm: [(arm: ArmAnalysis, maps: [ExampleMap])] {
+    let common = saved.maps.filter { !$0.isError && $0.rank == nil }
     let byArm = experiment.arms.map { arm in
-      let own = (chosen.isEmpty ? examples : chosen).filter { $0.arm == arm.name }
-      return (arm: arm, maps: chosen.isEmpty ? Array(own.prefix(TrialExamples.minCommonCount)) : own)
+      let own = (saved.chosen.isEmpty ? common : saved.chosen).filter { $0.arm == arm.name }
+      return (arm: arm, maps: saved.chosen.isEmpty ? Array(own.prefix(TrialExamples.minCommonCount)) : own)
     }
     guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return [] }
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
@@ -58,6 +29,9 @@ struct HeatmapFigures {
     let shown = examplesByArm
     guard let first = shown.first?.maps else { return nil }
     let source = experiment.source
+    // Without masks, one model has saved the regions that the network's attention has found in these images.
+    let found = saved.regions.filter { $0.testSet == nil && !source.hasMasks }
+    let regions = found.filter { $0.trialID == found[0].trialID }.map(\.example)
     let hasRegions = first.map(\.pixels) == regions.map(\.pixels)
     let format = hasRegions ? first[0].format.markingRegion : first[0].format
     // A row has one image with its heatmaps. Two short rows fit side by side.
@@ -82,7 +56,7 @@ struct HeatmapFigures {
           try panel(arm.name, map: map, label: "predicted \(example.prediction)", note: label)
         }
       }
-      return try [panel(className(of: image), map: nil, label: "true class")] + heatmaps
+      return try [panel(source.className(image.className), map: nil, label: "true class")] + heatmaps
     }
     let model = source.foldCount == nil ? "its median model" : "the model that is tested on these images"
     let pseudoMasks =
@@ -91,7 +65,7 @@ struct HeatmapFigures {
       8080.
       """
     let sentences = [
-      chosen.isEmpty
+      saved.chosen.isEmpty
         ? "the first test images of each class\(source.hasMasks ? " that have a mask" : "")."
         : "the test images that were chosen.",
       "Each arm shows the HiResCAM heatmap of \(model), for the class that this model predicts.",
@@ -108,20 +82,25 @@ struct HeatmapFigures {
   }
 
   func errors() throws -> Figure? {
-    try ErrorFigure(errors: errorExamples, className: experiment.source.className).figure()?
+    try ErrorFigure(errors: saved.maps.filter(\.isError), className: experiment.source.className).figure()?
       .attributed(to: experiment.name)
   }
 
   /// Best, median and worst heatmaps of each arm's median model.
   func gallery() throws -> Figure? {
+    let source = experiment.source
+    let rankedExamples = saved.maps.filter { !$0.isError && $0.rank != nil }
     let armPanels = try experiment.arms.compactMap { arm -> Panel? in
       let examples = rankedExamples.filter { $0.arm == arm.name }
       guard let format = examples.first?.format else { return nil }
       let items = try examples.map { example in
         let rank = example.rank?.rawValue ?? ""
-        var item = try self.item(example, label: "\(rank) \(NumberText.percent(example.fractionInside ?? 0))")
-        item.description = "\(rank): \(item.description)"
-        return item
+        let fraction = example.fractionInside.map { "\(NumberText.percent($0)) \(source.targetLocation)" }
+        let description = fraction ?? (example.isEmpty ? "empty heatmap" : "heatmap")
+        return try ImageGrid.Item(
+          example.pixels, example.format, mask: example.mask, map: example.map,
+          label: "\(rank) \(NumberText.percent(example.fractionInside ?? 0))",
+          description: "\(rank): \(example.trialID), \(source.className(example.className)): \(description)")
       }
       let title = arm.legend.title.capitalizedStart
       return ImageGrid(
@@ -139,6 +118,7 @@ struct HeatmapFigures {
 
   /// Example images of each class (Figures 2 to 5).
   func samples() throws -> Figure? {
+    let images = saved.images
     let names = Set(images.map(\.className))
     // Classes in the order of the dataset, followed by any others.
     let known = experiment.source.format.classes.filter(names.contains)
@@ -164,15 +144,6 @@ struct HeatmapFigures {
         preprocessed test images of each class, \(classes.map(experiment.source.classTitle).joined(separator: ", ")).
         """,
       panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_shortcut"], rows: rows))
-  }
-
-  /// A heatmap over its image.
-  private func item(_ example: ExampleMap, label: String) throws -> ImageGrid.Item {
-    let fraction = example.fractionInside.map { "\(NumberText.percent($0)) \(experiment.source.targetLocation)" }
-    let description = fraction ?? (example.isEmpty ? "empty heatmap" : "heatmap")
-    return try ImageGrid.Item(
-      example.pixels, example.format, mask: example.mask, map: example.map, label: label,
-      description: "\(example.trialID), \(className(of: example)): \(description)")
   }
 
   private static func data(_ examples: [ExampleMap]) -> DataTable {

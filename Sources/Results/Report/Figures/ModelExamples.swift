@@ -211,18 +211,16 @@ extension ImageRenderer {
     let format = example.format
     let mask = example.mask
     let isInside = format.membership(of: .inside)
-    var outline: [Int] = []
 
     func isInsideMask(_ row: Int, _ column: Int) -> Bool {
       (0..<format.height).contains(row) && (0..<format.width).contains(column)
         && isInside[Int(mask[row * format.width + column])]
     }
 
-    for row in 0..<format.height {
-      for column in 0..<format.width where isInsideMask(row, column) {
-        let neighbors = [(row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1)]
-        if !neighbors.allSatisfy(isInsideMask) { outline.append(row * format.width + column) }
-      }
+    let outline = (0..<format.height * format.width).filter { pixel in
+      let (row, column) = pixel.quotientAndRemainder(dividingBy: format.width)
+      return isInsideMask(row, column)
+        && ![(row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1)].allSatisfy(isInsideMask)
     }
     return try png(of: example.map, on: example.pixels, format, outline: outline)
   }

@@ -54,11 +54,11 @@ struct ROCCurves {
 
   private func curve(of arm: ArmAnalysis, scope: Metric.Scope) -> Curve? {
     // Folds count equally, as in the tables, however often they were repeated.
-    let byFold = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }.sorted { $0.key < $1.key }
-    let folds = byFold.map { _, models in models.compactMap { arm.tested($0, scope: scope)?.outcomes } }
+    let byFold = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }.valuesInKeyOrder
+    let folds = byFold.map { models in models.compactMap { arm.tested($0, scope: scope)?.outcomes } }
 
     func mean(_ values: (Outcomes) -> [Double]?) -> [Double]? {
-      Self.mean(folds.compactMap { Self.mean($0.compactMap(values)) })
+      folds.compactMap { $0.compactMap(values).meanCurve }.meanCurve
     }
 
     return mean { $0.truePositiveRates(at: Self.falsePositiveRates) }.map {
@@ -69,10 +69,6 @@ struct ROCCurves {
   private static func operatingPoint(of outcomes: Outcomes) -> [Double]? {
     guard let sensitivity = outcomes.sensitivity, let specificity = outcomes.specificity else { return nil }
     return [1 - specificity.value, sensitivity.value]
-  }
-
-  private static func mean(_ curves: [[Double]]) -> [Double]? {
-    curves.first?.indices.map { index in curves.reduce(0) { $0 + $1[index] } / Double(curves.count) }
   }
 
   private func panel(_ title: String, _ curves: [Curve]) -> Panel {

@@ -116,13 +116,12 @@ extension Experiment {
 
   /// The criteria for including a model, such as "validation accuracy of at least 95 %", or `nil` if there are none.
   var requiredAccuracy: String? {
-    var criteria: [String] = []
-    if minValidationAccuracy > 0 {
-      criteria.append("validation accuracy of at least \(NumberText.shortPercent(minValidationAccuracy))")
-    }
-    if let minSelectionAccuracy {
-      let percentage = NumberText.shortPercent(minSelectionAccuracy)
-      criteria.append("robust accuracy on the validation images of at least \(percentage)")
+    let minimums = [
+      ("validation accuracy", minValidationAccuracy > 0 ? minValidationAccuracy : nil),
+      ("robust accuracy on the validation images", minSelectionAccuracy),
+    ]
+    let criteria = minimums.compactMap { name, value in
+      value.map { "\(name) of at least \(NumberText.shortPercent($0))" }
     }
     return criteria.isEmpty ? nil : criteria.joined(separator: " and ")
   }

@@ -27,15 +27,12 @@ package struct Beeswarm {
   /// - Parameter order: the indices of the positions, from left to right.
   private static func offsets(_ positions: [Double], order: [Int], diameter: Double, maxOffset: Double) -> [Double]? {
     var offsets = [Double](repeating: 0, count: positions.count)
-    var placed: [Int] = []
     // The candidates are 0, +1, -1, +2, -2, ... thirds of a diameter; each point gets the free one closest to the
     // center.
-    var candidates = [0.0]
-    for offset in stride(from: diameter / 3, through: maxOffset, by: diameter / 3) {
-      candidates += [offset, -offset]
-    }
-    for index in order {
-      let near = placed.filter { abs(positions[$0] - positions[index]) < diameter }
+    let candidates: [Double] =
+      [0] + stride(from: diameter / 3, through: maxOffset, by: diameter / 3).flatMap { [$0, -$0] }
+    for (placedCount, index) in order.enumerated() {
+      let near = order.prefix(placedCount).filter { abs(positions[$0] - positions[index]) < diameter }
       let free = candidates.first { candidate in
         near.allSatisfy { other in
           let across = offsets[other] - candidate
@@ -46,7 +43,6 @@ package struct Beeswarm {
       }
       guard let free else { return nil }
       offsets[index] = free
-      placed.append(index)
     }
     return offsets
   }

@@ -21,7 +21,7 @@ struct Document {
     try ConfinedDirectory(directory).check("figures")
     let folder = directory.appending(path: "figures")
     try folder.makeDirectory(depth: 1)
-    let figures = Self.figures(sections.flatMap(\.blocks))
+    let figures = sections.flatMap(\.blocks).compactMap { if case .figure(let figure) = $0 { figure } else { nil } }
     Self.removeFigures(in: folder, except: Set(figures.map(\.name)))
     for figure in figures {
       try folder.writeFile("\(figure.name).svg", text: figure.svgFile)
@@ -42,16 +42,6 @@ struct Document {
       // Another process may be writing the report too.
       try? FileManager.default.removeItem(at: drawing)
       try? FileManager.default.removeItem(at: folder.appending(path: "\(name).csv"))
-    }
-  }
-
-  private static func figures(_ blocks: [Block]) -> [Figure] {
-    blocks.flatMap { block -> [Figure] in
-      switch block {
-      case .figure(let figure): [figure]
-      case .details(_, let inner): figures(inner)
-      default: []
-      }
     }
   }
 }
@@ -88,7 +78,7 @@ struct Section {
   let blocks: [Block]
 }
 
-indirect enum Block {
+enum Block {
   case heading(String)
   case paragraph(RichText)
   case note(String)
@@ -96,7 +86,7 @@ indirect enum Block {
   case table(Table)
   case figure(Figure)
 
-  /// Collapsed content.
+  /// Collapsed content, without figures.
   case details(summary: String, [Block])
 
   /// Monospaced text with its line breaks.
@@ -200,11 +190,6 @@ struct Table {
 
     static func number(_ title: String, _ explanation: String? = nil, isHiddenOnPhones: Bool = false) -> Column {
       Column(title: title, isNumeric: true, explanation: explanation, isHiddenOnPhones: isHiddenOnPhones)
-    }
-
-    /// A column for each metric; phones show the first two.
-    static func metrics(_ metrics: [Metric], in source: ImageSource) -> [Column] {
-      metrics.enumerated().map { .number($1.title(in: source), isHiddenOnPhones: $0 > 1) }
     }
   }
 

@@ -105,14 +105,8 @@ package struct Scale {
         let value = step * pow(10, Double(decade))
         guard value >= low * 0.999, value <= high * 1.001 else { continue }
         let power = NumberText.powerOfTen(decade)
-        let text =
-          if !usesPowersOfTen {
-            NumberText.short(value)
-          } else if step == 1 {
-            power
-          } else {
-            "\(NumberText.short(step))\u{A0}×\u{A0}\(power)"
-          }
+        let scientific = step == 1 ? power : "\(NumberText.short(step))\u{A0}×\u{A0}\(power)"
+        let text = usesPowersOfTen ? scientific : NumberText.short(value)
         ticks.append(Tick(value: value, label: startsAtFloor && ticks.isEmpty ? "≤\u{A0}\(text)" : text))
       }
     }

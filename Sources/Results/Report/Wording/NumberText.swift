@@ -10,16 +10,7 @@ package enum NumberText {
     // Avoids `String(format:)`, which is slow for the tens of thousands of coordinates in a report.
     let hundredths = Int((value * 100).rounded())
     let (whole, rest) = abs(hundredths).quotientAndRemainder(dividingBy: 100)
-    let decimals =
-      if rest == 0 {
-        ""
-      } else if rest % 10 == 0 {
-        ".\(rest / 10)"
-      } else if rest < 10 {
-        ".0\(rest)"
-      } else {
-        ".\(rest)"
-      }
+    let decimals = rest == 0 ? "" : rest % 10 == 0 ? ".\(rest / 10)" : ".\(rest / 10)\(rest % 10)"
     return (hundredths < 0 ? "-" : "") + "\(whole)" + decimals
   }
 
@@ -119,7 +110,6 @@ package enum NumberText {
   }
 }
 
-/// The unit of a metric.
 package enum MetricUnit: Sendable {
   /// Fraction in 0...1, shown as a percentage; differences are in percentage points.
   case fraction

@@ -8,7 +8,6 @@ package struct Leaderboard: Sendable {
   package let settings: [SearchDimension]
   package let ranking: Ranking
 
-  /// Whether the study has other experiments.
   package let hasOtherExperiments: Bool
 
   /// Whether the experiment replicates a publication. A replication compares all models of its searches, and not only

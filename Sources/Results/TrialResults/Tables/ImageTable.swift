@@ -33,7 +33,7 @@ package struct ImageTable: Sendable {
     self.records = records.sortedByNumber().filter { $0.result?.test != nil }
     self.table = table
     let results = records.compactMap(\.result?.test)
-    classes = ResultsTable.classes(self.records)
+    classes = self.records.flatMap(\.trial.experiment.source.format.classes).uniqued()
     let measured = Set(results.flatMap(\.measurements.keys))
     mapMetrics = HeatmapColumns(records).byMethod.flatMap(\.metrics).filter { measured.contains($0.key) }
     // Class names keep their case, as in the column `class`. They are numbered if two of them differ only in case.

@@ -102,10 +102,6 @@ package struct ResultsTable: Sendable {
     return matchIDs
   }
 
-  package static func classes(_ records: [TrialRecord]) -> [String] {
-    records.flatMap(\.trial.experiment.source.format.classes).uniqued()
-  }
-
   /// Returns the prefix of each group's columns. If two columns would differ only in case, the groups are numbered, as
   /// in `group1_water_accuracy`.
   private static func prefixes(ofGroups groups: [String]) -> [(name: String, prefix: String)] {

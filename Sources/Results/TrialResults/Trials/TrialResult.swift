@@ -86,7 +86,6 @@ package struct TrialResult: Codable, Sendable, Equatable {
     self.featureSeconds = featureSeconds
   }
 
-  /// The state of a trial with this result.
   package var state: TrialRecord.State { divergence != nil ? .diverged : isPruned ? .pruned : .done }
 
   /// The validation results of the tested epoch, or of the last one if the model was not tested.
