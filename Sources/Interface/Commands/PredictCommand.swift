@@ -164,7 +164,7 @@ struct PredictCommand: ParsableCommand {
     try device.infer { try Predictor(pipelines, sensitivity: target, heatmaps: writer).classify(input) }
   }
 
-  private var target: Predictor.Sensitivity? { sensitivity.map { Predictor.Sensitivity($0, of: positive) } }
+  private var target: Predictor.Sensitivity? { sensitivity.map { ($0, positive) } }
 
   private var writer: HeatmapWriter? {
     heatmaps.map { HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass) }

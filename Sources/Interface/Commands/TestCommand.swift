@@ -8,6 +8,7 @@ import Kernels
 import Launchers
 import Models
 import Processes
+import Report
 import Studies
 import StudyRuns
 import Terminal
@@ -99,7 +100,9 @@ struct TestCommand: ParsableCommand {
     } catch is DistributedEvaluator.Stopped {
       throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
     }
-    try results.printReport()
+    let (report, file) = try results.writeReportShowingProgress()
+    writeOutput(report.summary.joined(separator: "\n"))
+    writeOutput("\nreport: \(file.path)")
     guard isEvidence else {
       throw HeatsweepError("\(dataset.path): all images are excluded from the metrics; test on images that are new")
     }

@@ -131,7 +131,17 @@ struct WorkerCommand: ParsableCommand {
     let python = device.python.path ?? TrainingDevice.defaultPython
     let (trainingDevice, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
     let warnings = MachineWarningForwarder()
-    var options = try workerOptions(keyFile: keyFile, gpu: trainingDevice.gpu)
+    var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
+    options.keyFile = keyFile
+    options.gpu = trainingDevice.gpu
+    options.directory = directory.map { URL(filePath: $0) }
+    options.name = name
+    options.identity = identity
+    options.threads = threads
+    options.isSupervised = supervised
+    options.agentLock = agentLock
+    options.trialMarker = trialStartedFile.map { URL(filePath: $0) }
+    if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
     options.cache = cache.settings.folder(for: .data, warn: warnings.warn)
     let runner = StudyTrialRunner(
       datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
@@ -142,20 +152,5 @@ struct WorkerCommand: ParsableCommand {
     // This is logged after the worker has validated its options, so that an error is the only output.
     if let fallbackReason { log.info("training on the CPU: \(fallbackReason)") }
     return worker
-  }
-
-  private func workerOptions(keyFile: URL?, gpu: String?) throws -> WorkerOptions {
-    var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
-    options.keyFile = keyFile
-    options.gpu = gpu
-    options.directory = directory.map { URL(filePath: $0) }
-    options.name = name
-    options.identity = identity
-    options.threads = threads
-    options.isSupervised = supervised
-    options.agentLock = agentLock
-    options.trialMarker = trialStartedFile.map { URL(filePath: $0) }
-    if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
-    return options
   }
 }

@@ -93,10 +93,15 @@ package enum WeightsDownload {
     }
   }
 
-  /// Downloads a file of the Hub. An error says what to do about it.
+  /// Downloads a file of the Hub, and shows the progress on standard error. An error says what to do about it.
   private static func download(_ address: String, to target: URL, token: String?) throws {
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
+    download.token = token
+    download.willRetry = { progress.print("warning: cannot download \(address) (\($0)); trying again in \($1) s") }
     do throws(DownloadError) {
-      try downloadShowingProgress(address, to: target, token: token)
+      try download.write(to: target)
     } catch {
       let problem = "cannot download \(address) (\(error)); "
       let advice =
@@ -136,15 +141,4 @@ package enum WeightsDownload {
   private static func copyContents(of source: URL, to target: URL) throws {
     try DurableFile.write(Data(mappingFileAt: source.path), to: target.path)
   }
-}
-
-/// Downloads a file, and shows the progress on standard error.
-/// - Parameter token: see `FileDownload.token`.
-private func downloadShowingProgress(_ address: String, to target: URL, token: String?) throws(DownloadError) {
-  let progress = ProgressLine()
-  defer { progress.update(nil) }
-  let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
-  download.token = token
-  download.willRetry = { progress.print("warning: cannot download \(address) (\($0)); trying again in \($1) s") }
-  try download.write(to: target)
 }

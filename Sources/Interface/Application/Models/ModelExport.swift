@@ -103,7 +103,9 @@ package struct ModelExport {
   /// only if they can be folded into the last dense layer.
   private func safetensors(like model: FittedNetwork) throws -> Safetensors {
     var metadata = try loadingMetadata(of: model.network)
-    let folded = try foldedParameters(for: model.network)
+    // The calibrated ensemble fits only if it takes no more layers than the network has.
+    let mean = try pipeline.meanNetwork()
+    let folded = mean?.network.layers.count == model.network.layers.count ? mean?.parameters : nil
     if folded != nil {
       metadata["positive"] = pipeline.threshold?.className
       metadata["threshold"] = pipeline.threshold.map { "\($0.probability)" }
@@ -122,12 +124,6 @@ package struct ModelExport {
       Logger.console.notice("the weights classify single images; the other formats also classify patients")
     }
     return (folded ?? model.parameters).pyTorchSafetensors(of: model.network, metadata: metadata)
-  }
-
-  /// Returns the parameters with which `network` computes the calibrated ensemble; `nil` if that takes more layers.
-  private func foldedParameters(for network: Network) throws -> Parameters? {
-    guard let mean = try pipeline.meanNetwork() else { return nil }
-    return mean.network.layers.count == network.layers.count ? mean.parameters : nil
   }
 
   /// Returns `metadata` with what a script needs to load the weights and to preprocess images.

@@ -12,15 +12,14 @@ package struct PredictionTable {
     var trueClass: String?
 
     /// The class or, for the models of several labels, those that they find, such as `Edema|Mass`.
-    let predicted: String
+    var predicted = ""
 
     /// The probability of the predicted class; `nil` for several labels.
-    let probability: Double?
-
-    let probabilities: [String: Double]
+    var probability: Double?
+    var probabilities: [String: Double] = [:]
 
     /// The standard deviation of `probability` among the models of the ensemble; `nil` for a single model.
-    let disagreement: Double?
+    var disagreement: Double?
 
     /// Whether the image is unlike the training images; `nil` if the model has no detector for that.
     var isOutOfDistribution: Bool?
@@ -45,10 +44,6 @@ package struct PredictionTable {
     /// Creates the row of a file that was skipped.
     init(skipping file: String) {
       self.file = file
-      predicted = ""
-      probability = nil
-      probabilities = [:]
-      disagreement = nil
     }
 
     init(file: String, _ decision: Decision, classes: [String]) {
@@ -63,9 +58,7 @@ package struct PredictionTable {
     init(joining rows: [Row], labels: [String]) {
       file = rows[0].file
       predicted = zip(labels, rows).filter { $1.predicted == $0 }.map(\.0).joined(separator: "|")
-      probability = nil
       probabilities = Dictionary(zip(labels, rows).map { ($0, $1.probabilities[$0] ?? 0) }) { first, _ in first }
-      disagreement = nil
       heatmaps = rows.flatMap(\.heatmaps)
     }
 

@@ -13,18 +13,8 @@ import TrialResults
 
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
 package struct Predictor {
-  /// The fraction of a class that the threshold must find.
-  package struct Sensitivity {
-    let fraction: Double
-
-    /// The class; `nil` for the model's positive class.
-    let positive: String?
-
-    package init(_ fraction: Double, of positive: String?) {
-      self.fraction = fraction
-      self.positive = positive
-    }
-  }
+  /// The fraction of a class that the threshold must find, and that class; `nil` for the model's positive class.
+  package typealias Sensitivity = (fraction: Double, positive: String?)
 
   /// The model, or one for each label, with the writer of its heatmaps.
   private let outputs: [(pipeline: Pipeline, writer: HeatmapWriter?)]

@@ -61,7 +61,11 @@ package struct LaunchConfiguration {
     resuming directory: URL, with new: LaunchSettings, without removed: [LaunchSettings.Name], mode: Mode
   ) throws {
     // Without stored options, the store may still be incomplete, because its first coordinator was killed.
-    if StoredLaunch.file(in: directory).fileStatus != nil { try Self.requireSupportedVersion(of: directory) }
+    if StoredLaunch.file(in: directory).fileStatus != nil {
+      // This throws if a newer heatsweep wrote the directory, whose unknown options would otherwise look like
+      // corruption, or if only an older one can continue its study.
+      try StoreHeader(directory: directory).removedFeatures.requireNone()
+    }
     guard let stored = try StoredLaunch.read(in: directory) else {
       try self.init(new, mode: mode)
       return
@@ -92,12 +96,6 @@ package struct LaunchConfiguration {
       try settings.backend == .externalWorkers ? Endpoint(text) : Endpoint(forHosts: text)
     }
     if settings.backend == .externalWorkers { try requireWorkerKeys() }
-  }
-
-  /// Throws if a newer heatsweep wrote the directory, whose unknown options would otherwise look like corruption,
-  /// or if only an older one can continue its study.
-  private static func requireSupportedVersion(of directory: URL) throws {
-    try StoreHeader(directory: directory).removedFeatures.requireNone()
   }
 
   /// Throws `HeatsweepError` if the study depends on workers on other machines, and none could authenticate.

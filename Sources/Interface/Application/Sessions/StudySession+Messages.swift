@@ -18,16 +18,9 @@ extension StudySession {
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
     Logger.console.log(level: .info, lines: studyRun.accountLines(datasets))
-    logSettings()
+    let differences = study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
+    Logger.console.log(level: .info, lines: differences + study.settingWarnings.map { "warning: \($0)" })
     Logger.console.log(level: .info, lines: [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes)
-  }
-
-  /// Logs the settings in which the arms differ, and the warnings about settings.
-  private func logSettings() {
-    let study = studyRun.study
-    var lines = study.armDifferences.flatMap { $0.split(separator: "\n").map(String.init) }
-    lines += study.settingWarnings.map { "warning: \($0)" }
-    Logger.console.log(level: .info, lines: lines)
   }
 
   /// Logs the size of a run with `--trials` or `--images`, and the estimated cost of the study without these limits.

@@ -140,7 +140,7 @@ struct FolderStudy {
       try WeightsDownload.fetchMissingModels(
         [draft.architecture.pretrainedWeights].compactMap(\.self), relativeTo: directory)
       do {
-        check = try ConfounderCheck.run(for: draft, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
+        check = .done(group: try confounder(of: draft, datasets: datasets))
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
         try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
@@ -150,5 +150,20 @@ struct FolderStudy {
     try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
+  }
+
+  /// Preprocesses and caches the images, and returns the column of their table that is associated with the class;
+  /// `nil` if there is none.
+  private func confounder(of draft: StudyDraft, datasets: DatasetStore) throws -> ScreenedColumn? {
+    var settings = draft.dataset
+    settings.skipsDamagedFiles = skipsDamagedFiles
+    let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
+    guard let column = images.summary.screening.proposedGroup else { return nil }
+    let consequence =
+      column.canBeAdjustedFor
+      ? "the arm `\(draft.adjustedArmName)` adjusts for it"
+      : "the training set has too few bias-conflicting images (exceptions to this association) to adjust for it"
+    Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
+    return column
   }
 }

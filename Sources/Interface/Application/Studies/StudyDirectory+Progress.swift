@@ -27,11 +27,4 @@ extension StudyDirectory {
     Logger.console.log(level: .warning, lines: warnings)
     return (report, file)
   }
-
-  /// Writes the report, and prints its summary and its path.
-  package func printReport() throws {
-    let (report, file) = try writeReportShowingProgress()
-    writeOutput(report.summary.joined(separator: "\n"))
-    writeOutput("\nreport: \(file.path)")
-  }
 }

@@ -10,14 +10,6 @@ import TrialResults
 
 /// The text with which `heatsweep check` and `heatsweep run` begin.
 extension StudyRun {
-  /// The account of one dataset.
-  private struct Account {
-    var lines: [String] = []
-
-    /// The sentences on what is left out, which need not be repeated as notes.
-    var omissions: [String] = []
-  }
-
   /// Returns the account of each dataset, and the warnings about them.
   /// - Parameter records: the datasets of the study.
   func accountLines(_ records: [DatasetRecord]) -> [String] {
@@ -34,19 +26,21 @@ extension StudyRun {
   /// - Parameters:
   ///   - experiments: the experiment of a dataset, or those of its labels.
   ///   - serious: the texts of the warnings that follow, and of the omissions that they quote.
-  private func account(of experiments: [Experiment], besides serious: [String]) -> Account {
+  /// - Returns: the lines, and the sentences on what is left out, which need not be repeated as notes.
+  private func account(
+    of experiments: [Experiment], besides serious: [String]
+  ) -> (lines: [String], omissions: [String]) {
     guard let dataset = experiments[0].source.customDataset,
       let images = try?
         (file == nil ? dataset.load(from: datasets) : datasets.dataset(dataset.settings, seed: dataset.seed) { _ in })
-    else { return Account() }
+    else { return ([], []) }
     let rows = images.account.rows + columnRows(of: images) + experiments[0].choiceRows
     let table = TextTable(rows.map { ["  \($0.topic)", $0.text] }, textColumns: 2)
     let omissions = images.account.omissions.filter { !serious.contains($0) }
     let sentences =
       omissions + images.labelSummaries.filter(\.isFinding).compactMap(\.omissionSentence)
     let title = "Dataset \(experiments[0].baseName): \(images.account.size)"
-    return Account(
-      lines: [title] + table.lines + sentences.map { "  \($0)" }, omissions: images.account.omissions + sentences)
+    return ([title] + table.lines + sentences.map { "  \($0)" }, images.account.omissions + sentences)
   }
 
   private func columnRows(of images: PreparedDataset) -> [DatasetAccount.Row] {

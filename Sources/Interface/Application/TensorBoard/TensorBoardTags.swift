@@ -20,20 +20,13 @@ extension EpochResult {
 }
 
 extension TrialRecord {
-  /// Returns the values of the metrics with their tags; empty if the model was not tested.
+  /// Returns the values of the metrics with their tags, such as `test/hirescam_inside`; empty for an untested model.
   func tensorBoardMetrics(in table: OutcomeTable, withPooled: Bool) -> [(tag: String, value: Double)] {
     let source = trial.experiment.source
     let metrics = [Metric(.testLoss)] + Metric.all(regions: source.format.regionNames) + Metric.scoped
     return metrics.filter { withPooled || !$0.isPooled(in: source) }.compactMap { metric in
-      table.value(of: metric, for: self).map { (metric.tensorBoardTag(in: source), $0) }
+      table.value(of: metric, for: self).map { ("test/" + metric.columnName(in: source).trimmingPrefix("test_"), $0) }
     }
-  }
-}
-
-extension Metric {
-  /// Returns the tag of the metric, such as `test/hirescam_inside`.
-  fileprivate func tensorBoardTag(in source: ImageSource) -> String {
-    "test/" + columnName(in: source).trimmingPrefix("test_")
   }
 }
 
