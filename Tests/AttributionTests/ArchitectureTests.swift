@@ -72,7 +72,7 @@ import Testing
     }
     let objective = Objective(
       classification: SigmoidMeanSquaredError(),
-      heatmap: .init(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 1))
+      terms: [.init(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 1)])
     let loss = objective(TrainingBatch(outputs, classes: example.labels) { _ in example.outside.tensor })
     #expect(abs(Double(loss.scalar) - example.loss) < Self.tolerance * example.loss, "\(name)")
 

@@ -42,7 +42,7 @@ struct ArchitectureTests {
     let tracked = parameters.requiringGradients(for: names)
     let objective = Objective(
       classification: CrossEntropy(),
-      heatmap: .init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1))
+      terms: [.init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)])
     let outputs = network(images, tracked, training: TrainingMode(seed: 1))
     let batch = TrainingBatch(outputs, classes: [0, 2]) {
       Tensor(repeating: 0.5, [2, $0.rows.cellCount, $0.columns.cellCount])

@@ -32,7 +32,7 @@ import Testing
     let names = network.trainableParameterNames
     let objective = Objective(
       classification: CrossEntropy(),
-      heatmap: .init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1))
+      terms: [.init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)])
     for step in 0..<steps {
       let tracked = parameters.requiringGradients(for: names)
       let images = TensorRecipe([3] + network.inputShape.sizes, seed: 7 + step).tensor

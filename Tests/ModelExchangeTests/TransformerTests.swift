@@ -72,7 +72,7 @@ import Testing
     let tracked = parameters.requiringGradients(for: names)
     let objective = Objective(
       classification: CrossEntropy(),
-      heatmap: .init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1))
+      terms: [.init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)])
     let batch = TrainingBatch(network(example.images.tensor, tracked), classes: example.classes) { geometry in
       let rows = geometry.rows.cellCount
       let columns = geometry.columns.cellCount

@@ -107,3 +107,19 @@ extension EpochResult {
       validationAccuracy: accuracy, robustAccuracy: robustAccuracy, gradientNorms: gradientNorms)
   }
 }
+
+extension MitigationSettings {
+  /// Creates settings whose weight is not adapted to the dataset.
+  package init(
+    type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
+    weight: Double, fill: RegionFill? = nil
+  ) {
+    self.init(type)
+    self.method = method
+    self.targetClass = targetClass
+    self.mask = mask
+    self.weight = weight
+    self.fill = fill
+    scalesWeight = false
+  }
+}

@@ -8,6 +8,7 @@ import Networks
 import Studies
 import StudyTestKit
 import Synchronization
+import TestKit
 import Testing
 import Training
 import TrialResults

@@ -10,6 +10,7 @@ import Models
 import Networks
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 import Training
 import TrialResults

@@ -9,6 +9,7 @@ import Statistics
 import Studies
 import StudyTestKit
 import Synchronization
+import TestKit
 import Testing
 import Training
 import TrialResults

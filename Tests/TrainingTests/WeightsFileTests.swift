@@ -269,7 +269,8 @@ import TrialTestKit
     _ = try TrialTrainer(trial: trial, images: TrainingSamples.images, pretrained: weights, directory: directory.url)
       .run()
     let saved = try Safetensors(data: directory.weights(), name: "weights")
-    let ended = try trial.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
+    let ended = try trial.model(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
+      .branches[0].network.parameters
     for name in trained.names {
       let stays = name.hasPrefix("conv")
       #expect((ended[name].array == trained[name].array) == stays && (saved[name] == nil) == stays, "\(name)")

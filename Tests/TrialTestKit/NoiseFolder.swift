@@ -4,6 +4,7 @@ import Networks
 import Randomness
 import Studies
 import StudyTestKit
+import TestKit
 
 /// A folder of 40 images of noise, with a table and random weights, which stand for pretrained ones.
 package struct NoiseFolder {

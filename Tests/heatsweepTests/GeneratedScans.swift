@@ -3,6 +3,7 @@ import Foundation
 import Images
 import Networks
 import Randomness
+import TestKit
 import Testing
 
 /// Patients with a bright disc, which has stripes if they are ill.

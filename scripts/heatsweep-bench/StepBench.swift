@@ -124,23 +124,22 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
   package let name: String
   let objective: Objective
 
-  package static let cce = BenchLoss("cce", Objective(classification: CrossEntropy(), heatmap: nil))
+  package static let cce = BenchLoss("cce", Objective(classification: CrossEntropy(), terms: []))
 
   /// Mean squared error, and `PaperLoss` on the HiResCAM map of the true class, with weight 1.
   package static let heatmap = BenchLoss(
     "heatmap",
     Objective(
       classification: SigmoidMeanSquaredError(),
-      heatmap: .init(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 1)))
+      terms: [.init(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 1)]))
 
   /// `cce`, `heatmap`, and cross-entropy with each heatmap loss of study files.
   package static let all =
     [cce, heatmap]
     + namedLosses.map { type in
-      let settings = MitigationSettings(
-        type: MitigationKind(type), method: .hirescam, targetClass: .trueClass, weight: 1)
+      let settings = MitigationSettings(MitigationKind(type))
       let term = Objective.WeightedLoss(LossMitigation(type, settings).loss, weight: 1)
-      return BenchLoss(type.name, Objective(classification: CrossEntropy(), heatmap: term))
+      return BenchLoss(type.name, Objective(classification: CrossEntropy(), terms: [term]))
     }
 
   private init(_ name: String, _ objective: Objective) {
@@ -155,7 +154,7 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
     }
     guard let formula = try? Formula(argument) else { return nil }
     let term = Objective.WeightedLoss(MapFunctionLoss(formula, method: HiResCAM()), weight: 1)
-    self = BenchLoss(formula.text, Objective(classification: CrossEntropy(), heatmap: term))
+    self = BenchLoss(formula.text, Objective(classification: CrossEntropy(), terms: [term]))
   }
 
   package static var allValueStrings: [String] { all.map(\.name) }

@@ -82,7 +82,7 @@ package enum DeviceCheck {
     let images = Tensor(shape, pixels)
     let objective = Objective(
       classification: CrossEntropy(),
-      heatmap: .init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1))
+      terms: [.init(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)])
     let outputs = network(images, parameters, training: TrainingMode(seed: 1))
     let batch = TrainingBatch(outputs, classes: [0, 1, 2, 0]) { geometry in
       let rows = geometry.rows.cellCount

@@ -6,19 +6,19 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   package var type: MitigationKind
 
   /// The method of the map that the loss is computed from; ignored unless `MitigationKind.usesActivationMaps`.
-  package var method: AttributionMethodKind
+  package var method = AttributionMethodKind.hirescam
 
   /// The layers whose maps the loss is averaged over; the arm's target layers if empty.
   package var targetLayers: [String] = []
 
-  package var targetClass: TargetClass
-  package var mask: MaskKind
+  package var targetClass = TargetClass.trueClass
+  package var mask = MaskKind.inside
 
   /// The factor of a term in the loss, or the fraction of the images that are changed.
   package var weight: Double
 
   /// Whether the weight is adapted to the dataset: the field `scale`.
-  package var scalesWeight = false
+  package var scalesWeight: Bool
 
   /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
   package var fill: RegionFill?
@@ -38,23 +38,11 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The step size of the weights of `group_dro`. The default is the one in the authors' code.
   package var stepSize = 0.01
 
-  package init(
-    type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
-    weight: Double, fill: RegionFill? = nil
-  ) {
-    self.type = type
-    self.method = method
-    self.targetClass = targetClass
-    self.mask = mask
-    self.weight = weight
-    self.fill = fill
-  }
-
   /// Creates the default settings of a type.
   package init(_ type: MitigationKind) {
-    self.init(
-      type: type, method: .hirescam, targetClass: .trueClass, weight: type.defaultWeight,
-      fill: type.fields.contains(.fill) ? .exchangeAll : nil)
+    self.type = type
+    weight = type.defaultWeight
+    fill = type.fields.contains(.fill) ? .exchangeAll : nil
     scalesWeight = type.fields.contains(.scale)
   }
 

@@ -55,11 +55,6 @@ extension Trial {
     return others.allSatisfy { $0 == localizer }
   }
 
-  /// Reads the weights of the first branch of a finished trial's model.
-  package func parameters(contentsOf url: URL) throws -> Parameters {
-    try model(contentsOf: url).branches[0].network.parameters
-  }
-
   /// Bytes of a tensor's entry in a file's header, except its name.
   private static let tensorHeaderSize = 200
 

@@ -27,7 +27,7 @@ import Testing
     func objective() throws -> Objective {
       Objective(
         classification: try classificationLoss(classification),
-        heatmap: Objective.WeightedLoss(try explanationLoss(), weight: weight))
+        terms: [Objective.WeightedLoss(try explanationLoss(), weight: weight)])
     }
 
     private func explanationLoss() throws -> any ExplanationLoss {
@@ -183,8 +183,8 @@ import Testing
     let classification = CrossEntropy()
     let expected = classification(logits: outputs.logits, classes: example.network.labels).scalar
     let zero = Objective.WeightedLoss(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 0)
-    for heatmap in [nil, zero, Objective.WeightedLoss(RightReasonsLoss(), weight: 0)] {
-      let objective = Objective(classification: classification, heatmap: heatmap)
+    for terms in [[], [zero], [Objective.WeightedLoss(RightReasonsLoss(), weight: 0)]] {
+      let objective = Objective(classification: classification, terms: terms)
       #expect(objective.layers.isEmpty && !objective.needsInputGradients)
       let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }
       #expect(objective(batch).scalar == expected)
@@ -200,7 +200,7 @@ import Testing
     let network = example.network.network
     let values = [[], network.attributionLayers].map { layers in
       let loss = MapFunctionLoss(PaperLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
-      let objective = Objective(classification: CrossEntropy(), heatmap: .init(loss, weight: 1))
+      let objective = Objective(classification: CrossEntropy(), terms: [.init(loss, weight: 1)])
       let outputs = network(example.network.batch, example.network.weights, layers: layers)
       let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }
       return objective(batch).scalar

@@ -13,7 +13,7 @@ import Testing
   ) -> (costs: [Float], largest: [Float]) {
     let objective = Objective(
       classification: CrossEntropy(),
-      heatmap: Objective.WeightedLoss(MapFunctionLoss(loss, method: HiResCAM()), weight: 1))
+      terms: [Objective.WeightedLoss(MapFunctionLoss(loss, method: HiResCAM()), weight: 1)])
     // The mask is the two cells in the middle of 3 x 4.
     let outside = Tensor([2, 3, 4], (0..<24).map { [5, 6].contains($0 % 12) ? 0 : 1 })
     var parameters = start

@@ -2,6 +2,7 @@ import Autodiff
 import Foundation
 import Kernels
 import Networks
+import TestKit
 import Testing
 
 @Suite struct NetworkWeightsTests {

@@ -2,6 +2,7 @@ import Foundation
 import Images
 import Networks
 import Randomness
+import TestKit
 
 /// Patients with three images of a disc, which is brighter if they are ill. A mark above it reveals the class too.
 struct MarkedPatients {

@@ -27,11 +27,6 @@ package struct Objective: Sendable {
     self.terms = terms
   }
 
-  /// Creates an objective with at most one term.
-  package init(classification: any ClassificationLoss, heatmap: WeightedLoss?) {
-    self.init(classification: classification, terms: heatmap.map { [$0] } ?? [])
-  }
-
   private var computedTerms: [WeightedLoss] { terms.filter { $0.weight != 0 } }
 
   package var layers: [String] { computedTerms.flatMap(\.loss.layers) }
