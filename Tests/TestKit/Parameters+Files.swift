@@ -7,7 +7,7 @@ extension Parameters {
   package var count: Int { names.reduce(0) { $0 + self[$1].shape.count } }
 
   package func safetensors(metadata: [String: String] = [:]) -> Safetensors {
-    Safetensors(tensors: names.map { ($0, self[$0]) }, metadata: metadata)
+    Safetensors(tensors: named, metadata: metadata)
   }
 }
 

@@ -51,3 +51,8 @@ package func logSoftmax(_ x: Tensor) -> Tensor {
   let shifted = x - x.detached.maximumOfRows().reshaped([x.shape[0], 1])
   return shifted - log(exp(shifted).sum(axes: [1], keepingAxes: true))
 }
+
+extension [Tensor] {
+  /// The sum of the tensors, added in their order. There must be at least one.
+  package var total: Tensor { dropFirst().reduce(self[0], +) }
+}

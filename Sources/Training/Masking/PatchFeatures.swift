@@ -46,7 +46,7 @@ package struct PatchFeatures: Sendable {
     report: (String) -> Void = { _ in }
   ) throws {
     let locating = try transformer.locating(regionCount: MaskRegions(sets.training.format).count)
-    let pretrained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
+    let pretrained = PretrainedWeights(parameters.values(of: parameters.names))
     self.sets = sets
     // Only the features are worth a GPU. The editor runs the last layers on threads of its own.
     network = onCPU { FittedNetwork(locating, locating.initialParameters(seed: 0, pretrained: pretrained)) }

@@ -11,15 +11,9 @@ struct BackgroundSample {
   private static let maxImageCount = 1000
   private static let maxCellCount = 16_000
 
-  private let input: BatchedImages
-  private let network: FittedNetwork
-  private let seed: UInt64
-
-  init(of images: BatchedImages, in network: FittedNetwork, seed: UInt64) {
-    input = images
-    self.network = network
-    self.seed = seed
-  }
+  let input: BatchedImages
+  let network: FittedNetwork
+  let seed: UInt64
 
   /// Returns the covariance of the features that the head pools, channels x channels; `nil` without background cells.
   /// - Precondition: the network has a localizer.
@@ -54,7 +48,7 @@ struct BackgroundSample {
         try contributions(of: layer, for: loss, outside: masks.masks(of: indices), &random)
       }
     }
-    return all.first.map { all.dropFirst().reduce($0, +) / Float(layers.count) }
+    return all.isEmpty ? nil : all.total / Float(layers.count)
   }
 
   /// Returns a row x for some background cells of each image, such that w · x is the map of the head's weights w there.

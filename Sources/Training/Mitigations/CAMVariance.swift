@@ -52,8 +52,7 @@ private struct WeightedSum: ExplanationLoss {
   var needsInputGradients: Bool { terms.contains(where: \.loss.needsInputGradients) }
 
   func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
-    let values = terms.map { $0.loss(batch, criterion, loss) * Float($0.weight) }
-    return values.dropFirst().reduce(values[0], +)
+    terms.map { $0.loss(batch, criterion, loss) * Float($0.weight) }.total
   }
 }
 

@@ -12,10 +12,7 @@ struct LogitPairing: Mitigation {
   let settings: MitigationSettings
 
   func conflict(with arm: ArmContext) -> String? {
-    guard arm.isLinearProbe, arm.model?.network.headInputShape.count ?? 0 > QuadraticPenalty.maxInputs else {
-      return nil
-    }
-    return QuadraticPenalty.tooManyInputs(for: settings.type.name)
+    arm.conflictWithProbePenalty(of: settings.type)
   }
 
   func pairedPixels(of image: BatchImage) -> [Float]? {

@@ -24,10 +24,7 @@ package struct LossMitigation: Mitigation {
   /// The loss without its weight.
   package var loss: any ExplanationLoss {
     switch type.init() {
-    case let loss as any HeatmapLoss:
-      MapFunctionLoss(
-        loss, method: settings.activationMap,
-        explainsPredictedClass: settings.targetClass == .predictedClass, layers: settings.targetLayers)
+    case let loss as any HeatmapLoss: settings.loss(of: loss)
     case let loss as any ExplanationLoss: loss
     default: preconditionFailure("`\(type.name)` is neither a HeatmapLoss nor an ExplanationLoss")
     }

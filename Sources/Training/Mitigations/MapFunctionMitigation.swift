@@ -7,10 +7,7 @@ struct MapFunctionMitigation: Mitigation {
   let settings: MitigationSettings
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
-    let loss = MapFunctionLoss(
-      function, method: settings.activationMap,
-      explainsPredictedClass: settings.targetClass == .predictedClass, layers: settings.targetLayers)
-    return Objective.WeightedLoss(loss, weight: settings.weight)
+    Objective.WeightedLoss(settings.loss(of: function), weight: settings.weight)
   }
 }
 

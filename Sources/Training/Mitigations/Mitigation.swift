@@ -139,6 +139,15 @@ package struct ArmContext {
   package var model: (network: Network, format: ImageFormat)?
 
   package init() {}
+
+  /// Returns an error message if the arm is a linear probe with too many inputs for a `QuadraticPenalty`.
+  func conflictWithProbePenalty(of type: MitigationKind) -> String? {
+    guard isLinearProbe, model?.network.headInputShape.count ?? 0 > QuadraticPenalty.maxInputs else { return nil }
+    return """
+      a linear probe (`optimizer: lbfgs`) with `\(type.name)` takes at most \(QuadraticPenalty.maxInputs) inputs; set \
+      `optimizer: adamw` for all arms
+      """
+  }
 }
 
 /// The order in which training images are drawn, and a loss that adapts their weights from step to step.

@@ -49,6 +49,12 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The `method`, which is a class activation map in all validated trials, so that the default is never used.
   var activationMap: any ClassActivationMap { (method.method as? any ClassActivationMap) ?? HiResCAM() }
 
+  /// Returns the loss that applies a function to the maps that these settings select.
+  func loss(of function: any MapFunction) -> MapFunctionLoss {
+    MapFunctionLoss(
+      function, method: activationMap, explainsPredictedClass: targetClass == .predictedClass, layers: targetLayers)
+  }
+
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 

@@ -24,8 +24,7 @@ struct RegionPooling: Mitigation {
     // Random features change too much in the first steps for a fit to be of use.
     guard model.isPretrained || !trainsLocalizer(of: network) else { return }
     let parameters = try model.localizer(maskFraction: settings.maskFraction).network.parameters
-    model.setInitialWeights(
-      Dictionary(uniqueKeysWithValues: Network.localizerParameterNames.map { ($0, parameters[$0]) }))
+    model.setInitialWeights(parameters.values(of: Network.localizerParameterNames))
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {

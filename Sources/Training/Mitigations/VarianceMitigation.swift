@@ -21,10 +21,7 @@ struct VarianceMitigation: Mitigation {
         with region pooling, `variance` uses the pooled map and region; remove `method`, `target_layers` and `mask`
         """
     }
-    guard arm.isLinearProbe, arm.model?.network.headInputShape.count ?? 0 > QuadraticPenalty.maxInputs else {
-      return nil
-    }
-    return QuadraticPenalty.tooManyInputs(for: MitigationKind.variance.name)
+    return arm.conflictWithProbePenalty(of: MitigationKind.variance)
   }
 
   func problem(in network: Network, withMasks makeMasks: () -> MitigationMasks) -> String? {
@@ -51,7 +48,7 @@ struct VarianceMitigation: Mitigation {
     for network: FittedNetwork, images: BatchedImages, masks: MitigationMasks, seed: UInt64
   ) throws -> QuadraticPenalty? {
     guard settings.weight > 0 else { return nil }
-    let background = BackgroundSample(of: images, in: network, seed: seed)
+    let background = BackgroundSample(input: images, network: network, seed: seed)
     let covariance =
       try network.localizerInputIndex == nil
       ? background.covariance(for: loss, outside: masks) : background.covarianceOutsidePredictedRegions()

@@ -9,14 +9,6 @@ package struct QuadraticPenalty {
 
   private let matrix: Tensor
 
-  /// Returns the error message for a mitigation on a head with more inputs.
-  package static func tooManyInputs(for name: String) -> String {
-    """
-    a linear probe (`optimizer: lbfgs`) with `\(name)` takes at most \(maxInputs) inputs; set `optimizer: adamw` for \
-    all arms
-    """
-  }
-
   /// - Parameter matrix: M, channels x channels, symmetric and positive semidefinite.
   package init(matrix: Tensor) {
     self.matrix = matrix
@@ -30,6 +22,6 @@ package struct QuadraticPenalty {
       let weights = kernel.sliced(first..<first + channels, axis: 0)
       return (weights * matrixProduct(matrix, weights)).sum()
     }
-    return terms.dropFirst().reduce(terms[0], +)
+    return terms.total
   }
 }

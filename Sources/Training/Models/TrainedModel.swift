@@ -67,7 +67,6 @@ package struct TrainedModel: Codable, Sendable {
     }
   }
 
-  /// Returns the decision on each image.
   package func decisions(for batch: ImageBatch) throws -> [Decision] {
     try observations(of: batch).map { rule($0.logits) }
   }

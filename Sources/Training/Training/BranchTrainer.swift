@@ -144,7 +144,7 @@ struct BranchTrainer {
   }
 
   private func keptParameters(withHeadOf other: Parameters) -> Parameters {
-    keptParameters.replacing(Dictionary(uniqueKeysWithValues: network.headParameterNames.map { ($0, other[$0]) }))
+    keptParameters.replacing(other.values(of: network.headParameterNames))
   }
 
   private func loop(of trial: Trial, on images: TrialImages, input: ModelInput) -> TrainingLoop {

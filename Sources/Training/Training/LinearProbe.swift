@@ -29,8 +29,7 @@ struct LinearProbe {
         independentCount: subset.count, kernelPenalties: penalties)
     }
     let means = [regressions.map(\.kernel), regressions.map(\.bias)].map { (tensors: [Tensor]) -> Tensor in
-      let sum: Tensor = tensors.dropFirst().reduce(tensors[0], +)
-      return sum * (1 / Float(tensors.count))
+      tensors.total * (1 / Float(tensors.count))
     }
     return try replacingLastLayer(of: fitted.parameters, by: means)
   }

@@ -120,7 +120,7 @@ struct ModelFitting {
     }
     if let own = RegionLocalizer(in: branch.network) { return own }
     let parameters = branch.network.parameters
-    let trained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
+    let trained = PretrainedWeights(parameters.values(of: parameters.names))
     return try trainer.preparation.localizerFit(weights: trained, areFrozen: false, maskFraction: 1).localizer()
   }
 }

@@ -75,9 +75,8 @@ extension Trial {
     // Each branch may have a classifier of patients, and a step and the slices may have a localizer each.
     // Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
-    let counts = experiment.images
     let bytesPerImage = 4 * ImageHashes.maxBytesPerHash
-    let hashesSize = bytesPerImage * (counts.training + counts.validation + counts.test) + inheritedSize
+    let hashesSize = bytesPerImage * experiment.images.total + inheritedSize
     return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + hashesSize + 1_000_000
   }
 

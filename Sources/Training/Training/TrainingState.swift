@@ -44,8 +44,8 @@ package struct TrainingState {
     self.parameters = parameters
     optimizer = trial.arm.newOptimizer
     if trial.arm.averageDecay > 0 {
-      let values = trial.arm.updatedParameterNames(of: network).map { ($0, parameters[$0]) }
-      average = WeightAverage(decay: trial.arm.averageDecay, values: Dictionary(uniqueKeysWithValues: values))
+      let values = parameters.values(of: trial.arm.updatedParameterNames(of: network))
+      average = WeightAverage(decay: trial.arm.averageDecay, values: values)
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))
   }

@@ -33,6 +33,6 @@ package struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
       // The constant keeps the gradient finite where nothing changes.
       return pow((difference * difference).sum(axes: [3]) + 1e-12, 0.5).mean()
     }
-    return distances.dropFirst().reduce(distances[0], +) / Float(distances.count)
+    return distances.total / Float(distances.count)
   }
 }

@@ -51,8 +51,7 @@ package struct Objective: Sendable {
     let losses = zip(terms, batches).filter { term, _ in term.weight != 0 }.map { term, batch in
       term.loss(batch, classification, classificationLoss) * Float(term.weight)
     }
-    guard let first = losses.first else { return nil }
-    return losses.dropFirst().reduce(first, +)
+    return losses.isEmpty ? nil : losses.total
   }
 }
 

@@ -55,9 +55,8 @@ package struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let weights = batch.model.trainedParameterNames.map { batch.model.parameters[$0] }
     let sums = gradient(of: loss, wrt: weights, constants: batch.outputs.batchStatistics).map { $0.sum() }
-    guard let first = sums.first else { return Tensor(0) }
-    let total = sums.dropFirst().reduce(first, +)
-    let influence = gradient(of: total, wrt: [batch.images], constants: batch.outputs.batchStatistics)[0]
+    guard !sums.isEmpty else { return Tensor(0) }
+    let influence = gradient(of: sums.total, wrt: [batch.images], constants: batch.outputs.batchStatistics)[0]
     let masked = influence * batch.logProbabilityGradient * batch.irrelevantPixels
     return (masked * masked).sum() / Float(batch.classes.count)
   }

@@ -37,7 +37,7 @@ package struct VarianceLoss: ExplanationLoss {
       let gradients = outputs.gradients(of: outputs.logits * contrast, wrt: activations, isDifferentiable: true)
       return layers.indices.map { Self.variance(of: map(activations[$0], gradients[$0]), over: backgrounds[$0]) }
     }
-    let mean = variances.dropFirst().reduce(variances[0], +) / Float(variances.count)
+    let mean = variances.total / Float(variances.count)
     // The centered maps of the classes have the same sum of squares as those of `classCount - 1` orthonormal contrasts.
     return mean * (Float(classCount - 1) / Float(classCount))
   }

@@ -6,7 +6,6 @@ package struct UpsampledMap: Sendable {
   /// The number of columns of pixels.
   package let width: Int
 
-  /// The mean of the pixels.
   package var mean: Double { Double(pixels.reduce(0, +)) / Double(pixels.count) }
 
   /// Returns `nil` if no value is positive, or if a value is not finite. Negative values count as 0.

@@ -8,19 +8,7 @@ package struct PixelGrid: Hashable, Sendable {
   package let columns: Int
 
   /// The number of tokens without a pixel, which precede the others.
-  package let leadingTokens: Int
-
-  init(rows: Int, columns: Int, leadingTokens: Int = 0) {
-    self.rows = rows
-    self.columns = columns
-    self.leadingTokens = leadingTokens
-  }
-
-  /// The pixels of an image, rows x columns x channels.
-  init?(_ shape: Shape) {
-    guard shape.rank == 3 else { return nil }
-    self.init(rows: shape[0], columns: shape[1])
-  }
+  package private(set) var leadingTokens = 0
 
   package var positionCount: Int { leadingTokens + rows * columns }
 
@@ -37,6 +25,14 @@ package struct PixelGrid: Hashable, Sendable {
   func droppingTokens(_ dropped: Int, remaining count: Int) -> PixelGrid? {
     guard dropped <= leadingTokens, count == positionCount - dropped else { return nil }
     return PixelGrid(rows: rows, columns: columns, leadingTokens: leadingTokens - dropped)
+  }
+}
+
+extension PixelGrid {
+  /// The pixels of an image, rows x columns x channels.
+  init?(_ shape: Shape) {
+    guard shape.rank == 3 else { return nil }
+    self.init(rows: shape[0], columns: shape[1])
   }
 }
 

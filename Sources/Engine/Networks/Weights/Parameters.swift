@@ -26,6 +26,14 @@ package struct Parameters {
     }
   }
 
+  /// The values with their names, in the order of the layers.
+  package var named: [(name: String, tensor: Tensor)] { names.map { ($0, self[$0]) } }
+
+  /// Returns some of the values, by parameter name.
+  package func values(of names: [String]) -> [String: Tensor] {
+    Dictionary(uniqueKeysWithValues: names.map { ($0, self[$0]) })
+  }
+
   /// Returns the same values, except for the given ones, by parameter name.
   package func replacing(_ values: [String: Tensor]) -> Parameters {
     var parameters = self

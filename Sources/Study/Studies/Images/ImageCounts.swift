@@ -17,6 +17,8 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     self.init(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
   }
 
+  package var total: Int { training + validation + test }
+
   package subscript(split: DatasetSplit) -> Int {
     switch split {
     case .training: training

@@ -81,7 +81,7 @@ extension WeightsFile {
     // Only the classifier's shape can still differ, if the file has another number of classes. The classifier is then
     // left out, and so initialized randomly.
     let fitting = values.names.filter { shapes[$0] == values[$0].shape }
-    let weights = PretrainedWeights(Dictionary(uniqueKeysWithValues: fitting.map { ($0, values[$0]) }))
+    let weights = PretrainedWeights(values.values(of: fitting))
     return try headChange.map { try weights.changingClassifier(of: network, toOutputs: $0.outputs) } ?? weights
   }
 

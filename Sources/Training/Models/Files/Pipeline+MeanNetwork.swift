@@ -22,9 +22,7 @@ extension Pipeline {
     guard first.network.hasLinearHead, headInput >= 0,
       members.allSatisfy({ $0.sharesOutput(of: headInput, with: first) })
     else { return try Self.sum(of: members) }
-    let sums = first.network.headParameterNames.map { name in
-      (name, members.dropFirst().reduce(first.parameters[name]) { $0 + $1.parameters[name] })
-    }
+    let sums = first.network.headParameterNames.map { name in (name, members.map { $0.parameters[name] }.total) }
     return (first.network, first.parameters.replacing(Dictionary(uniqueKeysWithValues: sums)))
   }
 
@@ -34,7 +32,7 @@ extension Pipeline {
     var network = first.network
     // The heatmaps come from the first network, whatever layers follow.
     network.attributionLayers = first.network.attributionLayers
-    var weights = first.namedWeights
+    var weights = first.parameters.named
     var sum = network.layers.count - 1
     for (number, member) in members.enumerated().dropFirst() {
       let prefix = "model\(number + 1)."
@@ -56,15 +54,10 @@ extension Pipeline {
 }
 
 extension FittedNetwork {
-  fileprivate var namedWeights: [(name: String, tensor: Tensor)] {
-    let parameters = parameters
-    return parameters.names.map { ($0, parameters[$0]) }
-  }
-
   /// Returns the network whose outputs are the calibrated logits, times a factor.
   fileprivate func calibrated(by calibration: Calibration, times factor: Float) throws -> FittedNetwork {
     var network = network
-    var weights = namedWeights
+    var weights = parameters.named
     let classCount = network.classCount
     if (network.layers.last?.operation as? Dense)?.hasBias != true {
       try network.add("calibration", Dense(classCount))

@@ -40,7 +40,6 @@ package struct RegionLocalizer: Codable, Sendable {
     return (index, geometry)
   }
 
-  /// Returns the map of each image.
   package func maps(in batch: ImageBatch) throws -> [RegionMap] {
     let (index, geometry) = regionLayer
     return RegionMap.all(in: try batch.output(of: index, in: network), geometry: geometry)

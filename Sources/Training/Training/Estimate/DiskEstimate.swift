@@ -21,7 +21,6 @@ extension Study {
     for var trial in validConfigurations(like: trials).flatMap(\.branches) where trial.arm.isPretrained {
       let network = trial.networkForTraining
       let source = trial.experiment.source
-      let counts = trial.experiment.images
       let headInputCount = trial.trainsOnHeadInputs(of: network) ? network.headInputShape.count : 0
       let bytesPerImage = Double(MemoryLayout<Float>.size * (network.featureShape.count + headInputCount))
       for fold in 0..<(source.foldCount ?? 1) {
@@ -30,7 +29,7 @@ extension Study {
         features.merge(stored.mapValues { Double($0) * bytesPerImage }, uniquingKeysWith: max)
         guard trial.hasStep else { continue }
         crops[[trial.experiment.name, network.identity, trial.halfOfFolds]] =
-          Double(source.format.recordSize) * Double(counts.training + counts.validation + counts.test)
+          Double(source.format.recordSize) * Double(trial.experiment.images.total)
       }
     }
     return (features.values.reduce(0, +), crops.values.reduce(0, +))

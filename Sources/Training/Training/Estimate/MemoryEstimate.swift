@@ -85,7 +85,5 @@ private struct MemoryEstimate {
 }
 
 extension Trial {
-  fileprivate var imageCount: Double {
-    Double(experiment.images.training + experiment.images.validation + experiment.images.test)
-  }
+  fileprivate var imageCount: Double { Double(experiment.images.total) }
 }

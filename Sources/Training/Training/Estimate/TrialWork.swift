@@ -87,7 +87,7 @@ package struct TrialWork {
 
   private mutating func addFeatures(of trial: Trial, key: [String]) {
     let counts = trial.experiment.images
-    let total = counts.training + counts.validation + counts.test
+    let total = counts.total
     // All labels share the features of the unchanged images.
     stored[[trial.experiment.baseName] + key.dropFirst()] = total
     if trial.arm.isLinearProbe, trial.arm.hasMitigation(that: .pairsImages) {

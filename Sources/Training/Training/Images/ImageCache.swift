@@ -76,8 +76,6 @@ extension ImageSets.Source {
   /// The memory that the images take; 0 for those from files.
   package var generatedBytes: Int {
     if case .custom = imageSource { return 0 }
-    return ImageDataset.encodedSize(
-      imageSource.format, hasVariants: !imageSource.variants.isEmpty,
-      count: counts.training + counts.validation + counts.test)
+    return ImageDataset.encodedSize(imageSource.format, hasVariants: !imageSource.variants.isEmpty, count: counts.total)
   }
 }

@@ -29,7 +29,7 @@ package struct MapFunctionLoss: ExplanationLoss {
       batch.zeroingSamplesWithoutMask(function.perSample(inputs)).mean()
     }
     guard layerLosses.count > 1 else { return layerLosses[0] }
-    return layerLosses.dropFirst().reduce(layerLosses[0], +) / Float(layerLosses.count)
+    return layerLosses.total / Float(layerLosses.count)
   }
 
   /// Computes the inputs of the function for each layer, or once if it uses no class activation map.
