@@ -6,7 +6,6 @@
     fashion                 Fashion-MNIST (Xiao et al., 2017): 10,000 training, 2,000 validation and 10,000 test images
     fashion-decoy           the same with a patch of 4 x 4 pixels in a random corner, whose gray level encodes the class, except in the test
                             images (Ross et al., 2017)
-    fashion-search          1,500, 500 and 100 images without patches
     cells                   functional and defective solar cells (Deitsch et al., 2019; CC BY-NC-SA 4.0): 600, 100 and 260 photographs
     cells-corner            the same with a timestamp in a corner of 95 % of the defective and 5 % of the functional cells
     cells-anywhere          the same with the timestamp at a random position
@@ -191,7 +190,6 @@ ANYWHERE = functools.partial(timestamp, image_seed(1, "anywhere"), moves=True)
 DATASETS = {
     "fashion": (fashion, (10_000, 2000, 10_000), None),
     "fashion-decoy": (fashion, (10_000, 2000, 10_000), functools.partial(decoy, image_seed(1, "methods"))),
-    "fashion-search": (fashion, (1500, 500, 100), None),
     "cells": (cells, (600, 100, 260), None),
     "cells-corner": (cells, (600, 100, 260), IN_CORNER),
     "cells-anywhere": (cells, (600, 100, 260), ANYWHERE),

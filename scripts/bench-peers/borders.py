@@ -82,12 +82,13 @@ def prepare(name, directory):
 
 
 def run(program, folder, seed):
-    """Runs the study that heatsweep writes for a folder, with a seed, and returns its summary.json."""
+    """Runs the study that heatsweep writes for a folder, with a seed and without concepts, and returns its summary.json."""
     study = folder.with_suffix(".yaml")
     if not study.exists():
         subprocess.run([program, "check", folder.name, "--ignore", "border"], cwd=folder.parent, check=True)
     seeded = folder.with_name(f"{folder.name}-{seed}.yaml")
-    seeded.write_text(re.sub(r"(?m)^seed: \d+", f"seed: {seed}", study.read_text()))
+    text = study.read_text().replace("\nevaluation:\n", "\nevaluation:\n  concepts: false\n")
+    seeded.write_text(re.sub(r"(?m)^seed: \d+", f"seed: {seed}", text))
     output = seeded.with_suffix("")
     subprocess.run([program, "run", seeded, "--output", output], check=True)
     return json.loads((output / "summary.json").read_text())

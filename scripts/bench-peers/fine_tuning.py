@@ -20,7 +20,7 @@ import mitigations
 import photographs
 
 DINOV2 = "facebook/dinov2-small"
-EVALUATION = {"methods": ["hirescam"], "robustness": False, "swap_test": "never"}
+EVALUATION = {"methods": ["hirescam"], "robustness": False, "swap_test": "never", "concepts": False}
 METRICS = ["validation_loss", "balanced_accuracy", "worst_group_accuracy", "auroc"]
 
 # The rates are chosen on the first three datasets, and checked on the last.

@@ -183,7 +183,7 @@ def prepare(name, directory):
 
 def run_study(program, directory, name, network, data, external, metric):
     settings, side, mitigations = NETWORKS[network]
-    lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false}"]
+    lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false, concepts: false}"]
     if external:
         lines.append(f"external: {external}")
     lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: baseline}"]
