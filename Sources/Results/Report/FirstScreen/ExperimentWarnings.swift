@@ -198,7 +198,8 @@ struct ExperimentWarnings {
       ),
     ]
     texts += untestable.filter { !$1.isEmpty }.map { "\($0): \($1.map(\.inQuotes).shortList(maxCount: 4))." }
-    let lacksTest = reliance == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
+    let lacksTest =
+      Reliance(of: chosenArm) == nil && experiment.settings.scoreIncludesRobustness && experiment.choice != nil
     if let reason = arms.obstacle(to: .robustAccuracy) ?? (lacksTest ? .noRegions : nil) {
       let state = experiment.hasValues(.robustAccuracy) ? "may be lower than the measured value" : "is unknown"
       texts.append("The robust accuracy \(state): \(reason.text).")
