@@ -103,9 +103,7 @@ import Testing
 
   @Test func `only serious warnings can overturn a conclusion`() throws {
     let marked = try prepare().summary.warnings.filter(\.canOverturnConclusion).map(\.text)
-    #expect(marked.count == 2)
-    #expect(marked[0].hasPrefix("1 image has a duplicate in another split"))
-    #expect(marked[1].hasPrefix("1 mask covers more than 80 %"))
+    #expect(marked.map { $0.hasPrefix("1 mask covers more than 80 %") } == [true])
   }
 
   @Test func `summary text has aligned tables`() throws {

@@ -47,6 +47,17 @@ import Testing
     }
   }
 
+  @Test func `floats of only 0 and 1 are black and white`() throws {
+    let binary = Self.gray.map { $0 > 100 ? UInt8(255) : 0 }
+    let files = [binary, Self.gray].map { NumPyWriter.npy(shape: [32, 32], floats: $0.map { Float($0) / 255 }) }
+    for training in files {
+      try withModel(trainedOn: [training], "npy", "color: gray") { model in
+        let slices = try model.read(files[0], "npy").slices
+        #expect(slices == [binary])
+      }
+    }
+  }
+
   @Test(arguments: ["", "irrelevant_boxes: [0, 0, 4, 4]", "intensities: full"])
   func `measurements give the same pixels in any type`(yaml: String) throws {
     let files = Self.files(of: Self.gray.map { 16 * UInt16($0) })

@@ -39,8 +39,8 @@ import Testing
       let prepared = try folder.prepare("folder: .")
       #expect(prepared.names[.test] == (26..<32).map { "test/\(label($0))/\($0).png" }.sorted())
       #expect(prepared.training.count + prepared.validation.count == 20)
-      let leak = try #require(prepared.summary.warnings.first { $0.topic == .leak })
-      #expect(leak.text.hasPrefix("6 images have a duplicate in another split") && leak.text.hasSuffix("left out."))
+      let leak = try #require(prepared.summary.warnings.first { $0.text.contains("duplicate in another split") })
+      #expect(leak.text.hasPrefix("6 images have") && leak.text.hasSuffix("left out."))
       let all = prepared.sets.all
       #expect(prepared.omitted.copies(of: all).compactMap(\.self).count == 6)
       #expect(prepared.test.copies(of: prepared.training).allSatisfy { $0 == nil })

@@ -287,15 +287,16 @@ import Testing
     }
   }
 
-  @Test func `single duplicate in two splits is evidence of a leak`() throws {
+  @Test func `single duplicate in two splits is left out, and so cannot overturn a conclusion`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
       for number in 0..<201 {
         let path = "\(number < 150 ? "train" : "test")/\(["a", "b"][number % 2])/\(number).png"
         try writeNoise(number % 200, to: path, in: folder)
       }
-      let leak = try #require(try folder.prepare("folder: .").summary.warnings.first { $0.topic == .leak })
-      #expect(leak.canOverturnConclusion && leak.text.hasPrefix("1 image has a duplicate in another split"))
+      let warnings = try folder.prepare("folder: .").summary.warnings
+      let leak = try #require(warnings.first { $0.text.hasPrefix("1 image has a duplicate in another split") })
+      #expect(!leak.canOverturnConclusion && leak.text.hasSuffix("left out."))
     }
   }
 }

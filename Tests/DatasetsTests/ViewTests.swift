@@ -57,6 +57,17 @@ import Testing
     }
   }
 
+  @Test(arguments: [true, false])
+  func `new patients need views only if most patients have several`(hasPairs: Bool) throws {
+    try ImageFolder.withNoise((0..<60).map { "\($0).png" }) { folder in
+      let views = (0..<60).map { $0 == 0 ? "rare" : hasPairs ? ["CC", "MLO"][$0 % 2] : ["PA", "AP", "L"][$0 / 2 % 3] }
+      let rows = (0..<60).map { "\($0).png,\($0 / 2 % 2),p\($0 / 2),\(views[$0])" }
+      try folder.write("image,label,patient,view", rows, to: "t.csv")
+      let format = try folder.prepare("table: t.csv").training.format
+      #expect(format.patients.views == (hasPairs ? ["CC", "MLO", "rare"] : []))
+    }
+  }
+
   @Test(arguments: [(["CC", "MLO", ""], true), (["CC", "MLO", "other"], false), (["CC", "CC", ""], false)])
   func `images without a view are counted if views are told apart`(views: [String], isCounted: Bool) throws {
     try ImageFolder.withNoise((0..<60).map { "\($0).png" }) { folder in

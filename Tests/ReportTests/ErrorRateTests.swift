@@ -105,7 +105,7 @@ import Testing
     var design = NullDesign()
     design.patientCounts = Array(repeating: [200, 200], count: 3)
     design.armCount = 2
-    let report = NullStudy(design, seed: 1, effect: 1, conceptEffect: 4, ignored: Ignored(["1"])).report
+    let report = NullStudy(design, seed: 1, conceptEffect: 4, ignored: Ignored(["1"])).report
     #expect(report.choice?.arm == "arm1")
     #expect(report.firstScreen.warnings.contains { $0.contains("“arm1” relies on concept 1") }, "\(report.summary)")
   }

@@ -32,6 +32,11 @@ import Testing
     #expect(report.findingKinds[0] == .chance && report.nextStep == .checkImages)
   }
 
+  @Test func `large external test set at chance does not call for more images`() {
+    let report = PatientStudy(.init(skills: [0.4], externalSkills: [[0]], patientCount: 1000)).report()
+    #expect(report.findingKinds[0] == .chance && report.nextStep != .testExternally, "\(report.summary)")
+  }
+
   @Test func `external test set that shows nothing is no reason to repair a training that has worked`() {
     var design = NullDesign()
     design.patientCounts = Array(repeating: [100, 100], count: 3)

@@ -53,6 +53,11 @@ extension EndToEndTests {
 
     @Test(arguments: ["none", "{patient}.dcm"])
     func `files are not taken for separate patients if their headers deny it`(patients: String) throws {
+      // One number repeats in another folder.
+      let folder = sandbox.root.appending(path: "scans/adenoma/more")
+      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+      try FileManager.default.copyItem(
+        at: sandbox.root.appending(path: "later/adenoma/0.dcm"), to: folder.appending(path: "0.dcm"))
       let run = try sandbox.run("run", "scans", "--patients", patients, "--model", "compact", "--output", "output")
       #expect(try run.waitForExit() == 1 && !sandbox.exists("study.sqlite"))
       #expect(run.errorLines.last?.contains("in the DICOM headers would be in several") == true, "\(run.errors)")

@@ -70,7 +70,7 @@ package struct DatasetSurvey: Sendable {
     sides = (medians.min() ?? 0, medians.max() ?? 0)
     hasMasks = entries.hasMasks
     hasSites = entries.contains { $0.site != nil }
-    hasViews = !PatientFormat.views(among: entries.compactMap(\.view)).isEmpty
+    hasViews = !PatientFormat.views(of: entries).isEmpty
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
     let columns = ColumnCoding.all(
       of: entries, classes: entries.map { classIndices[$0.label] ?? 0 }, names: manifest.columnNames)

@@ -61,8 +61,11 @@ struct DatasetWriter {
     let all = images.samples
     var leaks = Leaks(
       among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
-    // A pattern that captures the number of an image separates the files as `none` does.
-    let areSeparate = settings.patients == .eachFile || Set(all.map(\.patient)).count == all.count
+    // A pattern that captures the number of an image separates the files as `none` does, even if a few repeat.
+    let isOfTable = settings.patients == .unstated && settings.source.layout?.table != nil
+    let areSeparate =
+      settings.patients == .eachFile
+      || !isOfTable && 10 * Set(all.map(\.patient)).count >= 9 * Set(all.map(\.fileName)).count
     if areSeparate, !related.usesHeaders, !settings.patients.overridesHeaders {
       leaks.noteDividedPatients(related.dividedHeaderCount(in: all))
     }

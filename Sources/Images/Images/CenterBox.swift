@@ -6,7 +6,7 @@ package struct CenterBox: Codable, Sendable, Hashable {
   package let right: Double
   package let bottom: Double
 
-  /// The box that leaves out an eighth of each side. `cluster/evidence.md` compares it with other widths.
+  /// The box that leaves out an eighth of each side. `cluster/evidence.md` says how it was chosen.
   package static let standard = CenterBox(left: 0.125, top: 0.125, right: 0.875, bottom: 0.875)
 
   /// The smallest width and height of a box, and the smallest width of its widest border.

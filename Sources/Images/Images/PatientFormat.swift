@@ -27,9 +27,11 @@ package struct PatientFormat: Codable, Sendable, Equatable {
     patientCount >= minPatientCount && 2 * imageCount >= 3 * patientCount
   }
 
-  /// Returns the views that a classifier of patients tells apart, sorted; none if there is one name, or too many.
-  package static func views(among names: [String]) -> [String] {
-    let views = Set(names).subtracting([""]).sorted()
-    return (2...maxViewCount).contains(views.count) ? views : []
+  /// Returns the views that a classifier of patients tells apart, sorted. There are none if there are too many, or if
+  /// not even two occur in most patients: their weights would be learned from few, and a mean would stand in for most.
+  package static func views(byPatient names: [[String]]) -> [String] {
+    let patients = Dictionary(grouping: names.flatMap { Set($0).subtracting([""]) }, by: \.self)
+    let commonCount = patients.values.count { 2 * $0.count > names.count }
+    return commonCount >= 2 && patients.count <= maxViewCount ? patients.keys.sorted() : []
   }
 }

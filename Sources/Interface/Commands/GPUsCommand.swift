@@ -3,6 +3,7 @@ import Cluster
 import Foundation
 import Launchers
 import StudyRuns
+import Terminal
 
 /// `heatsweep gpus`: prints the `UsableGPUs` of this machine for a launcher; not for manual use.
 struct GPUsCommand: ParsableCommand {
@@ -14,6 +15,6 @@ struct GPUsCommand: ParsableCommand {
   func run() throws {
     RemoteScript.restoreLibraryPath()
     // The loader or a driver may have printed half a line.
-    print("\n" + String(decoding: try JSONEncoder().encode(UsableGPUs.test(python: python)), as: UTF8.self))
+    writeOutput("\n" + String(decoding: try JSONEncoder().encode(UsableGPUs.test(python: python)), as: UTF8.self))
   }
 }

@@ -41,10 +41,12 @@ package enum NextStep: Encodable, Sendable, Equatable {
     switch finding {
     case .incomplete: self = .resume
     case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
-    // The training has worked, so the external test set is too small to show anything.
+    // The training has worked, and the external test set is too small to show anything.
     case .chance
     where task.testSet.name != nil
-      && task.experiments.contains(where: { $0.isAboveChance($0.chosenArm.name, on: $0.testSets[0]) }):
+      && task.experiments.contains(where: { label in
+        task.testSet(of: label).map { label.mayHoldUp(label.chosenArm.name, on: $0) } == true
+      }):
       self = .testExternally
     case .noModels, .chance:
       let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))

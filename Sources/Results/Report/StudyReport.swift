@@ -69,7 +69,7 @@ package struct StudyReport: Sendable {
       func holdsUp(_ arm: ArmAnalysis) -> Bool {
         let own = label.testSets[0]
         guard let before = own.arms[named: arm.name]?.mean(of: own.overall) else { return false }
-        return label.isAboveChance(arm.name, on: own) && arm.mean(of: set.overall) ?? 0 > before - Drop.tolerance
+        return label.mayHoldUp(arm.name, on: set) && arm.mean(of: set.overall) ?? 0 > before - Drop.tolerance
       }
       return set.arms.filter { !label.isAboveChance($0.name, on: set) && !holdsUp($0) }.flatMap(\.included).map(
         \.trial.id)

@@ -36,11 +36,9 @@ package struct PatientClassifier: Codable, Sendable {
     trainedOn images: ImageDataset, _ observations: [TrainedModel.Observation], branch: Int, takesLogits: Bool,
     offsets: [[Float]], classWeights: ([Int]) -> [Double]
   ) {
-    let names = PatientFormat.views(among: images.viewNames)
     let patients = images.imagesByPatient
-    // If most patients lack a view, its weights are learned from few, and its mean stands in for the others.
-    let completeCount = patients.count { members in Set(members.map { observations[$0].view }).isSuperset(of: names) }
-    let views = names.isEmpty || 2 * completeCount < patients.count ? [""] : names
+    let names = PatientFormat.views(byPatient: patients.map { members in members.map { observations[$0].view } })
+    let views = names.isEmpty ? [""] : names
     let takesLogits = takesLogits || observations[0].outputs[branch].headInput.isEmpty
     guard views.count > 1 || !takesLogits else { return nil }
     let inputs = patients.map { members in

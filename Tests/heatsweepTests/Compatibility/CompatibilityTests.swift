@@ -29,7 +29,8 @@ extension EndToEndTests {
     // MARK: Output directories and models are read
 
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
-    /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set.
+    /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set. If
+    /// that is small, it takes nothing from models that beat chance before.
     private func expectSameTables(in sandbox: StudySandbox, hasPatients: Bool) throws {
       let files = Self.tables.map(sandbox.file)
       let promised = try files.map { try PromisedOutput($0) }
@@ -40,7 +41,9 @@ extension EndToEndTests {
       for (file, old) in zip(files, promised) {
         let broken = try old.brokenPromises(in: PromisedOutput(file)).filter { line in
           let isInterval = file.pathExtension == "csv" && line.contains(/^\w+_(lower|upper)\[\d+\] was/)
-          return !(hasPatients && (isInterval || line.hasSuffix("was * recommended, and is recommended")))
+          let isOfExternalSet =
+            line.hasSuffix("was * recommended, and is recommended") || line.hasPrefix(".trials_at_chance[")
+          return !(hasPatients && (isInterval || isOfExternalSet))
         }
         #expect(broken == [], "\(file.lastPathComponent)")
       }

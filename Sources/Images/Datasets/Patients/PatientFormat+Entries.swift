@@ -16,7 +16,11 @@ extension PatientFormat {
     isRequired =
       settings.label == nil && Self.canLearn(from: Set(entries.map(\.pixels)).count, ofPatients: patients.count)
       && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
-    if isRequired { views = Self.views(among: entries.compactMap(\.view)) }
+    if isRequired { views = Self.views(of: entries) }
+  }
+
+  static func views(of entries: [ManifestEntry]) -> [String] {
+    views(byPatient: Dictionary(grouping: entries, by: \.patient).values.map { $0.compactMap(\.view) })
   }
 
   /// Returns an error message if new patients have several files, but none has a view that the model tells apart;

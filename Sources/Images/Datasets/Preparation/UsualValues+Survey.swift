@@ -65,9 +65,9 @@ extension UsualValues {
     }
     guard var scale = Self.mostFrequent(files.map(\.scale)) else { return nil }
     let usual = files.filter { $0.scale == scale }
-    // Dark scans hold bytes by chance, so nearly all files have to.
-    if 10 * usual.count(where: \.holdsFractions) >= 9 * usual.count { scale = .fractions }
+    // Dark scans hold bytes by chance, so nearly all files have to. Zeros and ones pass both tests, and 1 is white.
     if 10 * usual.count(where: \.holdsBytes) >= 9 * usual.count { scale = .bytes }
+    if 10 * usual.count(where: \.holdsFractions) >= 9 * usual.count { scale = .fractions }
     let sharesRange = settings.rules?.region == .objects && settings.intensities == nil
     self.init(
       scale: scale, bitDepth: Self.mostFrequent(usual.map(\.bitDepth)) ?? .unknown,

@@ -58,6 +58,7 @@ extension PixelStack {
     // Interpolation overshoots a little.
     let tolerance = 1.0 / 16
     guard low >= -tolerance * high else { return nil }
+    if scale == .fractions, high <= 1 + tolerance { return 1 }
     let areIntegers = slices.joined().allSatisfy { $0 == $0.rounded() }
     if high > 255 * (1 + tolerance) {
       return areIntegers && intensityBounds.highest <= 65_535 ? whiteLevelOf16Bits : nil

@@ -193,6 +193,13 @@ package struct ExperimentAnalysis: Sendable {
       == true
   }
 
+  /// Returns whether an arm beats guessing on the study's own test set, and `set` does not rule out as good a result.
+  package func mayHoldUp(_ arm: String, on set: TestSet) -> Bool {
+    let own = testSets[0]
+    guard isAboveChance(arm, on: own), let before = own.arms[named: arm]?.mean(of: own.overall) else { return false }
+    return set.arms[named: arm]?.scores(of: set.overall).mean()?.interval?.upper ?? 1 >= before
+  }
+
   /// Returns the total number of configurations tried by an arm and by the other arms that were expanded from the same
   /// list of values.
   func searchedCount(with arm: Arm) -> Int {

@@ -9,7 +9,7 @@ package struct RegionOverlap: Codable, Sendable, Equatable {
   /// The fraction of the images in which no region was found.
   package var missingFraction: Double
 
-  /// The Dice coefficient below which a localizer counts as failed. In `evidence.md`, a mitigation did harm with 8 %.
+  /// The Dice coefficient below which a localizer counts as failed. A mitigation has done harm with 8 %.
   package static let minUsefulDice = 0.1
 
   package init(dice: Double?, missingFraction: Double) {

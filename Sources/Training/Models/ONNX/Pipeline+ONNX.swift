@@ -38,7 +38,7 @@ extension Pipeline {
     output("heatmap", heatmaps("Squeeze", [1]), .float, ["rows", "columns"], "HiResCAM of that class, from 0 to 1")
 
     // A single empty name stands for all images, unless a model tells views apart.
-    let named = models[0].branches.flatMap { $0.patientClassifier?.views ?? [] }
+    let named = models.flatMap(\.branches).flatMap { $0.patientClassifier?.views ?? [] }
     let views = Set(named + [""]).sorted().filter { view in models.allSatisfy { $0.knowsView(among: [view]) } }
     let terms = members.flatMap { $0.patientTerms(views: views, share: 1 / Double(models.count)) }
     graph.output(

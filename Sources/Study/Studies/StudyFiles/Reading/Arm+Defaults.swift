@@ -54,7 +54,7 @@ extension Arm {
   }
 
   /// Sets the default learning rates for fine-tuning. The rates for transformers and for networks with batch
-  /// normalization were measured in `cluster/evidence.md`; all other networks get a rate between those two.
+  /// normalization were chosen as `cluster/evidence.md` says; all other networks get a rate between those two.
   private mutating func applyFineTuningRates(on backbone: Network?) {
     guard let backbone, backbone.isTransformer else {
       learningRate = backbone?.layers.contains { $0.operation is BatchNormalization } == true ? 1e-3 : 3e-4
