@@ -60,7 +60,8 @@ import Testing
   @Test(arguments: [true, false])
   func `new patients need views only if most patients have several`(hasPairs: Bool) throws {
     try ImageFolder.withNoise((0..<60).map { "\($0).png" }) { folder in
-      let views = (0..<60).map { $0 == 0 ? "rare" : hasPairs ? ["CC", "MLO"][$0 % 2] : ["PA", "AP", "L"][$0 / 2 % 3] }
+      let cycle = hasPairs ? ["CC", "MLO"] : ["PA", "PA", "AP", "AP", "L", "L"]
+      let views = ["rare"] + (1..<60).map { cycle[$0 % cycle.count] }
       let rows = (0..<60).map { "\($0).png,\($0 / 2 % 2),p\($0 / 2),\(views[$0])" }
       try folder.write("image,label,patient,view", rows, to: "t.csv")
       let format = try folder.prepare("table: t.csv").training.format
