@@ -179,8 +179,9 @@ extension EndToEndTests {
     @Test func `arm that ignores something stays chosen while the tests of that are missing`() throws {
       try writeStudy(arms: ", {name: zoomed, learning_rate: 1e-9, mitigation: {ignore: framing}}", fields: "epochs: 10")
       try CrossedScans(countsPerClass: [("train", 100)]).write(to: sandbox.root.appending(path: "plain"))
+      let data = "folder: plain/train, split: {training: 0.35, validation: 0.15, test: 0.5}"
       try sandbox.write(
-        sandbox.text("study.yaml").replacing("folder: scans", with: "folder: plain/train, split: {test: 0.5}")
+        sandbox.text("study.yaml").replacing("folder: scans", with: data)
           + "min_validation_accuracy: 0\n", to: "study.yaml")
       #expect(try run("run study.yaml --output output").contains("* baseline"))
       try FileManager.default.removeItem(at: sandbox.file("edits.json"))
