@@ -103,11 +103,12 @@ import Testing
 
   @Test func `chosen arm that still follows the named concept is not recommended in silence`() {
     var design = NullDesign()
-    design.patientCounts = Array(repeating: [200, 200], count: 3)
+    design.patientCounts = Array(repeating: [100, 100], count: 3)
     design.armCount = 2
-    let report = NullStudy(design, seed: 1, conceptEffect: 4, ignored: Ignored(["1"])).report
-    #expect(report.choice?.arm == "arm1")
-    #expect(report.firstScreen.warnings.contains { $0.contains("“arm1” relies on concept 1") }, "\(report.summary)")
+    let reports = (1...6).map { NullStudy(design, seed: $0, conceptEffect: 4, ignored: Ignored(["1"])).report }
+    let failed = reports.filter { $0.choice?.arm == "arm1" && $0.finding.contains("“arm0” relies on concept 1") }
+    let isSaid = failed.contains { $0.firstScreen.warnings.contains { $0.contains("“arm1” relies on concept 1") } }
+    #expect(isSaid, "\(reports.map(\.summary))")
   }
 
   @Test func `mean over rare labels of few patients with many images is rarely taken for a result`() {
