@@ -96,8 +96,11 @@ struct HostLists {
     }
     return list.hosts.map { entry in
       var host = HostSettings(name: entry.name, address: entry.host)
-      (host.user, host.port, host.jump) = (entry.user, entry.port, entry.jump)
-      (host.identity, host.directory) = (entry.identity, entry.directory)
+      host.user = entry.user
+      host.port = entry.port
+      host.jump = entry.jump
+      host.identity = entry.identity
+      host.directory = entry.directory
       return host
     }
   }
