@@ -50,10 +50,11 @@ import Testing
   @Test func `floats of only 0 and 1 are black and white`() throws {
     let binary = Self.gray.map { $0 > 100 ? UInt8(255) : 0 }
     let files = [binary, Self.gray].map { NumPyWriter.npy(shape: [32, 32], floats: $0.map { Float($0) / 255 }) }
-    for training in files {
-      try withModel(trainedOn: [training], "npy", "color: gray") { model in
-        let slices = try model.read(files[0], "npy").slices
-        #expect(slices == [binary])
+    let booleans = NumPyWriter.npy(shape: [32, 32], type: "|b1", Data(binary.map { $0 / 255 }))
+    for (training, type) in try files.map({ ($0, "npy") }) + [(Self.png(), "png")] {
+      try withModel(trainedOn: [training], type, "color: gray") { model in
+        let slices = try [files[0], booleans].map { try model.read($0, "npy").slices }
+        #expect(slices == [[binary], [binary]], "\(slices.map { $0[0].max() }) for \(type)")
       }
     }
   }

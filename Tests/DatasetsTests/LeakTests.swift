@@ -47,6 +47,31 @@ import Testing
     }
   }
 
+  @Test func `frames of one video in a class hide no copies in another`() throws {
+    try withCopies(side: 64, maxFrequency: 0.9) { folder in
+      var random = RandomGenerator(seed: 2)
+      for number in 0..<24 {
+        let pixels = waves(seed: 100, count: 12, maxFrequency: 0.9, side: 64).map { 128 + 12 * $0 + random.normal() }
+        try write(pixels, side: 64, to: "train/a/frame\(number).png", in: folder)
+      }
+      let names = try folder.prepare("folder: .").test.names
+      #expect(names.filter { $0.hasPrefix("test/b") }.sorted() == [27, 29, 31].map { "test/b/\($0).png" })
+    }
+  }
+
+  @Test(arguments: ["none", "'{patient}.nii'"])
+  func `volume that shares slices with a training volume is not tested`(patients: String) throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<16 {
+        let seeds = (0..<6).map { number == 10 && $0 < 3 ? $0 : 6 * number + $0 }
+        let values = seeds.flatMap { waves(seed: UInt64($0), count: 12, maxFrequency: 0.9, side: 32) }
+        let volume = SmallVolume(extents: [32, 32, 6], values: values.map { Int16(128 + 12 * $0) })
+        try folder.write(volume.file, to: "\(number < 10 ? "train" : "test")/\(label(number))/\(number).nii")
+      }
+      #expect(try folder.prepare("folder: .\npatients: \(patients)").test.count == 5 * 6)
+    }
+  }
+
   @Test(arguments: [32, 64]) func `images of one shape with a noise of their own are no copies`(side: Int) throws {
     try ImageFolder.withNoise([]) { folder in
       var random = RandomGenerator(seed: 1)
@@ -117,6 +142,30 @@ import Testing
       let rows = (0..<20).map { "\($0).png,\(label($0)),\($0 < missing ? "" : "p\($0)")" }
       try folder.write("image,label,patient", rows, to: "t.csv")
       #expect(try folder.prepare("table: t.csv").summary.arePatientsStated == (missing == 2))
+    }
+  }
+
+  @Test func `rare class needs its patients too, and the type of the others`() throws {
+    try ImageFolder.withNoise((0..<92).map { "\($0).png" }) { folder in
+      for number in 92..<100 {
+        let values = waves(seed: UInt64(number), count: 12, maxFrequency: 0.9, side: 32).map { Float(1000 * $0) }
+        try folder.write(NumPyWriter.npy(shape: [32, 32], floats: values), to: "\(number).npy")
+      }
+      let rows = (0..<100).map { $0 < 92 ? "\($0).png,a,p\($0)" : "\($0).npy,b," }
+      try folder.write("image,label,patient", rows, to: "t.csv")
+      let summary = try folder.prepare("table: t.csv").summary
+      #expect(!summary.arePatientsStated)
+      #expect(summary.warnings.contains { $0.topic == .misreading && $0.text.contains("8 bits") })
+    }
+  }
+
+  @Test func `folds of sites do not train on a folder for the test`() throws {
+    let paths = (0..<48).map { "\($0 < 36 ? "train" : "test")/s\($0 / 2 % 3)/\(label($0))/\($0).png" }
+    try ImageFolder.withNoise(paths) { folder in
+      for field in ["{split}", "*"] {
+        let summary = try folder.prepare("images: '\(field)/{site}/{label}/*'\nsplit: {folds: site}").summary
+        #expect(summary.warnings.contains { $0.topic == .misreading } == (field != "*"))
+      }
     }
   }
 

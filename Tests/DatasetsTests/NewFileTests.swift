@@ -67,6 +67,14 @@ import Testing
     }
   }
 
+  @Test func `test set without a class of the model names its own`() throws {
+    try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
+      for name in ["new/cat/k1_a.png", "new/dog/k2_a.png"] { try set.writeImage(0, to: name) }
+      let error = message { _ = try ImageList(ExternalDataset(path: set.url.path + "/new"), for: model) }
+      #expect(error?.contains("found `cat`, `dog`") == true, "\(error ?? "")")
+    }
+  }
+
   @Test func `files without patients are classified one by one, and patients without views are refused`() throws {
     try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
       try writeViews(to: "new/C/V-kN.png", in: set)

@@ -145,6 +145,30 @@ import Testing
     }
   }
 
+  @Test func `rare class needs patients in its DICOM headers too`() throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<60 {
+        let file = noisyDICOM(seed: number, patient: number < 54 ? "id\(number)" : "")
+        try folder.write(file, to: "\(number < 54 ? "a" : "b")/\(number).dcm")
+      }
+      #expect(try !folder.prepareByConvention().summary.arePatientsStated)
+    }
+  }
+
+  @Test(arguments: [("{patient}.dcm", true), ("{patient}_*", false)])
+  func `numbers that restart in each class are no patients`(pattern: String, isRefused: Bool) throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<48 {
+        // The IDs are those of sites if the pattern is right.
+        let name = isRefused ? "\(number % 24)" : "\(number / 2)_\(number % 2)"
+        let file = noisyDICOM(seed: number, patient: "id\(number / (isRefused ? 4 : 24))")
+        try folder.write(file, to: "\(number < 24 ? "a" : "b")/\(name).dcm")
+      }
+      let obstacle = try folder.prepare("folder: .\npatients: '\(pattern)'").summary.leakObstacle
+      #expect((obstacle?.contains("a column `patient`") == true) == isRefused, "\(obstacle ?? "")")
+    }
+  }
+
   @Test func `copy takes its patient of the DICOM headers out of the test`() throws {
     let parent = { (number: Int) in number < 16 ? "train/" : "test/" }
     try withHeaders(in: parent) {

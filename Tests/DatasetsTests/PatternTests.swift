@@ -85,6 +85,9 @@ import Testing
       #expect(try !set.folder.prepare(clinic).hasWarning("All images of"))
       try set.writeTable(header: "Id,Category,Weight", row: "N,C,N", more: ["7,cyst,1"], to: "patients.csv")
       #expect(try set.folder.prepare(clinic).hasWarning("`cyst` are absent"))
+      let more = (10..<30).map { "\($0),cyst\($0),1" }
+      try set.writeTable(header: "Id,Category,Weight", row: "N,C,N", more: more, to: "patients.csv")
+      #expect(try set.folder.prepare(clinic).hasWarning("`cyst17` and 12 more are absent"))
     }
   }
 

@@ -40,7 +40,8 @@ import Testing
     for index in 0..<24 {
       let url = folder.appending(path: "photos/\(index.isMultiple(of: 2) ? "day" : "night")")
       try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
-      let pixels = (0..<64 * 80).map { UInt8(($0 + index) % 251) }
+      var random = RandomGenerator(seed: UInt64(index))
+      let pixels = (0..<64 * 80).map { _ in UInt8(random.uniform(below: 251)) }
       try PNGWriter.encode(pixels, width: 80, height: 64, as: .gray).write(to: url.appending(path: "\(index).png"))
     }
   }

@@ -32,13 +32,14 @@ import Testing
     #expect(report.findingKinds[0] == .chance && report.nextStep == .checkImages)
   }
 
-  @Test func `large external test set at chance does not call for more images`() {
+  @Test func `large external test set at chance calls for training images from its source`() {
     // With a weak model, the drop is too small to be the finding.
     let reports = (1...6).map {
       PatientStudy(.init(skills: [0.3], externalSkills: [[0]], patientCount: 1000, seed: $0)).report()
     }
     let atChance = reports.filter { $0.findingKinds[0] == .chance }
-    #expect(!atChance.isEmpty && atChance.allSatisfy { $0.nextStep != .testExternally }, "\(reports.map(\.summary))")
+    #expect(
+      !atChance.isEmpty && atChance.allSatisfy { $0.nextStep == .addCounterexamples }, "\(reports.map(\.summary))")
   }
 
   @Test func `external test set that shows nothing is no reason to repair a training that has worked`() {

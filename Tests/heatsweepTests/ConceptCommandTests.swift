@@ -120,6 +120,26 @@ extension EndToEndTests {
     }
 
     @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `study is stopped while it looks for concepts, and resumes`() throws {
+      try sandbox.linkWeights()
+      try writeStudy(arms: "")
+      let command = ["run", "study.yaml", "--output", "output", "--on-finish", "echo $HEATSWEEP_OUTCOME >> outcomes"]
+      let first = try sandbox.start(command)
+      try eventually("the search begins") { first.errors.contains("Looking for concepts") }
+      first.signal(SIGSTOP)
+      let stop = try sandbox.start(["stop", "output"])
+      try eventually("the request is written") {
+        try FileManager.default.contentsOfDirectory(atPath: sandbox.output.path).contains { $0.hasPrefix(".request-") }
+      }
+      first.signal(SIGCONT)
+      #expect(try first.waitForExit() == 130 && !first.errors.contains("warning: the report"), "\(first.errors)")
+      #expect(try stop.waitForExit() == 0 && stop.output.hasPrefix("scans: stopped, 1/1"), "\(stop.errors)")
+      #expect(sandbox.text("outcomes") == "")
+      try run("run output")
+      #expect(sandbox.text("outcomes") == "complete\n" && sandbox.exists("concepts.csv"))
+    }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
     func `test images have no part in the concepts, which any mitigation can use, and a model file is tested for`()
       throws
     {

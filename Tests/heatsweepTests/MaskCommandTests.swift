@@ -99,6 +99,20 @@ extension EndToEndTests {
       #expect(edited.contains("To train with them, set `masks: "), "\(edited)")
     }
 
+    @Test func `mask that was corrected by hand is not replaced`() throws {
+      try writePhotos(count: 12)
+      let command = ["masks", "photos.yaml", "--size", "112"]
+      try sandbox.succeed(command)
+      let mask = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill/0.png")
+      let painted = try PNGWriter.encode((0..<1024).map { $0 % 3 == 0 ? 255 : 0 }, width: 32, height: 32, as: .gray)
+      try painted.write(to: mask)
+      let run = try sandbox.start(command)
+      #expect(try run.waitForExit() == 1 && run.errorLines.last?.contains("ill/0.png") == true, "\(run.errors)")
+      #expect(try Data(contentsOf: mask) == painted)
+      try FileManager.default.removeItem(at: mask)
+      try sandbox.succeed(command)
+    }
+
     /// Opens the page that a command serves.
     private func open(_ run: ProgramRun, _ announcement: String) throws -> BrowserPage {
       try eventually("the page is served: \(run.errors)") { run.errors.contains(announcement) }

@@ -50,6 +50,20 @@ extension EndToEndTests {
       #expect(try StudyDirectory(sandbox.output).records.map(\.result?.hasPatientClassifier) == [false])
     }
 
+    @Test func `ONNX file has a view that only some of its models know`() throws {
+      let scans = GeneratedScans(hasViews: true)
+      let folder = sandbox.root.appending(path: "scans")
+      var rows = try scans.write(0..<60, to: folder, hasMasks: false).map(Array.init)
+      // Both views of another patient become a third view of the first.
+      for index in rows.indices.suffix(2) { rows[index][1...3] = [rows[0][1], rows[0][2], "rare"] }
+      try scans.writeTable(rows, to: folder.appending(path: "images.csv"), hasMasks: false)
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, region: none, split: {folds: 3}", arms: "{name: a}",
+        settings: "epochs: 1\ntrials_per_arm: 3")
+      try sandbox.succeed("export", "output", "--output", "model.onnx")
+      #expect(try Data(contentsOf: url("model.onnx")).contains(Data(#""rare""#.utf8)))
+    }
+
     @Test func `volumes without masks are classified by the slices that show the lesion`() throws {
       let scans = GeneratedScans(sliceCount: 12)
       try runStudy(scans, count: 40, data: "intensities: {range: [0, 255]}")

@@ -24,7 +24,7 @@ package enum ClassName {
 
   /// Returns a phrase such as ``class `a` `` or ``classes `a` and `b` ``.
   package static func phrase(_ names: [String]) -> String {
-    "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).list("and"))"
+    "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).shortList())"
   }
 
   /// Returns a period and a sentence on how to omit some classes, to end an error; empty if too few would remain.

@@ -77,7 +77,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// All pairs of duplicates, beginning with those that are divided.
   package var duplicates: [Duplicate]
 
-  /// Whether the study file or the DICOM headers name the patients of all but a tenth of the images.
+  /// Whether the study file or the DICOM headers name the patients of all but a tenth of each class.
   package var arePatientsStated = true
 
   /// Why images that leak into another split could not be left out; `nil` if there are none, or they were.

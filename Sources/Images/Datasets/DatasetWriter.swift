@@ -61,11 +61,12 @@ struct DatasetWriter {
     let all = images.samples
     var leaks = Leaks(
       among: all, related, classes: classes, areKept: settings.predatesVersion5, isBlank: pixels.isBlank)
-    // A pattern that captures the number of an image separates the files as `none` does, even if a few repeat.
+    // A pattern that captures the number of an image separates the files as `none` does, or mixes patients.
     let isOfTable = settings.patients == .unstated && settings.source.layout?.table != nil
     let areSeparate =
       settings.patients == .eachFile
-      || !isOfTable && 10 * Set(all.map(\.patient)).count >= 9 * Set(all.map(\.fileName)).count
+      || !isOfTable
+        && (10 * Set(all.map(\.patient)).count >= 9 * Set(all.map(\.fileName)).count || related.mixesHeaders(in: all))
     if areSeparate, !related.usesHeaders, !settings.patients.overridesHeaders {
       leaks.noteDividedPatients(related.dividedHeaderCount(in: all))
     }

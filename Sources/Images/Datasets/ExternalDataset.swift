@@ -161,7 +161,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
-      throw DatasetError(path, "no images of the classes \(model.format.classes.quotedList())")
+      let found = labels.allSatisfy(\.isEmpty) ? "" : "; found \(ClassName.sorted(labels).quotedList())"
+      throw DatasetError(path, "no images of the classes \(model.format.classes.quotedList())\(found)")
     }
     return maskFolder == nil ? manifest : try MaskAssignment(to: manifest, settings).manifest
   }

@@ -20,8 +20,8 @@ struct TestCommand: ParsableCommand {
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how well models generalize. The images need the same classes, as folders or in a table.
-      The report's conclusion is then based on these images, excluding duplicates of training images. A model file, \
-      such as a third-party ONNX network, gets a report in heatsweep-audit-<model>-<folder>. It shows the \
+      The report's conclusion is then based on these images, excluding duplicates of the study's training images. A \
+      model file, such as a third-party ONNX network, gets a report in heatsweep-audit-<model>-<folder>. It shows the \
       concepts that the model follows, and says whether it \
       relies on the background of the masks or, if there are none, on the border of the images.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \

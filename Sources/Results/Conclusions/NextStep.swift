@@ -41,13 +41,14 @@ package enum NextStep: Encodable, Sendable, Equatable {
     switch finding {
     case .incomplete: self = .resume
     case .chance where finding.needsMoreTestImages, .confounded: self = .testExternally
-    // The training has worked, and the external test set is too small to show anything.
+    // The training has worked. The external test set is too small to show anything, or else of another kind.
     case .chance
     where task.testSet.name != nil
-      && task.experiments.contains(where: { label in
+      && task.experiments.contains(where: { $0.isAboveChance($0.chosenArm.name, on: $0.testSets[0]) }):
+      let mayHoldUp = task.experiments.contains { label in
         task.testSet(of: label).map { label.mayHoldUp(label.chosenArm.name, on: $0) } == true
-      }):
-      self = .testExternally
+      }
+      self = mayHoldUp ? .testExternally : .addCounterexamples
     case .noModels, .chance:
       let suspects = SuspectSetting.all(of: task.experiments.flatMap(\.chosenArm.records))
       self = suspects.isEmpty ? .checkImages : .changeSettings(suspects)

@@ -60,7 +60,9 @@ extension StudyDirectory {
 
   /// Runs the edits, and stores their results as they become known.
   /// - Parameter willTest: receives the index of each model.
-  package func run(_ pending: [PendingEdits], datasets: DatasetStore, features: FeatureCache, willTest: (Int) -> Void)
+  package func run(
+    _ pending: [PendingEdits], datasets: DatasetStore, features: FeatureCache, willTest: (Int) throws -> Void
+  )
     throws
   {
     var stored = LaterEdits(in: url)
@@ -68,7 +70,7 @@ extension StudyDirectory {
     var throttle = Throttle()
     for (index, (record, steps)) in pending.enumerated() {
       guard let unedited = record.result?.test else { continue }
-      willTest(index)
+      try willTest(index)
       let trial = record.trial
       let images = TrialImages(try ImageSets(ImageSets.Source(of: trial), from: datasets))
       var trainer = TrialTrainer(

@@ -73,6 +73,8 @@ package struct MaskFiles {
     examples: Set<Int> = [], regions: ([Int]) throws -> [[Bool]], report: (String) -> Void = { _ in }
   ) throws -> (files: PseudoMaskManifest.Location, markedCount: Int) {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split, $0) } }
+    let written = WrittenMasks(of: subject, in: directory)
+    try written.requireUnchanged()
     var entries: [Entry] = []
     while entries.count < images.count {
       report("Writing masks: \(entries.count) of \(images.count)")
@@ -85,6 +87,7 @@ package struct MaskFiles {
       }
       entries += try results.map { try $0.get() }
     }
+    try written.record()
     try writeAnnotations(of: entries)
     let folder = directory.appending(path: subject.folderName).standardizedFileURL
     let names = examples.sorted().map { entries[$0].fileName }

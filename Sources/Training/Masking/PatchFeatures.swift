@@ -43,7 +43,7 @@ package struct PatchFeatures: Sendable {
   /// - Throws: `NetworkError` if it has no map of patches.
   package init(
     _ sets: ImageSets, transformer: Network, parameters: Parameters, cache: FeatureCache,
-    report: (String) -> Void = { _ in }
+    report: (String) throws -> Void = { _ in }
   ) throws {
     let locating = try transformer.locating(regionCount: MaskRegions(sets.training.format).count)
     let pretrained = PretrainedWeights(parameters.values(of: parameters.names))
@@ -52,13 +52,13 @@ package struct PatchFeatures: Sendable {
     network = onCPU { FittedNetwork(locating, locating.initialParameters(seed: 0, pretrained: pretrained)) }
     features = try cache.features(
       of: .training, in: sets.trainingWithAll, network: transformer, parameters: parameters, isShared: true
-    ) { report($0.description) }
+    ) { try report($0.description) }
   }
 
   /// Computes the features with DINOv2.
   /// - Parameter format: see `Experiment.usedPrecision`.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
-  package init(_ sets: ImageSets, format: ProductFormat, cache: FeatureCache, report: (String) -> Void) throws {
+  package init(_ sets: ImageSets, format: ProductFormat, cache: FeatureCache, report: (String) throws -> Void) throws {
     guard let architecture = Architecture(named: "dinov2_small"),
       let weights = HubWeights(repository: Self.weightsRepository)
     else { preconditionFailure("the names are valid") }

@@ -112,9 +112,9 @@ extension [TrainedModel] {
   package static func unknownViewWarning(patientCount count: Int) -> String? {
     guard count > 0 else { return nil }
     return """
-      \(count) of the patients have images of a view that the model was not trained on. Such an image does not count \
-      for its patient, unless the patient has no image of a known view. In the column `view`, spell the views as in \
-      the study.
+      \(count) of the patients have images of a view that a model was not trained on. In that model, such an image \
+      does not count, unless its patient has no image of a known view. In the column `view`, spell the views as in the \
+      study.
       """
   }
 }

@@ -20,10 +20,13 @@ package struct DatasetLister {
       to: &manifest, foldCount: foldCount, imageColumn: settings.source.layout?.table?.columns[FieldName.image])
     // The folds of sites or of a column replace the splits of the dataset.
     if settings.folds?.areGiven == true {
-      if let column = manifest.columnNames.split, let held = manifest.entries.first(where: { $0.split == .test }) {
+      if let held = manifest.entries.first(where: { $0.split == .test }) {
+        let column = manifest.columnNames.split
+        let fix =
+          column == nil ? "these files, or use `*` for their folder in `images`" : "these rows, or rename the column"
         let text = """
-          \(quoted(column)) keeps images for the test, but with `split.folds`, models would learn from them. Remove \
-          these rows, or rename the column.
+          \(column.map(quoted) ?? "The dataset") keeps images for the test, but with `split.folds`, models would learn \
+          from them. Remove \(fix).
           """
         manifest.notes.append(
           ManifestNote(DatasetMessage("\(held.location): \(text)", withoutNames: text), kind: .contradiction))

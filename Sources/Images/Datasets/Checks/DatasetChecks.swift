@@ -67,6 +67,13 @@ final class DatasetChecks {
   }
 }
 
+extension Sequence {
+  /// Returns whether over 10 % of the images of some class have a fault. A rare class may come from another source.
+  func exceedsTenth(ofClass label: (Element) -> some Hashable, where isFaulty: (Element) -> Bool) -> Bool {
+    Dictionary(grouping: self, by: label).values.contains { 10 * $0.count(where: isFaulty) > $0.count }
+  }
+}
+
 extension DatasetChecks {
   func checkVolumes() {
     let files = images.files.filter(\.stack.isVolume)
@@ -107,9 +114,10 @@ extension DatasetChecks {
     let total = samples.count
     if settings.intensities == nil, count < total {
       // A window shows a file as 8 bits would.
-      let others = images.files.filter { $0.stack.displayWindows(settings) == nil }
       let areMixed = [true, false].allSatisfy { isOfBytes in
-        areMany(others.count { ($0.stack.bitDepth == .uint8) == isOfBytes })
+        samples.uniqued(by: \.fileName).exceedsTenth(ofClass: \.classIndex) {
+          $0.file.stack.displayWindows(settings) == nil && ($0.file.stack.bitDepth == .uint8) == isOfBytes
+        }
       }
       warn(
         isSerious: true, count, "image has", "images have",

@@ -44,7 +44,7 @@ struct Leaks {
     let copies = leaks(in: related.copyGroups, among: shown)
     self.copies = copies.valuesInKeyOrder
     // Two patients with one image are one person. An image that more of them have, such as a title slide, is no one's.
-    let patients = related.usesHeaders ? related.headerGroups : samples.map(\.patient).firstIndices
+    let patients = related.owners
     let owners = Dictionary(grouping: shown) { related.copyGroups[$0] }.mapValues { Set($0.map { patients[$0] }) }
     let twins = copies.filter { owners[related.copyGroups[$0.key]]?.count == 2 }.sorted { $0.key < $1.key }
     let originals = Dictionary(twins.map { (patients[$0], $1.original) }) { first, _ in first }
@@ -64,8 +64,9 @@ struct Leaks {
   mutating func noteDividedPatients(_ count: Int) {
     guard count > 0 else { return }
     obstacle = """
-      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients \
-      or, if the headers are wrong, use the pattern `{patient}.*`
+      \(count.counted("patient")) in the DICOM headers would be in several splits. Do not state the patients. If \
+      the headers are wrong, state them in a column `patient` of a table or, if each file is another patient, by the \
+      pattern `{patient}.*`
       """
   }
 

@@ -16,6 +16,12 @@ struct RelatedImages {
   /// Whether the DICOM headers are the source of the patients, since the study file states none.
   let usesHeaders: Bool
 
+  /// Whether the DICOM headers name the patients of all but a tenth of the images of each class.
+  let areHeadersComplete: Bool
+
+  /// For each sample, the index of the first sample of its patient or file, before copies join several of them.
+  let owners: [Int]
+
   /// For each sample, the index of the first sample in its group of directly or indirectly related samples.
   private(set) var groups: [Int]
 
@@ -36,7 +42,7 @@ struct RelatedImages {
     let (byDetails, byPixels) = finder.pairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
     let similarPairs = [byDetails + rotatedPairs, rotatedPairs, settings.predatesVersion5 ? [] : byPixels]
-      .flatMap { Self.distinctive($0, samples) }.sorted { $0 < $1 }
+      .flatMap { Self.distinctive($0, samples, settings) }.sorted { $0 < $1 }
     var originals = pixels.originals(of: samples)
     // The outer slices of unrelated volumes are often blank.
     for (index, sample) in samples.enumerated() where originals[index] != nil && sample.file.stack.isVolume {
@@ -48,6 +54,7 @@ struct RelatedImages {
     self.originals = originals
     let ids = samples.map { TextNormalization.normalizedPatient($0.file.stack.origin.patient) }
     headerPatients = Set(ids.compactMap(\.self)).count > 1 ? ids : []
+    areHeadersComplete = !zip(samples, ids).exceedsTenth(ofClass: \.0.classIndex) { $0.1 == nil }
     usesHeaders =
       !headerPatients.isEmpty && settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
 
@@ -58,6 +65,7 @@ struct RelatedImages {
     groups = connectedComponents(count: samples.count, pairs: pairs(samples.patientNumbers) + ofHeaders + ofCopies)
     copyGroups = connectedComponents(count: samples.count, pairs: ofCopies)
     headerGroups = connectedComponents(count: samples.count, pairs: ofHeaders)
+    owners = usesHeaders ? headerGroups : samples.map(\.patient).firstIndices
   }
 
   /// Returns the number of patients in the headers whose images are in several splits.
@@ -66,24 +74,33 @@ struct RelatedImages {
     return Dictionary(known) { $0.union($1) }.values.count { $0.count > 1 }
   }
 
-  /// Whether the DICOM headers name the patients of all but a tenth of the images.
-  var areHeadersComplete: Bool { 10 * headerPatients.count { $0 == nil } <= headerPatients.count }
+  /// Returns whether the images of some patient have several IDs in their headers.
+  func mixesHeaders(in samples: [Sample]) -> Bool {
+    let known = zip(headerPatients, samples).compactMap { id, sample in id.map { (sample.patient, Set([$0])) } }
+    return Dictionary(known) { $0.union($1) }.values.contains { $0.count > 1 }
+  }
 
   /// Returns the hashes by which the patient of a sample is recognized in another dataset.
   func patientHashes(of sample: Sample) -> [UInt64] { sample.patientHashes(withHeader: !headerPatients.isEmpty) }
 
   /// Filters pairs of similar images. Pairs are dropped if they connect most images of a class, since similarity then
-  /// does not indicate duplicates.
-  private static func distinctive(_ pairs: [(Int, Int)], _ samples: [Sample]) -> [(Int, Int)] {
+  /// does not indicate duplicates in that class.
+  private static func distinctive(_ pairs: [(Int, Int)], _ samples: [Sample], _ settings: DatasetSettings) -> [(
+    Int, Int
+  )] {
     let groups = connectedComponents(count: samples.count, pairs: pairs)
     let counts = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let classSizes = Dictionary(grouping: samples, by: \.classIndex).mapValues(\.count)
     let common = counts.filter { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]
     }
-    // If the affected classes are rare (under 10 % of the images), the pairs in the other classes are kept.
-    guard 10 * common.values.reduce(0, +) < samples.count else { return [] }
-    return pairs.filter { common[groups[$0.0]] == nil }
+    let others = pairs.filter { common[groups[$0.0]] == nil }
+    // Groups of under 10 % of the images say nothing about the other pairs.
+    guard 10 * common.values.reduce(0, +) >= samples.count else { return others }
+    guard !settings.predatesVersion5 else { return [] }
+    let alike = Dictionary(grouping: samples.indices.filter { common[groups[$0]] != nil }) { samples[$0].classIndex }
+      .filter { 2 * $1.count > classSizes[$0, default: 0] }
+    return others.filter { alike[samples[$0.0].classIndex] == nil && alike[samples[$0.1].classIndex] == nil }
   }
 
   /// Assigns related images to a common patient, unless the dataset names the patients, or copies leave too few groups

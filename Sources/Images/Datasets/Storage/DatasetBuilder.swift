@@ -31,10 +31,10 @@ struct DatasetBuilder {
   /// Whether the dataset or its DICOM headers name patients.
   var hasPatients: Bool { related.usesHeaders || manifest.entries.contains(where: \.patient.isNamed) }
 
-  /// Whether the dataset names the patients of all but a tenth of its images, apart from counterexamples.
+  /// Whether the dataset names the patients of all but a tenth of each class, apart from counterexamples.
   private var areNamesComplete: Bool {
     let own = manifest.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    return 10 * own.count { !$0.patient.isNamed } <= own.count
+    return !own.exceedsTenth(ofClass: \.label) { !$0.patient.isNamed }
   }
 
   /// Returns the builder for one label of a multi-label dataset.

@@ -37,7 +37,7 @@ extension PixelStack {
     guard bitDepth != .uint8, settings.intensities != nil || displayWindows(settings) == nil else { return }
     // Dim files of a wider type pass for 8-bit ones. A brighter file is still in their units.
     let isOfDimFiles = usual.scale == .bytes && usual.bitDepth != .uint8 && centerBounds().high < 4 * 255
-    guard let white = isOfDimFiles && centerBounds().high > 255 ? 255 : white(among: usual.scale) else {
+    guard let white = isOfDimFiles && centerBounds().high > 255 ? 255 : white(among: usual) else {
       if settings.intensities == nil { bitDepth = .unknown }
       return
     }
@@ -51,14 +51,16 @@ extension PixelStack {
   }
 
   /// Returns the value of white if the values are those of an image for display: 1, 255, or one of 16 bits.
-  private func white(among scale: UsualValues.Scale) -> Double? {
+  private func white(among usual: UsualValues) -> Double? {
     guard storedDepth != .uint8 else { return 255 }
-    guard scale != .ctWindows else { return bitDepth == .uint16 ? whiteLevelOf16Bits : nil }
+    guard usual.scale != .ctWindows else { return bitDepth == .uint16 ? whiteLevelOf16Bits : nil }
     let (low, high) = centerBounds()
     // Interpolation overshoots a little.
     let tolerance = 1.0 / 16
     guard low >= -tolerance * high else { return nil }
-    if scale == .fractions, high <= 1 + tolerance { return 1 }
+    if usual.scale == .fractions, high <= 1 + tolerance { return 1 }
+    // Among 8-bit files, one of only 0 and 1 in another type is black and white.
+    if usual.bitDepth == .uint8, intensityBounds.highest == 1 { return 1 }
     let areIntegers = slices.joined().allSatisfy { $0 == $0.rounded() }
     if high > 255 * (1 + tolerance) {
       return areIntegers && intensityBounds.highest <= 65_535 ? whiteLevelOf16Bits : nil

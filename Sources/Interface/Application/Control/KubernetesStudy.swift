@@ -35,7 +35,7 @@ package struct KubernetesStudy {
     try withLocks {
       let datasets = cache.makeDatasetStore()
       let results = try StudyDirectory.readShowingProgress(at: directory).finished(datasets: datasets, cache: cache)
-      results.completeHeatmaps(datasets: datasets)
+      try results.completeHeatmaps(datasets: datasets)
       try results.writeReportShowingProgress()
     }
   }

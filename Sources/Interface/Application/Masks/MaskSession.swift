@@ -56,6 +56,8 @@ package struct MaskSession {
   ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored corrections.
   package func run(output: String?, editorAddress: WebAddress?) throws -> String {
     let job = try loadJob(output: output)
+    // Writing checks this too, but only after all clicks.
+    try WrittenMasks(of: subject, in: job.directory).requireUnchanged()
     let editor = try MaskEditor(features(of: job), subject: subject, directory: job.directory, command: command)
     if let editorAddress { try editor.edit(at: editorAddress) }
     // Objects are found without help, but only the user knows which regions are irrelevant.

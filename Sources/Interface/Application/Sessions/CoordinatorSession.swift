@@ -104,7 +104,7 @@ struct CoordinatorSession {
     // The report does not wait for hosts that cannot be reached.
     defer { cleanUpHosts() }
     studyRun.removeLeftoverCheckpoints(of: trials)
-    let (report, conclusion) = try coordinator.conclude(session.writeReport)
+    guard let (report, conclusion) = try coordinator.conclude(session.writeReport) else { throw endStopped() }
     dashboard?.finish(coordinator.status.state, conclusion)
     if studyRun.study.subset != nil { session.logEndOfSubset(after: .now - start, localWorkers: localWorkers.count) }
     return StudyOutcome(
@@ -120,15 +120,19 @@ struct CoordinatorSession {
   private func train() throws -> [StoredTrial] {
     let trials = try coordinator.run()
     Logger.console.log(level: .info, lines: sshLauncher?.summary ?? [])
-    if let trials { return trials }
+    guard let trials else { throw endStopped() }
+    return trials
+  }
+
+  private func endStopped() -> ExitRequest {
     dashboard?.finish(.stopped)
     // `keepsExternalWorkers` is set only by SIGTERM, with which Slurm preempts or cancels a job.
     if session.settings.backend == .slurm, coordinator.keepsExternalWorkers {
       Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
-      throw ExitRequest(EX_TEMPFAIL)
+      return ExitRequest(EX_TEMPFAIL)
     }
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
-    throw ExitRequest.logStopped(resumeCommand: CommandHints.resumeCommand(for: directory))
+    return ExitRequest.logStopped(resumeCommand: CommandHints.resumeCommand(for: directory))
   }
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.

@@ -54,7 +54,8 @@ extension StudyDirectory {
   /// - Throws: `DistributedEvaluator.Stopped` if the user stops the test.
   /// - Returns: whether any image counts in the metrics.
   @discardableResult package func test(
-    on dataset: ExternalDataset, datasets: DatasetStore, device: DeviceRequest, using evaluator: DistributedEvaluator?
+    on dataset: ExternalDataset, datasets: DatasetStore, device: DeviceRequest, using evaluator: DistributedEvaluator?,
+    heedStop: () throws -> Void = {}
   ) throws -> Bool {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     // This clears the progress line.
@@ -65,7 +66,14 @@ extension StudyDirectory {
       Logger.console.log(level: .info, lines: jobs.map { $0.testSet.choices.text(about: dataset.path) }.uniqued())
       Logger.console.log(level: .info, lines: jobs.flatMap(\.testSet.patientExamples).uniqued().map { "  \($0)" })
       guard let evaluator else {
-        return try device.infer { try jobs.map { try $0.predictions(progress: datasets.report) } }
+        return try device.infer {
+          try jobs.map { job in
+            try job.predictions {
+              try heedStop()
+              datasets.report($0)
+            }
+          }
+        }
       }
       let workload = try ExternalTestWorkload(jobs, of: self)
       startedWorkload = workload

@@ -1,3 +1,4 @@
+import Cluster
 import Dashboard
 import Datasets
 import Evaluation
@@ -11,17 +12,19 @@ import ZeroMQ
 
 extension StudySession {
   /// Evaluates the models on the pending external test sets, which may take long, then writes and logs the report.
-  func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
+  /// - Parameter heedStop: is called between the steps, and may throw `StudyControl.Stopped`.
+  func writeReport(heedStop: () throws -> Void = {}) throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     // The machine of the coordinator need not have a GPU, even if the workers must.
     let request = DeviceRequest(device == .gpu ? .auto : device, python: launch.python)
     let results = try StudyDirectory.readShowingProgress(at: directory)
       .finished(
-        datasets: studyRun.datasets, cache: launch.options.cache, device: request, makeEvaluator: launch.makeEvaluator)
+        datasets: studyRun.datasets, cache: launch.options.cache, device: request, makeEvaluator: launch.makeEvaluator,
+        heedStop: heedStop)
     var (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     Logger.console.log(level: .info, lines: [""] + report.summary + [""])
     // The finding does not wait for a figure.
-    if results.completeHeatmaps(datasets: studyRun.datasets, device: request) {
+    if try results.completeHeatmaps(datasets: studyRun.datasets, device: request, heedStop: heedStop) {
       (report, file, _) = try ProgressLine.showing("Writing the report") { try results.writeReport() }
     }
     Logger.console.info("report: \(file.path)")
@@ -36,24 +39,24 @@ extension StudyDirectory {
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
   func finished(
     datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest = DeviceRequest(),
-    makeEvaluator: () -> DistributedEvaluator? = { nil }
+    makeEvaluator: () -> DistributedEvaluator? = { nil }, heedStop: () throws -> Void = {}
   ) throws -> StudyDirectory {
-    let results = try testingConcepts(datasets: datasets, cache: cache, device: device)
-    runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator)
+    let results = try testingConcepts(datasets: datasets, cache: cache, device: device, heedStop: heedStop)
+    try runPendingExternalTests(datasets: datasets, device: device, makeEvaluator: makeEvaluator, heedStop: heedStop)
     return results
   }
 
   /// Finds the concepts, and runs the edits that the models lack. Errors are only warnings, since the next run goes on.
-  private func testingConcepts(datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest) throws
-    -> StudyDirectory
-  {
+  private func testingConcepts(
+    datasets: DatasetStore, cache: CacheSettings, device: DeviceRequest, heedStop: () throws -> Void
+  ) throws -> StudyDirectory {
     guard records.contains(where: \.isIncluded), !records.contains(where: { $0.state == .pending }) else { return self }
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let features = cache.makeFeatureCache { progress.print("warning: \($0)") }
     do {
-      try study.findConcepts(in: url, datasets: datasets, features: features, device: device)
-    } catch {
+      try study.findConcepts(in: url, datasets: datasets, features: features, device: device, heedStop: heedStop)
+    } catch let error where !(error is StudyControl.Stopped) {
       Logger.console.warning("the report has no concepts: \(error)")
     }
     var results = try StudyDirectory(url)
@@ -64,11 +67,12 @@ extension StudyDirectory {
         Threads.setCount(AvailableCores.count)
         try device.infer {
           try run(pending, datasets: datasets, features: features) {
+            try heedStop()
             let images = stage == .first ? "edited images" : "more edited images"
             progress.update("Testing on \(images): model \($0 + 1) of \(pending.count)")
           }
         }
-      } catch {
+      } catch let error where !(error is StudyControl.Stopped) {
         Logger.console.warning("some tests on edited images are missing: \(error)")
         return try StudyDirectory(url)
       }
@@ -79,7 +83,9 @@ extension StudyDirectory {
 
   /// Computes the maps by occlusion that the report shows. An error is only a warning, since the study is complete.
   /// - Returns: whether there may be new ones.
-  @discardableResult func completeHeatmaps(datasets: DatasetStore, device: DeviceRequest = DeviceRequest()) -> Bool {
+  @discardableResult func completeHeatmaps(
+    datasets: DatasetStore, device: DeviceRequest = DeviceRequest(), heedStop: () throws -> Void = {}
+  ) throws -> Bool {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     do {
@@ -88,11 +94,12 @@ extension StudyDirectory {
       Threads.setCount(AvailableCores.count)
       try device.infer {
         for (index, pending) in models.enumerated() {
+          try heedStop()
           progress.update("Computing heatmaps by occlusion: model \(index + 1) of \(models.count)")
           try addOcclusionMaps(pending, datasets: datasets)
         }
       }
-    } catch {
+    } catch let error where !(error is StudyControl.Stopped) {
       Logger.console.warning("the report has no heatmaps by occlusion: \(error)")
     }
     return true
@@ -101,16 +108,17 @@ extension StudyDirectory {
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
   private func runPendingExternalTests(
-    datasets: DatasetStore, device: DeviceRequest, makeEvaluator: () -> DistributedEvaluator?
-  ) {
+    datasets: DatasetStore, device: DeviceRequest, makeEvaluator: () -> DistributedEvaluator?,
+    heedStop: () throws -> Void
+  ) throws {
     for dataset in pendingExternalTests {
       do {
-        try test(on: dataset, datasets: datasets, device: device, using: makeEvaluator())
+        try test(on: dataset, datasets: datasets, device: device, using: makeEvaluator(), heedStop: heedStop)
       } catch is DistributedEvaluator.Stopped {
         let command = CommandHints.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")
         return
-      } catch {
+      } catch let error where !(error is StudyControl.Stopped) {
         Logger.console.warning("\(error)")
       }
     }

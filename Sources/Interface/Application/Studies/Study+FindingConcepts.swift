@@ -18,9 +18,10 @@ extension Study {
   /// Returns the concepts of all experiments. Those that an output directory lacks are found, and stored there.
   /// - Throws: `HeatsweepError` if DINOv2 is not available, and the errors of reading the images.
   @discardableResult
-  func findConcepts(in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest) throws
-    -> [ConceptRecord]
-  {
+  func findConcepts(
+    in directory: URL, datasets: DatasetStore, features: FeatureCache, device: DeviceRequest,
+    heedStop: () throws -> Void = {}
+  ) throws -> [ConceptRecord] {
     var records = storedConcepts(in: directory)
     let known = records.map(\.experiment)
     let pending = experimentsByBaseName.filter { $0.contains { $0.findsConcepts && !known.contains($0.name) } }
@@ -38,7 +39,10 @@ extension Study {
       let images = try labels.compactMap { try examinedImages(of: $0, seed: seed, datasets: datasets) }
       progress.update("Looking for concepts")
       let finder = try device.infer {
-        try ConceptFinder(images, seed: seed, cache: features) { progress.update("Looking for concepts: \($0)") }
+        try ConceptFinder(images, seed: seed, cache: features) {
+          try heedStop()
+          progress.update("Looking for concepts: \($0)")
+        }
       }
       records += try finder.records(origins: labels.map(originOfConcepts), after: stored)
       // Concepts that were pasted before may have had other numbers.

@@ -219,15 +219,19 @@ package final class Coordinator {
   }
 
   /// Does the work that follows the last trial, such as the report. The study is running until it is done, and has
-  /// failed if it throws an error.
-  package func conclude<Value>(_ work: () throws -> Value) throws -> Value {
+  /// failed if it throws an error. Returns `nil` if the study was stopped, which the work learns from `heedStop`.
+  package func conclude<Value>(_ work: (_ heedStop: () throws -> Void) throws -> Value) throws -> Value? {
     status.state = .running
     saveFinalStatus()
     defer { saveFinalStatus() }
     do {
-      let value = try work()
+      let value = try work(StudyControl(directory: directory).heedStop)
       status.end()
       return value
+    } catch is StudyControl.Stopped {
+      status.end()
+      status.state = .stopped
+      return nil
     } catch {
       status.end(error: "\(error)")
       throw error

@@ -15,6 +15,9 @@ package enum ControlRequest: Codable, Sendable, Equatable {
 /// Passes requests to a coordinator as files in its output directory, so that they need no connection and no key. Only
 /// files of the directory's owner count.
 package struct StudyControl {
+  /// A request has stopped the work that follows the last trial.
+  package struct Stopped: Error {}
+
   private struct Envelope: Codable {
     /// The ID of the coordinator's process. Later coordinators ignore the request.
     var process: pid_t
@@ -59,6 +62,15 @@ package struct StudyControl {
       let path = directory.appending(path: name).path
       guard let envelope = envelope(at: path), envelope.process == getpid() else { return nil }
       return (path, envelope.request)
+    }
+  }
+
+  /// Answers the requests for a process that has no trials left.
+  /// - Throws: `Stopped` if one of them stops the study.
+  package func heedStop() throws {
+    for (path, request) in receive() {
+      unlink(path)
+      if request == .stop || request == .stopAfterRunningTrials { throw Stopped() }
     }
   }
 

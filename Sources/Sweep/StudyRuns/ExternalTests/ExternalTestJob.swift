@@ -59,12 +59,12 @@ package struct ExternalTestJob: Sendable {
 
   /// Classifies the chunks in this process.
   /// - Returns: the predictions by chunk and model.
-  package func predictions(progress: (String) -> Void) throws -> [[ChunkPredictions]] {
+  package func predictions(progress: (String) throws -> Void) throws -> [[ChunkPredictions]] {
     var finishedCount = 0
     return try chunks.indices.map { index in
       defer { finishedCount += chunks[index].count }
       return try ChunkPredictions.predict(with: models, for: images(ofChunk: index)) {
-        progress("Classifying images: \(finishedCount + $0) of \(testSet.images.count)")
+        try progress("Classifying images: \(finishedCount + $0) of \(testSet.images.count)")
       }
     }
   }

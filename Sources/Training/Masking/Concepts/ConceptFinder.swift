@@ -28,7 +28,7 @@ package struct ConceptFinder {
 
   /// Clusters the patches, and compares those of all images with the clusters.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
-  package init(_ labels: [ExaminedImages], seed: UInt64, cache: FeatureCache, report: (String) -> Void) throws {
+  package init(_ labels: [ExaminedImages], seed: UInt64, cache: FeatureCache, report: (String) throws -> Void) throws {
     self.labels = labels
     let clustered = Array(0..<min(labels[0].learnedCount, Self.maxClusteredCount))
     var sample: [Tensor] = []

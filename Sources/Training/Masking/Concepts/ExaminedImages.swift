@@ -80,7 +80,7 @@ package struct ExaminedImages {
   /// Calls `body` with each of some images and the features of its patches: cells x channels.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
   func forEachImage(
-    _ indices: [Int], cache: FeatureCache, report: (String) -> Void, _ body: (Int, Tensor) -> Void
+    _ indices: [Int], cache: FeatureCache, report: (String) throws -> Void, _ body: (Int, Tensor) -> Void
   ) throws {
     let shared = size == PixelSize(rows: images.format.height, columns: images.format.width) ? whole : nil
     for chunk in ImageBatch.ranges(indices.count, size: shared == nil ? Self.chunkSize : Concepts.maxImageCount) {
@@ -89,7 +89,7 @@ package struct ExaminedImages {
       let features = try PatchFeatures(
         shared ?? ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([])),
         format: usedPrecision, cache: shared == nil ? FeatureCache(directory: nil) : cache
-      ) { report(shared == nil ? "\(chunk.lowerBound) of \(indices.count) images" : $0) }
+      ) { try report(shared == nil ? "\(chunk.lowerBound) of \(indices.count) images" : $0) }
       let positions = shared == nil ? Array(own.indices) : images.subset(own).positions
       for range in ImageBatch.ranges(own.count) {
         let maps = try features.patches(at: Array(positions[range]))

@@ -39,7 +39,7 @@ extension Pipeline {
 
     // A single empty name stands for all images, unless a model tells views apart.
     let named = models.flatMap(\.branches).flatMap { $0.patientClassifier?.views ?? [] }
-    let views = Set(named + [""]).sorted().filter { view in models.allSatisfy { $0.knowsView(among: [view]) } }
+    let views = Set(named + (models.allSatisfy { $0.knowsView(among: [""]) } ? [""] : [])).sorted()
     let terms = members.flatMap { $0.patientTerms(views: views, share: 1 / Double(models.count)) }
     graph.output(
       "patient_terms", terms.combined(by: "Concat", with: ["axis": .integer(1)]), .float,
