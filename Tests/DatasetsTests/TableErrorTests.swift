@@ -190,7 +190,8 @@ private struct TableFolder {
       #expect(
         folder.message(table(good, patients: ["p", "q", "r", "s", "p", "t"]))
           == "images.csv: images of patient `p` are in several splits: training and test. "
-          + "Keep each patient in one split, or describe the images without their splits")
+          + "Keep each patient in one split, or describe the images without their splits: use `*` for their folders in "
+          + "`images`, or rename the column")
       #expect(
         folder.message(Self.good, "split: {training: 0.7, validation: 0.3}")
           == "images.csv: missing `split.test`: the dataset does not define a test set")

@@ -29,6 +29,11 @@ import TrialResults
     #expect(report.firstScreen.table.rows[0].contains("balanced accuracy"))
   }
 
+  @Test func `chosen arm that relies on the border too has its own figure`() {
+    let report = photographs([[1, 0.25], [1, 0.625]], skill: 4).report()
+    #expect(report.choice?.arm == "arm1" && report.finding.contains("“arm1” then gets 62.5"), "\(report.finding)")
+  }
+
   @Test func `arm that is hardly better is no mitigation`() {
     let report = photographs([[1, 0.625], [1, 0.6875]]).report()
     #expect(report.shortcuts.map(\.metric) == [.swapAccuracy] && report.choice?.reason == .default)

@@ -91,6 +91,13 @@ import Testing
     #expect(study.report.finding.hasPrefix("“arm0” follows concept 1. It gets"), "\(study.report.finding)")
   }
 
+  @Test(arguments: [false, true]) func `concepts that were not tested get no all-clear`(areTested: Bool) {
+    var design = NullDesign()
+    design.hasAssociatedConcepts = areTested
+    let screen = NullStudy(design, seed: 1, conceptEffect: 0).report.summary.joined(separator: " ")
+    #expect(screen.replacing(/\s+/, with: " ").contains("none was tested") != areTested, "\(screen)")
+  }
+
   @Test func `followed concept stays on the first screen after an external test`() {
     var design = NullDesign()
     design.patientCounts = Array(repeating: [100, 100], count: 3)

@@ -190,7 +190,8 @@ struct NullStudy {
     ).numbered(from: 0)
     all.setPatients(images.map(\.patient), names: nil)
     let found = Concepts(
-      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: true) }, rows: 1, columns: 1,
+      Concept.numbers.map { Concept(number: $0, classes: [1], isAssociated: design.hasAssociatedConcepts) }, rows: 1,
+      columns: 1,
       positions: all.positions, cells: images.map { [concepts(in: $0)] })
     let tests = (0..<(design.foldCount ?? 1)).map { fold in
       all.subset(images.indices.filter { images[$0].part == fold })

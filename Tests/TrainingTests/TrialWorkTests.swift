@@ -1,4 +1,5 @@
 import Attribution
+import DatasetSources
 import Evaluation
 import Foundation
 import Images
@@ -159,6 +160,20 @@ import TrialTestKit
     // The 56 images of the dataset, in batches of ten.
     #expect(run.imageCount == 60 && run.result.test?.versions == [:])
     #expect(run.result.selectedEpoch?.robustAccuracy == nil)
+  }
+
+  /// Otherwise, the time that is left would omit most of each further fold.
+  @Test func `edited images of a fold are no setup`() throws {
+    var trial = Self.trials(.head)[0]
+    let counts = trial.experiment.images
+    var dataset = CustomDataset(
+      settings: DatasetSettings(source: .files(.folder("images"))), seed: 1, format: trial.experiment.source.format,
+      counts: counts, digest: "")
+    dataset.foldCounts = [counts, counts]
+    trial.experiment.source = .custom(dataset)
+    trial.arm.refit = false
+    let edited = try run(trial).progress.filter { $0.description.hasPrefix("evaluating on changed images") }
+    #expect(!edited.isEmpty && edited.allSatisfy { $0.setupFraction == nil })
   }
 
   @Test func `progress counts the images of shared features, and names the evaluation`() throws {

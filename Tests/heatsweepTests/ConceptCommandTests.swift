@@ -196,6 +196,14 @@ extension EndToEndTests {
       #expect(try text("report.html").contains("Concept 1"))
     }
 
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `title of a concept has its place before the frequencies, which may be cut off`() throws {
+      try sandbox.linkWeights()
+      try writeStudy(arms: "", data: ", masks: marks, irrelevant: [255]")
+      try run("run study.yaml --output output")
+      #expect(try text("report.html").contains(/Concept 1(, followed)?: (on the marked artifacts|outside the masks);/))
+    }
+
     @Test func `arm that ignores something stays chosen while the tests of that are missing`() throws {
       try writeStudy(arms: ", {name: zoomed, learning_rate: 1e-9, mitigation: {ignore: framing}}", fields: "epochs: 10")
       try CrossedScans(countsPerClass: [("train", 100)]).write(to: sandbox.root.appending(path: "plain"))

@@ -243,7 +243,7 @@ extension EndToEndTests {
       try sandbox.write("name: mine\n", to: "photos.yaml")
       let check = try sandbox.run("check", "photos", "--model", "compact")
       #expect(try check.waitForExit() == 0, "\(check.errors)")
-      #expect(try text("photos.yaml") == "name: mine\n")
+      #expect(try text("photos.yaml") == "name: mine\n" && check.errors.contains("photos.yaml is not used"))
       #expect(try text("photos-2.yaml").contains("folder: photos\n"))
       // Another name is another output directory.
       #expect(try text("photos-2.yaml").contains("\nname: photos-2 "))

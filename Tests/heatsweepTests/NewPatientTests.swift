@@ -249,6 +249,7 @@ extension EndToEndTests {
       let own = try sandbox.run("test", "output", "scans/images.csv")
       #expect(try own.waitForExit() == 1 && own.errors.contains("test on images that are new"), "\(own.errors)")
       #expect(own.errors.contains(/30 of 30 images do not count: .* They are patient/), "\(own.errors)")
+      #expect(!sandbox.text("output/external.json").contains("30 of 30 images"), "a refused test is not kept")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
       try expectUnusableFilesAreLeftOutOnlyOnRequest()
     }

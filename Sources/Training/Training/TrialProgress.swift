@@ -1,3 +1,5 @@
+import Studies
+
 /// The current activity and the progress of a trial.
 package struct TrialProgress: Sendable, Equatable {
   /// The completed fraction of the trial, from 0 to 1.
@@ -23,13 +25,19 @@ final class ProgressReporter {
 
   let delegate: any TrainerDelegate
   let timer = PhaseTimer()
+
+  /// Whether other trials have the same frozen layers.
   let sharesFeatures: Bool
+
+  /// Whether they are all tested on the same images, unlike the folds of a cross-validation.
+  let sharesTestImages: Bool
+
   private var phase = TrialProgress(fraction: 0, description: "preparing the model")
 
-  /// - Parameter sharesFeatures: whether other trials have the same frozen layers.
-  init(delegate: any TrainerDelegate, sharesFeatures: Bool) {
+  init(delegate: any TrainerDelegate, trial: Trial) {
     self.delegate = delegate
-    self.sharesFeatures = sharesFeatures
+    sharesFeatures = trial.arm.isPretrained
+    sharesTestImages = trial.fold == nil
   }
 
   func isCancelled() -> Bool {
@@ -47,10 +55,12 @@ final class ProgressReporter {
   }
 
   /// Calls a function that may have to run frozen layers. If it does, reports its progress, and then the phase again.
-  /// - Parameter title: what the features are for, such as `crop`; empty for the images of the dataset.
+  /// - Parameters:
+  ///   - title: what the features are for, such as `crop`; empty for the images of the dataset.
+  ///   - areReused: whether further trials need the same images.
   /// - Throws: `CancellationError`, and the errors of `body`.
   func computingFeatures<Value>(
-    for title: String, _ body: (FeatureCache.ProgressHandler) throws -> Value
+    for title: String, areReused: Bool = true, _ body: (FeatureCache.ProgressHandler) throws -> Value
   ) throws -> Value {
     var isInterrupted = false
     let value = try timer.measure(.features) {
@@ -60,7 +70,7 @@ final class ProgressReporter {
         delegate.didProgress(
           TrialProgress(
             fraction: phase.fraction, description: title.isEmpty ? progress.description : "\(title): \(progress)",
-            setupFraction: sharesFeatures ? progress.fraction : nil))
+            setupFraction: sharesFeatures && areReused ? progress.fraction : nil))
       }
     }
     if isInterrupted { delegate.didProgress(phase) }

@@ -42,7 +42,7 @@ package struct TrialTrainer {
   /// Throws `CancellationError`, `FileError`, and the errors of the delegate and the device.
   package func run() throws -> TrialResult {
     featureCache.beginTrial()
-    let reporter = ProgressReporter(delegate: delegate, sharesFeatures: trial.arm.isPretrained)
+    let reporter = ProgressReporter(delegate: delegate, trial: trial)
     let timer = reporter.timer
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
     let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
@@ -165,7 +165,7 @@ package struct TrialTrainer {
   /// Returns what a stored model of the trial does on some edits that need no validation images.
   package func run(_ steps: [Edit.Step], on model: TrainedModel, unedited: TestResult) throws -> [EditResult] {
     featureCache.beginTrial()
-    let reporter = ProgressReporter(delegate: delegate, sharesFeatures: trial.arm.isPretrained)
+    let reporter = ProgressReporter(delegate: delegate, trial: trial)
     let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
     let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
     let donors = RegionDonors(features.batches(.training, of: images.sets), selection: .all)

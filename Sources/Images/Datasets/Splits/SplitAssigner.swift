@@ -90,7 +90,8 @@ struct SplitAssigner {
       location,
       "images of \(samples[first].patient.description) are in several splits: \(names.list("and"))"
         + (others.isEmpty ? "" : ". So are the images of \(others.count) more: \(listed.list("and"))")
-        + ". Keep each patient in one split, or describe the images without their splits")
+        + ". Keep each patient in one split, or describe the images without their splits: use `*` for their folders in "
+        + "`images`, or rename the column")
   }
 
   /// Assigns all samples to folds, fewer than `maxCount` if a class has fewer patients. A patient who

@@ -37,6 +37,11 @@ struct FolderStudy {
     let (name, checksum) = findFile()
     let path = "\(name).yaml"
     if checksum?.isEdited == true { return try editedFile(at: path) }
+    let usualName = StudyDraft.name(of: folder)
+    if checksum == nil, name != usualName {
+      Logger.console.notice(
+        "\(usualName).yaml is not used, since another command wrote it, or you did; to use it, pass it for the folder")
+    }
     try WeightsDownload.fetchMissingModels([options.model].compactMap(\.self), relativeTo: directory)
     let root = folder.standardizedFileURL
     let files = try ProgressLine.showing("Looking for images") {

@@ -41,8 +41,9 @@ struct ConceptFigure {
       let items = try pictures.map {
         try ImageGrid.Item($0.pixels, $0.format, mask: $0.mask, label: "", description: "concept \(concept.number)")
       }
+      // A long title loses its end.
       let notes = [
-        "in \(frequencyText(of: profile))", placeText(of: profile), concept.isAssociated ? nil : "perhaps by chance",
+        placeText(of: profile), concept.isAssociated ? nil : "perhaps by chance", "in \(frequencyText(of: profile))",
       ]
       let title =
         "Concept \(concept.number)\(followed.contains(concept.number) ? ", followed" : ""): "

@@ -97,10 +97,16 @@ extension TaskAnalysis {
     let model = shortcut.arms.count > 1 ? subject([arm]) : "it"
     switch shortcut.evidence {
     case .region(let reliance):
+      let arms = experiments.first { $0.name == shortcut.experiment }?.arms ?? []
+      let others = shortcut.arms.dropFirst().compactMap { name in
+        arms[named: name].flatMap(Reliance.init).map {
+          "\(subject([name]).capitalizedStart) then gets \(NumberText.percent($0.drop.after))."
+        }
+      }
       return [
         claim("\(start) \(reliance.region(in: source)).", about: shortcut.experiment),
         reliance.evidence(about: model, in: source),
-      ] + (shortcut.isBorder(in: source) ? [BorderText.meaning] : [])
+      ] + others + (shortcut.isBorder(in: source) ? [BorderText.meaning] : [])
     case .column(let name, let high, let low):
       let isProperty = experiments.flatMap(\.columns).contains { $0.column.name == name && $0.column.kind == .property }
       let object = isProperty ? "the \(name) of the images" : "the column \(name.inQuotes)"

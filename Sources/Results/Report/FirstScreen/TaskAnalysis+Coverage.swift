@@ -18,6 +18,11 @@ extension TaskAnalysis {
         return "The tests on edited images have not ended, so that shortcuts may be missing. `heatsweep run` adds them."
       }
       guard experiments.flatMap(\.followings).isEmpty else { return nil }
+      let isTested = experiments.contains {
+        $0.settings.ignored?.numbers.isEmpty == false
+          || $0.concepts?.concepts.all.contains(where: \.isAssociated) == true
+      }
+      guard isTested else { return "No concept clearly goes with the class, so none was tested as a shortcut." }
       let limit =
         experiments.contains(where: \.hasUndecidedConcept)
         ? "the test images are too few to rule that out" : "some shortcuts have no place in the image"

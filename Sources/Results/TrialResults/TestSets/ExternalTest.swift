@@ -166,6 +166,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
 
+  package var hasEvidence: Bool { predictions.keys.contains(where: isEvidence) }
+
   /// Removes the results of models that have been replaced since they were tested.
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
     for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {

@@ -43,7 +43,7 @@ extension StudyDirectory {
       warn("left out \(line)")
     }
     try store(test, warn: warn)
-    return test.predictions.keys.contains(where: test.isEvidence)
+    return test.hasEvidence
   }
 }
 

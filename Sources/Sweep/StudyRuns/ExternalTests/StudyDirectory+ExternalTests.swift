@@ -62,7 +62,9 @@ extension StudyDirectory {
       var test = test
       test.name = Self.name(of: test, among: others)
       if let earlier = others.first(where: { $0.name == test.name }) { test.keepOtherModels(of: earlier) }
-      let tests = others.filter { $0.name != test.name } + [test]
+      // Nothing could remove a test whose images were all excluded, and later models would repeat it.
+      let isKept = test.hasEvidence || study.external.contains(where: test.dataset.hasSameImages)
+      let tests = others.filter { $0.name != test.name } + (isKept ? [test] : [])
       try DurableFile.write(try JSONEncoder.stable.encode(tests), to: testsFile.path)
     }
   }

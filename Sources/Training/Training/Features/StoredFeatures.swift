@@ -47,8 +47,9 @@ final class StoredFeatures {
     -> (Range<Int>) -> any StoredOutputs
   {
     let (first, total) = position ?? (0, edited.count)
+    let title = position == nil ? "pairs" : "evaluating on changed images"
     return EditedFeatures(of: edited) { [self] source, network in
-      try progress.computingFeatures(for: position == nil ? "pairs" : "evaluating on changed images") { handler in
+      try progress.computingFeatures(for: title, areReused: position == nil || progress.sharesTestImages) { handler in
         try cache.features(ofEdited: source, from: sets, by: network) { progress in
           var whole = progress
           whole.images = progress.images.map { (first + $0.done, total) }
