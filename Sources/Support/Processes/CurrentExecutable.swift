@@ -2,7 +2,7 @@ import Files
 import Foundation
 
 package enum CurrentExecutable {
-  package static let version = "4.0.0"
+  package static let version = "5.0.0"
 
   package static let path: String = {
     let link = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")

@@ -31,7 +31,7 @@ extension EndToEndTests {
     /// Writes the tables of an output directory again, and expects all that a release has written into them.
     /// Since 5.0, their intervals count patients, and the first screen marks the ensemble on an external test set. If
     /// that is small, it takes nothing from models that beat chance before.
-    private func expectSameTables(in sandbox: StudySandbox, hasPatients: Bool) throws {
+    private func expectSameTables(in sandbox: StudySandbox, hasPatientsBefore5: Bool) throws {
       let files = Self.tables.map(sandbox.file)
       let promised = try files.map { try PromisedOutput($0) }
       for file in files {
@@ -43,7 +43,7 @@ extension EndToEndTests {
           let isInterval = file.pathExtension == "csv" && line.contains(/^\w+_(lower|upper)\[\d+\] was/)
           let isOfExternalSet =
             line.hasSuffix("was * recommended, and is recommended") || line.hasPrefix(".trials_at_chance[")
-          return !(hasPatients && (isInterval || isOfExternalSet))
+          return !(hasPatientsBefore5 && (isInterval || isOfExternalSet))
         }
         #expect(broken == [], "\(file.lastPathComponent)")
       }
@@ -63,7 +63,7 @@ extension EndToEndTests {
       let store = try Data(contentsOf: sandbox.file(StudyStore.fileName))
       let status = try sandbox.run("status", "output", "--json")
       try expect(PromisedOutput(json: Data(status.output.utf8)), toKeep: "status.json", in: sandbox)
-      try expectSameTables(in: sandbox, hasPatients: fixture == .masks)
+      try expectSameTables(in: sandbox, hasPatientsBefore5: fixture == .masks && release != .version5)
       let report = try sandbox.succeed("report", "output")
       #expect(!report.errors.contains("warning"), "\(report.errors)")
       #expect(try Data(contentsOf: sandbox.file(StudyStore.fileName)) == store)
@@ -116,7 +116,7 @@ extension EndToEndTests {
     func `study with many settings is read, and its trials keep their identities`(release: Release) throws {
       let sandbox = try Fixture.settings.sandbox(of: release)
       try expectSameIdentities(in: sandbox.output)
-      try expectSameTables(in: sandbox, hasPatients: true)
+      try expectSameTables(in: sandbox, hasPatientsBefore5: release != .version5)
     }
 
     @Test func `TensorBoard gets the worst-group accuracy of the tables, pooled over the folds`() throws {
@@ -260,7 +260,7 @@ extension EndToEndTests {
       let migration: StoreFormat.Migration = { try $0.execute(statements) }
       let format = StoreFormat(firstVersion: current.firstVersion - 1, migrations: current.migrations + [migration])
       _ = try StudyStore(StoredStudy(directory: sandbox.output, format: format))
-      try expectSameTables(in: sandbox, hasPatients: false)
+      try expectSameTables(in: sandbox, hasPatientsBefore5: false)
       try expectResumption(of: .version3, in: sandbox, by: ["output"])
     }
   }

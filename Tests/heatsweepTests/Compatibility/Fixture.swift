@@ -19,7 +19,7 @@ enum Fixture: String {
   case masks
 
   /// A study with sites, groups, a finished search and many settings of arms, without images and models. Since 4.0,
-  /// it also has the center as a region.
+  /// it also has the center as a region, and since 5.0, an arm that ignores concepts.
   case settings
 
   /// The reference of the manual, the shipped study files and a host file.

@@ -5,6 +5,7 @@ import TestKit
 enum Release: String, CaseIterable {
   case version3 = "3.0"
   case version4 = "4.0"
+  case version5 = "5.0"
 
   /// The folder with the archives of the fixtures, and their checksums.
   var folder: URL { repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/\(rawValue)") }
@@ -13,6 +14,7 @@ enum Release: String, CaseIterable {
     switch self {
     case .version3: 4
     case .version4: 5
+    case .version5: 6
     }
   }
 }
