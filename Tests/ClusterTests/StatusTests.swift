@@ -60,6 +60,14 @@ struct StudyStatusTests {
       ])
   }
 
+  @Test(arguments: [0, 1]) func `study that was stopped after its last trial stays so`(cancelled: Int) throws {
+    var status = try StatusSample.status { $0.state = .stopped }
+    (status.trials.diverged, status.trials.failed) = (0, 0)
+    (status.trials.done, status.trials.cancelled) = (10 - cancelled, cancelled)
+    status.end()
+    #expect(status.state == .stopped)
+  }
+
   @Test(arguments: [
     (10, 0, 0, StudyState.complete), (9, 0, 0, .stopped), (3, 0, 7, .incomplete), (0, 0, 10, .incomplete),
     (8, 1, 1, .failed), (7, 1, 1, .stopped),

@@ -94,7 +94,8 @@ import Testing
       #expect(try stored.prepare(seed: 1).test.count == 12)
       stored.rules = nil
       let prepared = try stored.prepare(seed: 1)
-      #expect(prepared.test.count == 13 && prepared.hasWarning("the splits are not independent"))
+      let leak = try #require(prepared.summary.warnings.first { $0.text.contains("the splits are not independent") })
+      #expect(prepared.test.count == 13 && leak.topic == .leak && leak.canOverturnConclusion)
     }
   }
 

@@ -155,6 +155,22 @@ import Testing
     }
   }
 
+  @Test func `rare label needs patients in its DICOM headers, and counterexamples need none`() throws {
+    try ImageFolder.withNoise([]) { folder in
+      for number in 0..<212 {
+        let name = number < 200 ? "\(number).dcm" : "extra/\(number % 2)/\(number).dcm"
+        try folder.write(noisyDICOM(seed: number, patient: number < 184 ? "id\(number)" : ""), to: name)
+      }
+      try folder.write("image,rare,other", (0..<200).map { "\($0).dcm,\($0 < 184 ? 0 : 1),\($0 % 2)" }, to: "t.csv")
+      var labels = try settings("table: t.csv\nlabels: [rare, other]", in: folder.url)
+      labels.label = "rare"
+      let ofLabel = try labels.prepare(seed: 1)
+      #expect(!ofLabel.summary.arePatientsStated)
+      try folder.write("image,label", (0..<184).map { "\($0).dcm,\($0 < 150 ? 0 : 1)" }, to: "t.csv")
+      #expect(try folder.prepare("table: t.csv\ncounterexamples: extra").summary.arePatientsStated)
+    }
+  }
+
   @Test(arguments: [("{patient}.dcm", true), ("{patient}_*", false)])
   func `numbers that restart in each class are no patients`(pattern: String, isRefused: Bool) throws {
     try ImageFolder.withNoise([]) { folder in

@@ -170,6 +170,20 @@ import Testing
     }
   }
 
+  @Test func `masks of an interrupted command are written again`() throws {
+    try Self.withFolder { folder in
+      let sets = ImageSets(
+        training: Self.images(70, seed: 1), validation: Self.images(2, seed: 2), test: Self.images(2, seed: 3))
+      let files = MaskFiles(of: .object, directory: folder, sets: sets, files: nil)
+      let regions = { (positions: [Int]) in positions.map { _ in (0..<32 * 32).map { $0 < 500 } } }
+      #expect(throws: CancellationError.self) {
+        try files.write(regions: { if $0.count < 64 { throw CancellationError() } else { regions($0) } })
+      }
+      let (_, count) = try files.write(regions: regions)
+      #expect(count == 74)
+    }
+  }
+
   @Test func `copies keep patients that have no names`() throws {
     try Self.withFolder { folder in
       try Self.writePhotos(in: folder)

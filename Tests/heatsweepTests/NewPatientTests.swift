@@ -61,7 +61,9 @@ extension EndToEndTests {
         data: "table: scans/images.csv, region: none, split: {folds: 3}", arms: "{name: a}",
         settings: "epochs: 1\ntrials_per_arm: 3")
       try sandbox.succeed("export", "output", "--output", "model.onnx")
-      #expect(try Data(contentsOf: url("model.onnx")).contains(Data(#""rare""#.utf8)))
+      let file = String(decoding: try Data(contentsOf: url("model.onnx")), as: UTF8.self)
+      let lists = file.matches(of: /(\w*views)[^\[]{1,4}(\[[^\]]*\])/).map { "\($0.1) \($0.2)" }
+      #expect(lists.sorted() == [#"common_views ["front","side"]"#, #"views ["front","rare","side"]"#])
     }
 
     @Test func `volumes without masks are classified by the slices that show the lesion`() throws {

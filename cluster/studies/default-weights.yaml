@@ -1,5 +1,5 @@
 # Chooses the default weight of each loss by `validation_robust_accuracy` in results.csv, as the mean over five seeds and
-# three kinds of shortcuts. Test images play no part, so there are only a few. For the result, see ../evidence.md.
+# three kinds of shortcuts. Test images play no part, so there are only a few. For a summary, see ../evidence.md.
 # Before the first run: python3 scripts/bench-peers/artifacts.py --only weights-decoy --only weights-stamp
 name: default-weights
 question: Which weight of each loss gives the highest accuracy if the shortcut misleads?

@@ -9,7 +9,7 @@ A simulated user sends the clicks to the editor, each on the center of a random 
 get wrong at that time. Each figure is the mean IoU of the written masks with the drawn ones, in the size of the files,
 on the images that were neither on that page nor had a mask. The samples differ in the clicks and in the given masks.
 
-The results are in cluster/evidence.md.
+The results are summarized in cluster/evidence.md.
 """
 
 import argparse

@@ -4,7 +4,7 @@
     fine_tuning.py [STUDY]... [--prepare] [--heatsweep PROGRAM] [--directory DIRECTORY]
 
 Downloads the datasets from GitHub, runs the studies, and prints the mean results of each arm; --prepare only writes images and study files.
-The results for the rates are in cluster/evidence.md. Needs git, NumPy and Pillow. The datasets serve for measurements, under the terms of their authors.
+The results for the rates are summarized in cluster/evidence.md. Needs git, NumPy and Pillow. The datasets serve for measurements, under the terms of their authors.
 """
 
 import argparse

@@ -3,8 +3,8 @@
 
     samplers.py [--bench PROGRAM] [--trials N] [--seeds N]
 
-Needs optuna, scikit-learn, scipy and torch, and the program heatsweep-bench, which scripts/bench builds. Prints a table for the manual's
-evidence.md: the median of the lowest value that each search has found, and the one-sided Mann-Whitney p for heatsweep being worse than the
+Needs optuna, scikit-learn, scipy and torch, and the program heatsweep-bench, which scripts/bench builds. Prints a
+table: the median of the lowest value that each search has found, and the one-sided Mann-Whitney p for heatsweep being worse than the
 better sampler of Optuna. All samplers have their default settings.
 """
 

@@ -60,6 +60,8 @@ package struct MaskFiles {
     keptValues = keepsOldMasks ? format.segments.filter { $0.region != .inside }.map(\.value) : []
   }
 
+  private var written: WrittenMasks { WrittenMasks(of: subject, in: directory) }
+
   /// The mask values of irrelevant regions; empty if the masks mark objects.
   package var irrelevantValues: [UInt8] { subject == .irrelevant ? keptValues + [Self.markedValue] : [] }
 
@@ -73,7 +75,7 @@ package struct MaskFiles {
     examples: Set<Int> = [], regions: ([Int]) throws -> [[Bool]], report: (String) -> Void = { _ in }
   ) throws -> (files: PseudoMaskManifest.Location, markedCount: Int) {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split, $0) } }
-    let written = WrittenMasks(of: subject, in: directory)
+    try ConfinedDirectory(directory).check(subject.folderName)
     try written.requireUnchanged()
     var entries: [Entry] = []
     while entries.count < images.count {
@@ -87,7 +89,6 @@ package struct MaskFiles {
       }
       entries += try results.map { try $0.get() }
     }
-    try written.record()
     try writeAnnotations(of: entries)
     let folder = directory.appending(path: subject.folderName).standardizedFileURL
     let names = examples.sorted().map { entries[$0].fileName }
@@ -114,7 +115,7 @@ package struct MaskFiles {
       let colorType: PNGWriter.ColorType = images.format.channels == 1 ? .gray : .rgb
       try writePNG(images.bytes(of: index), size, colorType, to: "images/\(fileName)")
     }
-    try writePNG(mask, size, .gray, to: "\(subject.folderName)/\(fileName)")
+    try writePNG(mask, size, .gray, to: "\(subject.folderName)/\(fileName)") { try written.record($0, named: fileName) }
     let marked = COCOAnnotations.Region(Self.markedValue, in: mask, size)
     return Entry(split: split, index: index, fileName: fileName, size: size, region: marked)
   }
@@ -169,11 +170,15 @@ package struct MaskFiles {
     return name.isEmpty && !images.patientIndices.isEmpty ? "unnamed \(images.patientIndices[index])" : name
   }
 
-  private func writePNG(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws
-  {
+  private func writePNG(
+    _ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String,
+    willWrite: (Data) throws -> Void = { _ in }
+  ) throws {
     try ConfinedDirectory(directory).check(path)
     let url = directory.appending(path: path)
     try url.deletingLastPathComponent().makeDirectory(depth: path.count { $0 == "/" })
-    try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType).write(to: url)
+    let file = try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType)
+    try willWrite(file)
+    try file.write(to: url, options: .atomic)
   }
 }

@@ -3,7 +3,8 @@ import Documents
 import Files
 import Foundation
 
-/// The digests of the masks in a folder as heatsweep wrote them, so that it replaces none that a user has painted.
+/// A folder of masks with a list of the digests that heatsweep has written, so that it replaces none that a user has
+/// painted.
 package struct WrittenMasks {
   private let folder: URL
 
@@ -11,29 +12,33 @@ package struct WrittenMasks {
     folder = directory.appending(path: subject.folderName)
   }
 
-  private var file: URL { folder.appending(path: "heatsweep-digests.json") }
+  private var list: URL { folder.appending(path: "heatsweep-digests.txt") }
 
   /// Throws `HeatsweepError` if the folder has a mask that `record` has not seen.
   package func requireUnchanged() throws {
-    let fix = "delete the folder, or move it away to keep its masks"
-    let written = try JSONDecoder().decodeIfPresent([String: String].self, at: file, fix: fix) ?? [:]
-    let changed = try digests().filter { written[$0.key] != $0.value }.keys
+    let written = Set(((try? String(contentsOf: list, encoding: .utf8)) ?? "").split(separator: "\n").map(String.init))
+    let changed = try (FileManager.default.subpaths(atPath: folder.path) ?? []).filter { name in
+      let file = folder.appending(path: name)
+      guard name.hasSuffix(".png"), PathKind(of: file.path) == .file else { return false }
+      return try !written.contains(Self.digest(of: Data(contentsOf: file), named: name))
+    }
     guard let first = changed.min() else { return }
     throw HeatsweepError(
       """
       \(folder.relativePath): \(changed.count.counted("mask")) may have been corrected by hand, such as \
-      \(first.safeForLine), and would be replaced; \(fix)
+      \(first.safeForLine), and would be replaced; delete the folder, or move it away to keep its masks
       """)
   }
 
-  func record() throws {
-    try DurableFile.write(JSONEncoder.stable.encode(digests()), to: file.path)
+  /// Adds a mask to the list, on any thread. That comes before writing it, so that an interrupted command can be
+  /// repeated.
+  func record(_ file: Data, named name: String) throws {
+    let descriptor = open(list.path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0o644)
+    guard descriptor >= 0 else { throw FileError(path: list.path, action: "write", code: errno) }
+    try FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+      .write(contentsOf: Data("\(Self.digest(of: file, named: name))\n".utf8))
   }
 
-  private func digests() throws -> [String: String] {
-    let paths = FileManager.default.subpaths(atPath: folder.path) ?? []
-    let masks = paths.filter { $0.hasSuffix(".png") && PathKind(of: folder.appending(path: $0).path) == .file }
-    return try Dictionary(
-      uniqueKeysWithValues: masks.map { ($0, blake2b(try Data(contentsOf: folder.appending(path: $0)))) })
-  }
+  /// The name counts too, since one mask may be copied over another.
+  private static func digest(of file: Data, named name: String) -> String { blake2b(Data(name.utf8) + file) }
 }

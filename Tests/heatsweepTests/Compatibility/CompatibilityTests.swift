@@ -42,7 +42,8 @@ extension EndToEndTests {
         let broken = try old.brokenPromises(in: PromisedOutput(file)).filter { line in
           let isInterval = file.pathExtension == "csv" && line.contains(/^\w+_(lower|upper)\[\d+\] was/)
           let isOfExternalSet =
-            line.hasSuffix("was * recommended, and is recommended") || line.hasPrefix(".trials_at_chance[")
+            line.hasSuffix("was * recommended, and is recommended")
+            || line.hasPrefix(".trials_at_chance[") && sandbox.exists("external.json")
           return !(hasPatientsBefore5 && (isInterval || isOfExternalSet))
         }
         #expect(broken == [], "\(file.lastPathComponent)")

@@ -16,9 +16,6 @@ struct RelatedImages {
   /// Whether the DICOM headers are the source of the patients, since the study file states none.
   let usesHeaders: Bool
 
-  /// Whether the DICOM headers name the patients of all but a tenth of the images of each class.
-  let areHeadersComplete: Bool
-
   /// For each sample, the index of the first sample of its patient or file, before copies join several of them.
   let owners: [Int]
 
@@ -54,7 +51,6 @@ struct RelatedImages {
     self.originals = originals
     let ids = samples.map { TextNormalization.normalizedPatient($0.file.stack.origin.patient) }
     headerPatients = Set(ids.compactMap(\.self)).count > 1 ? ids : []
-    areHeadersComplete = !zip(samples, ids).exceedsTenth(ofClass: \.0.classIndex) { $0.1 == nil }
     usesHeaders =
       !headerPatients.isEmpty && settings.patients == .unstated && !samples.contains(where: \.patient.isNamed)
 

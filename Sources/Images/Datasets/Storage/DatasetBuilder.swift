@@ -31,10 +31,15 @@ struct DatasetBuilder {
   /// Whether the dataset or its DICOM headers name patients.
   var hasPatients: Bool { related.usesHeaders || manifest.entries.contains(where: \.patient.isNamed) }
 
-  /// Whether the dataset names the patients of all but a tenth of each class, apart from counterexamples.
+  /// Whether the dataset or its headers name the patients of all but a tenth of each class, apart from counterexamples.
   private var areNamesComplete: Bool {
-    let own = manifest.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
-    return !own.exceedsTenth(ofClass: \.label) { !$0.patient.isNamed }
+    let extra = CounterexampleGroup.counterexamples.name
+    guard related.usesHeaders else {
+      return !manifest.entries.filter { $0.group != extra }.exceedsTenth(ofClass: \.label) { !$0.patient.isNamed }
+    }
+    return !images.samples.filter { $0.group != extra }.exceedsTenth(ofClass: \.classIndex) {
+      TextNormalization.normalizedPatient($0.file.stack.origin.patient) == nil
+    }
   }
 
   /// Returns the builder for one label of a multi-label dataset.
@@ -223,8 +228,7 @@ struct DatasetBuilder {
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
-    summary.arePatientsStated =
-      settings.patients == .eachFile || (related.usesHeaders ? related.areHeadersComplete : areNamesComplete)
+    summary.arePatientsStated = settings.patients == .eachFile || areNamesComplete
     summary.leakObstacle = leaks.obstacle
     summary.layout = manifest.layoutDescription
     summary.labels = manifest.rawLabels

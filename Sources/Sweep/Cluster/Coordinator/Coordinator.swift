@@ -229,8 +229,8 @@ package final class Coordinator {
       status.end()
       return value
     } catch is StudyControl.Stopped {
-      status.end()
       status.state = .stopped
+      status.end()
       return nil
     } catch {
       status.end(error: "\(error)")

@@ -43,7 +43,9 @@ extension StudyStatus {
   /// Records that the coordinator has stopped. Trials that were running are pending again.
   /// - Parameter error: the error that has ended the study, if any.
   package mutating func end(error: String? = nil) {
-    state = error == nil ? StudyState(endedWith: trials) : .failed
+    // The trials do not show that a study was stopped after the last one, before its report.
+    let lacksReport = state == .stopped && isComplete
+    state = error != nil ? .failed : lacksReport ? .stopped : StudyState(endedWith: trials)
     self.error = error
     trials.pending += trials.running
     trials.running = 0

@@ -149,9 +149,8 @@ extension StudyStatus {
     let isDiskFull = FileManager.default.fileExists(atPath: StudyLogs(of: directory).fullDiskPath)
     let fullDisk = "\(directory.path): no space left on the disk"
     guard study.isRunning else {
+      if let last, last.state == .stopped, last.isComplete { state = .stopped }
       end(error: last?.error)
-      // The study was stopped after its last trial, before its report.
-      if last?.state == .stopped, state == .complete { state = .stopped }
       // A coordinator saves its status when it begins and when it ends.
       let crash = CoordinatorCrash.description(in: directory)
       if last.map({ $0.isRunning || $0.generation != generation }) ?? (crash != nil) {

@@ -54,6 +54,8 @@ extension Pipeline {
     metadata[ModelFormat.key] = "\(ModelFormat.version)"
     metadata["classes"] = try json(classes)
     metadata["views"] = try json(views)
+    // Without one of these, some models average the images instead, which the terms cannot express.
+    metadata["common_views"] = try json(views.filter { view in models.allSatisfy { $0.knowsView(among: [view]) } })
     metadata["cutoffs"] = try json(operatingPoint.cutoffs)
     if classifiesPatients { metadata["patient_cutoffs"] = try json(patientOperatingPoint.cutoffs) }
     metadata["warnings"] = try json(warnings)
