@@ -113,6 +113,14 @@ extension EndToEndTests {
       try sandbox.succeed(command)
     }
 
+    @Test func `masks are written again however a table spells their paths`() throws {
+      try writePhotos(count: 12)
+      let rows = (0..<12).map { "./my photos/\($0.isMultiple(of: 2) ? "ill" : "healthy")/\($0).png,\($0 % 2)\n" }
+      try sandbox.write("image,label\n" + rows.joined(), to: "t.csv")
+      try sandbox.write(sandbox.text("photos.yaml").replacing("folder: my photos", with: "table: t.csv"), to: "t.yaml")
+      for _ in 1...2 { try sandbox.succeed("masks", "t.yaml", "--size", "112") }
+    }
+
     /// Opens the page that a command serves.
     private func open(_ run: ProgramRun, _ announcement: String) throws -> BrowserPage {
       try eventually("the page is served: \(run.errors)") { run.errors.contains(announcement) }

@@ -39,6 +39,9 @@ package struct WrittenMasks {
       .write(contentsOf: Data("\(Self.digest(of: file, named: name))\n".utf8))
   }
 
-  /// The name counts too, since one mask may be copied over another.
-  private static func digest(of file: Data, named name: String) -> String { blake2b(Data(name.utf8) + file) }
+  /// The name counts too, since one mask may be copied over another. A table may spell it with `./`.
+  private static func digest(of file: Data, named name: String) -> String {
+    let path = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
+    return blake2b(Data(path.utf8) + file)
+  }
 }
