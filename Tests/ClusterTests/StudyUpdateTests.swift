@@ -23,7 +23,7 @@ final class StudyUpdateTests {
       name: "n", studyText: text,
       trials: trials.split(separator: " ").map { trial in
         let parts = trial.split(separator: "=").map(String.init)
-        return PlannedTrial(id: parts[0], payload: Data("\(trial) \(text)".utf8), identity: parts[1])
+        return PlannedTrial(id: parts[0], payload: Data("\(trial) \(text)".utf8))
       })
   }
 
@@ -51,7 +51,16 @@ final class StudyUpdateTests {
 
   private func update(to sweep: Sweep) throws {
     let stored = try StoredStudy(directory: directory)
-    try StudyStore(directory: directory, sweep: stored.sweep).update(to: sweep, TrialMatching(of: sweep, in: stored))
+    try StudyStore(directory: directory, sweep: stored.sweep).update(to: sweep, matching(sweep, in: stored))
+  }
+
+  private func matching(_ sweep: Sweep, in stored: StoredStudy) -> TrialMatching {
+    func settings(_ trial: PlannedTrial) -> String {
+      String(String(decoding: trial.payload, as: UTF8.self).split { "= ".contains($0) }[1])
+    }
+
+    let identities: [String?] = stored.allTrials.map { settings($0.plan) }
+    return TrialMatching(of: sweep.trials, in: stored, identities: (sweep.trials.map(settings), identities))
   }
 
   /// Each trial of the study with its result and the content of its directory: `a: result of a, weights of a`.
@@ -141,12 +150,12 @@ final class StudyUpdateTests {
   @Test func `ID of a stored trial with other settings is a conflict`() throws {
     try create(sweep("a=1 b=2"), finished: ["a"])
     let stored = try StoredStudy(directory: directory)
-    #expect(try TrialMatching(of: sweep("a=5 b=6"), in: stored).conflictingIDs == ["a", "b"])
+    #expect(try matching(sweep("a=5 b=6"), in: stored).conflictingIDs == ["a", "b"])
     // The stored trial may have got another ID.
-    #expect(try TrialMatching(of: sweep("a=5 old=1 b=2"), in: stored).conflictingIDs == [])
+    #expect(try matching(sweep("a=5 old=1 b=2"), in: stored).conflictingIDs == [])
     // The ID of a result that was left out is still taken.
     try update(to: sweep("b=2"))
-    #expect(try TrialMatching(of: sweep("a=5 b=2"), in: StoredStudy(directory: directory)).conflictingIDs == ["a"])
+    #expect(try matching(sweep("a=5 b=2"), in: StoredStudy(directory: directory)).conflictingIDs == ["a"])
   }
 
   @Test func `attempts from before an edit are not accepted`() throws {

@@ -130,8 +130,9 @@ struct ChoiceTests {
 
   @Test func `edit of any choice changes all trials of a Bayesian search`() throws {
     let fields = "sampler: bayesian\noptimizer: {choice: [adam, sgd]}\nweight_decay: "
-    for (before, after) in try zip(study(fields + "0.1").trials(), study(fields + "0.2").trials()) {
-      #expect(before.identity != after.identity)
+    let (before, after) = try (study(fields + "0.1"), study(fields + "0.2"))
+    for (old, new) in zip(before.trials(), after.trials()) {
+      #expect(before.identity(of: old) != after.identity(of: new))
     }
   }
 

@@ -93,6 +93,18 @@ import TrialTestKit
     expectRefused("another rate", because: "it belongs to another trial", #_sourceLocation)
   }
 
+  @Test func `checkpoint of version 5 is recognized by the ID of its trial`() throws {
+    let saved = try Safetensors(data: contents, name: "checkpoint")
+    let progress = try #require(saved.metadata["progress"])
+      .replacing(#""trialIdentity":"\#(trial.identity)""#, with: #""identity":"of another kind""#)
+    try #require(progress.contains("of another kind"))
+    try Safetensors(tensors: saved.tensors, metadata: ["progress": progress]).withDigest.write(to: file)
+    #expect(try load().epochs.count == 1)
+    var other = trial
+    other.id = "other"
+    #expect(throws: WeightsError.self) { try Checkpoint(url: file).load(other) }
+  }
+
   @Test func `checkpoint without metadata is rejected`() throws {
     let file = try Safetensors(data: contents, name: "checkpoint")
     #expect(Set(file.metadata.keys) == ["progress", "blake2b"])

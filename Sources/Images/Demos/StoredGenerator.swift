@@ -2,7 +2,7 @@ import Datasets
 import Files
 import Images
 
-/// The form in which trials store the settings of a demo. The key `cardiac` is part of their identity.
+/// The form in which trials store the settings of a demo.
 package enum StoredGenerator: Codable, Sendable, Equatable {
   case cardiac(CardiacImages)
   case decoys(RemovedDemo)

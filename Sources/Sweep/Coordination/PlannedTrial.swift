@@ -11,15 +11,10 @@ package struct PlannedTrial: Sendable, Equatable {
   /// The settings of the trial, which the cluster does not interpret. The same study must always give the same bytes.
   package let payload: Data
 
-  /// A digest of everything that determines the result, which is kept as long as this digest stays the same.
-  package let identity: String
-
-  /// - Parameter identity: by default, the ID.
-  package init(number: Int = 0, id: String, payload: Data, identity: String? = nil) {
+  package init(number: Int = 0, id: String, payload: Data) {
     self.number = number
     self.id = id
     self.payload = payload
-    self.identity = identity ?? id
   }
 }
 

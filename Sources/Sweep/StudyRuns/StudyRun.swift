@@ -64,7 +64,10 @@ package struct StudyRun: Sendable {
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
     guard !isUnchanged, let stored = try? StoredStudy(directory: directory) else { return fresh }
     let storedTrials = try stored.plannedTrials()
-    return try plan(continued, trials: continued.trials(reusingHyperparametersOf: storedTrials, of: previous))
+    let trials = continued.trials(reusingHyperparametersOf: storedTrials, of: previous)
+    // Equal values may be stored as other bytes, since a migration need not order keys as the encoder does.
+    let isStored = continued == previous && trials == storedTrials && file.text == header.studyText
+    return try isStored ? (continued, trials, stored.sweep) : plan(continued, trials: trials)
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.

@@ -18,21 +18,18 @@ extension Sweep {
       analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)), trials: planned)
   }
 
-  /// Returns a copy with new paths of files. Each trial keeps its `identity` (input digest), and so its result.
+  /// Returns a copy with new paths of files, which are no part of a trial's identity, so that it keeps its result.
   func relocated(study: Study, trials movedTrials: [Trial]) throws -> Sweep {
     precondition(movedTrials.count == trials.count)
-    let planned = try zip(trials, movedTrials).map { old, moved in
-      PlannedTrial(id: old.id, payload: try moved.payload(), identity: old.identity)
-    }
     return try Sweep(
       name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,
-      trials: planned)
+      trials: movedTrials.map(PlannedTrial.init))
   }
 }
 
 extension PlannedTrial {
   init(_ trial: Trial) throws {
-    self.init(number: trial.number, id: trial.id, payload: try trial.payload(), identity: trial.identity)
+    self.init(number: trial.number, id: trial.id, payload: try trial.payload())
   }
 }
 

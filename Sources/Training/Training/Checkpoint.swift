@@ -19,8 +19,9 @@ package struct Checkpoint {
   private struct Metadata: Codable {
     let trialID: String
 
-    /// See `Trial.identity`. A checkpoint that was saved with other settings is never resumed.
-    let identity: String
+    /// See `Trial.identity`. A checkpoint that was saved with other settings is never resumed. It is `nil` before
+    /// version 6.0, whose checkpoints are recognized by `trialID`.
+    let trialIdentity: String?
 
     let trainingVersion: Int
     let optimizerSteps: Int
@@ -81,7 +82,7 @@ package struct Checkpoint {
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
-      trialID: trial.id, identity: trial.identity, trainingVersion: TrainingVersion.current,
+      trialID: trial.id, trialIdentity: trial.identity, trainingVersion: TrainingVersion.current,
       optimizerSteps: state.optimizer.state.steps, random: state.random,
       epochs: state.epochs, currentEpoch: state.currentEpoch, groupLogWeights: state.groupLogWeights?.array,
       trainingSeconds: state.trainingSeconds,
@@ -106,7 +107,9 @@ package struct Checkpoint {
     }
     guard file.hasValidDigest else { throw error("the digest does not match the contents") }
     let metadata = try metadata(text)
-    guard metadata.identity == trial.identity else { throw error("it belongs to another trial, \(metadata.trialID)") }
+    guard metadata.trialIdentity.map({ $0 == trial.identity }) ?? (metadata.trialID == trial.id) else {
+      throw error("it belongs to another trial, \(metadata.trialID)")
+    }
     if let reason = (0...trial.arm.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
     // A model that two versions have trained would be comparable with no other.
     guard metadata.trainingVersion == TrainingVersion.current else {

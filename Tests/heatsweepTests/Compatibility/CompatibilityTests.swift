@@ -116,7 +116,18 @@ extension EndToEndTests {
     @Test(arguments: Release.allCases)
     func `study with many settings is read, and its trials keep their identities`(release: Release) throws {
       let sandbox = try Fixture.settings.sandbox(of: release)
-      try expectSameIdentities(in: sandbox.output)
+      let directory = try StudyDirectory(sandbox.output)
+      let identities = try directory.stored.trials.map {
+        directory.study.identity(of: try Trial(payload: $0.plan.payload))
+      }
+      // With other identities, checkpoints would be refused.
+      let expected: [Release: Substring] = [
+        .version3: "d3bd5e60c847b52a", .version4: "c00f5f54bdbad724", .version5: "1f30452c9ddc50c7",
+      ]
+      #expect(sha256(identities.joined().utf8).prefix(16) == expected[release])
+      // A study that grows must find its stored trials.
+      let planned = directory.study.trials().map(directory.study.identity)
+      #expect(identities.starts(with: planned))
       try expectSameTables(in: sandbox, hasPatientsBefore5: release != .version5)
     }
 
@@ -140,14 +151,6 @@ extension EndToEndTests {
       let report = try StudyDirectory(sandbox.output).report()
       let swapped = report.analysis.experiments.flatMap(\.arms).filter { $0.mean(of: .swapAccuracy) != nil }
       #expect(swapped.map { $0.cannotSeeEdit(of: .swapAccuracy) } == [false, true])
-    }
-
-    /// With other identities, a study file would conflict with its own results, and checkpoints would be refused.
-    private func expectSameIdentities(in output: URL) throws {
-      for stored in try StoredStudy(directory: output).trials {
-        let identity = try Trial(payload: stored.plan.payload).identity
-        #expect(identity == stored.plan.identity, "\(output.path): \(stored.id)")
-      }
     }
 
     // MARK: Study files, host files and commands are accepted

@@ -140,7 +140,7 @@ extension EndToEndTests {
       let study = try StudyDirectory(sandbox.output).study
       let planned = try study.trials().map { derived in
         let trial = try #require(study.applying(["learning_rate": .number(7e-4)], to: derived))
-        return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
+        return PlannedTrial(id: trial.id, payload: try trial.payload())
       }
       let sweep = try Sweep(
         name: study.name, studyText: Self.study, resolvedStudy: stored.sweep.resolvedStudy,

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 
 /// Something that recurs in the images of a dataset and predicts their class, such as a letter or a kind of lesion.
@@ -57,6 +58,9 @@ package struct Concepts: Codable, Sendable, Equatable {
       && presence.count == positions.count && positions.count <= Self.maxImageCount
       && cells.bytes(count: positions.count * rows * columns) != nil
   }
+
+  /// The SHA-256 of the regions of all concepts, including those that are not selected.
+  package var digest: String { sha256(cells.bytes(count: positions.count * rows * columns) ?? []) }
 
   package func selecting(_ numbers: [Int]) -> Concepts {
     var selected = self

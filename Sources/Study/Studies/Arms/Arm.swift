@@ -6,7 +6,7 @@ import Search
 /// A group of models that are trained with the same settings. An experiment compares its arms with each other.
 ///
 /// `model` and all properties after it are settings of the study file, with their defaults filled in. Each setting has
-/// an entry in `ArmSetting.all`, which parses the setting, shows it in tables, and hashes it into `Trial.identity`.
+/// an entry in `ArmSetting.all`, which parses the setting and shows it in tables, and one in `Trial.identity`.
 ///
 /// The properties always describe a single trainable configuration, even if the arm has a hyperparameter search, which
 /// is stored in separate properties. For example, `optimizer: {choice: [adam, sgd]}` gives an arm with

@@ -27,20 +27,15 @@ extension ArmSetting {
     return setting
   }()
 
-  static let startFrom: ArmSetting = {
-    var setting = ArmSetting(
-      "start_from", \.startFrom, title: "first configurations",
-      """
-      A list of configurations that a search [tries first](searching.md#refining-a-search), like Ray Tune's \
-      `points_to_evaluate`, such as `[{learning_rate: 0.003, mitigation.weight: 2}]`; `none` by default. The values \
-      that a configuration lacks are sampled.
-      """,
-      columns: [.list("start_from", ifEmpty: "none") { $0.startFrom.map(\.yamlText) }],
-      checkedBy: { _ = try $0.configurations() })
-    // The values that a trial starts from are hashed as its other settings.
-    setting.isHashed = false
-    return setting
-  }()
+  static let startFrom = ArmSetting(
+    "start_from", \.startFrom, title: "first configurations",
+    """
+    A list of configurations that a search [tries first](searching.md#refining-a-search), like Ray Tune's \
+    `points_to_evaluate`, such as `[{learning_rate: 0.003, mitigation.weight: 2}]`; `none` by default. The values \
+    that a configuration lacks are sampled.
+    """,
+    columns: [.list("start_from", ifEmpty: "none") { $0.startFrom.map(\.yamlText) }],
+    checkedBy: { _ = try $0.configurations() })
 
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
@@ -67,7 +62,7 @@ extension ArmSetting {
       `model` names or contains, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
       columns: [.text("weights") { $0.weights?.title ?? "random" }],
-      hashInput: { arm in arm.weights.map { $0.digest ?? "" } }, checkedBy: { _ = try $0.weightsSpecifier() }),
+      checkedBy: { _ = try $0.weightsSpecifier() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
       """
@@ -250,14 +245,12 @@ extension ArmSetting {
   ]
 
   private static let searchSettings: [ArmSetting] = [
-    // Only whether the sampler is Bayesian is hashed into `Trial.identity`. The values that `random` and `sobol` sample
-    // are known in advance, and are hashed as the trial's other settings.
     .choice(
       "sampler", \.sampler,
       """
       The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
       (default), `sobol` (quasi-random), or `bayesian` (learns from finished trials).
-      """, hashInput: { $0.isAdaptive }),
+      """),
     startFrom,
     .choice(
       "pruner", \.pruner,

@@ -3,12 +3,11 @@ import Documents
 /// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
 ///
 /// All code that loops over the settings uses `ArmSetting.all`: the parser of study files, the manual, grid searches,
-/// the validation and hashing of trials, the columns of tables, and the report.
+/// the validation of trials, the columns of tables, and the report.
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
-  typealias PropertyValue = Encodable & Equatable & Sendable
-  typealias HashInput = @Sendable (Arm) -> any PropertyValue
+  typealias PropertyValue = Equatable & Sendable
 
   package let definition: FieldDefinition
   package let property: any PartialKeyPath<Arm> & Sendable
@@ -32,12 +31,6 @@ package struct ArmSetting: Sendable {
   /// files, which `ArmReader` and `ArmModel` read instead.
   private(set) var reader: Setting<Arm>?
 
-  /// Returns the value of the setting that is hashed into `Trial.identity`; by default, the whole property of `Arm`.
-  let hashInput: HashInput
-
-  /// Whether the setting is a part of `Trial.identity`.
-  var isHashed = true
-
   /// Returns whether the setting has an effect on a given network architecture.
   var appliesToModel: @Sendable (ModelKind) -> Bool = { _ in true }
 
@@ -51,7 +44,7 @@ package struct ArmSetting: Sendable {
   init(
     _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
     requiresGradientDescent: Bool = false, _ documentation: String, columns: [SettingColumn],
-    numericSettings: [NumericSetting] = [], hashInput: HashInput? = nil,
+    numericSettings: [NumericSetting] = [],
     checkedBy check: @escaping @Sendable (DocumentField) throws -> Void
   ) {
     definition = FieldDefinition(name, documentation)
@@ -61,7 +54,6 @@ package struct ArmSetting: Sendable {
     self.columns = columns
     self.numericSettings = numericSettings
     self.check = check
-    self.hashInput = hashInput ?? { $0[keyPath: property] }
     areEqual = { $0[keyPath: property] == $1[keyPath: property] }
   }
 
@@ -69,12 +61,11 @@ package struct ArmSetting: Sendable {
   init<Parsed: PropertyValue>(
     _ name: String, _ property: WritableProperty<Parsed>, title: String? = nil, requiresGradientDescent: Bool = false,
     _ documentation: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [],
-    hashInput: HashInput? = nil,
     parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation, columns: columns,
-      numericSettings: numericSettings, hashInput: hashInput, checkedBy: { _ = try parse($0) })
+      numericSettings: numericSettings, checkedBy: { _ = try parse($0) })
     reader = Setting(name, documentation) { $0[keyPath: property] = try parse($1) }
   }
 
@@ -102,12 +93,11 @@ package struct ArmSetting: Sendable {
   /// Returns a setting whose value is a case of an enumeration.
   static func choice<Choice: PropertyValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ documentation: String, hashInput: HashInput? = nil
+    _ documentation: String
   ) -> ArmSetting {
     ArmSetting(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation,
-      columns: [.text(name) { $0[keyPath: property].rawValue }], hashInput: hashInput,
-      parsedBy: { try $0.choice(Choice.self) })
+      columns: [.text(name) { $0[keyPath: property].rawValue }], parsedBy: { try $0.choice(Choice.self) })
   }
 }
 

@@ -10,21 +10,6 @@ package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   /// Mean squared error between sigmoid(logits) and the one-hot label. The paper that heatsweep replicates combines
   /// this loss with its heatmap loss.
   case meanSquaredError = "mse"
-
-  /// The name in stored trials, which is that of version 3.0, so that they keep their `identity`.
-  private var storedName: String { self == .normalizedSigmoidCrossEntropy ? "sigmoid_cross_entropy" : rawValue }
-
-  package init(from decoder: any Decoder) throws {
-    let name = try String(from: decoder)
-    guard let loss = Self.allCases.first(where: { $0.storedName == name }) else {
-      throw DecodingError.dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: "unknown loss"))
-    }
-    self = loss
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    try storedName.encode(to: encoder)
-  }
 }
 
 /// The initialization of the layer that computes the logits. Both cases scale the same random numbers differently.

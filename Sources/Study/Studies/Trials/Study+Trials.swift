@@ -12,12 +12,10 @@ extension Study {
     var trials: [Trial] = []
     for experiment in experiments {
       for arm in experiment.arms {
-        let digest = arm.alternativesDigest
         let usedPrecision = experiment.usedPrecision(of: arm)
         for replicate in 0..<experiment.searchTrialCount(of: arm) {
           let id = trialID(replicate: replicate, of: arm, in: experiment)
           var trial = trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment)
-          trial.alternativesDigest = digest
           trial.experiment.usedPrecision = usedPrecision
           trials.append(trial)
         }
@@ -41,11 +39,11 @@ extension Study {
     var overrides: [String: SettingValues] = [:]
     for resampled in storedStudy.trials() {
       guard let values = storedValues[resampled.id], values != resampled.sampledValues else { continue }
-      overrides[resampled.identity] = values
+      overrides[storedStudy.identity(of: resampled)] = values
     }
     guard !overrides.isEmpty else { return trials() }
     return trials().map { trial in
-      overrides[trial.identity].flatMap { applying($0, to: trial) } ?? trial
+      overrides[identity(of: trial)].flatMap { applying($0, to: trial) } ?? trial
     }
   }
 

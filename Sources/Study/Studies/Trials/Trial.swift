@@ -39,9 +39,6 @@ package struct Trial: Codable, Sendable, Equatable {
   /// For a final trial of a search, the `round` of the best configuration, which it trains again; otherwise `nil`.
   package var winnerRound: Int?
 
-  /// The SHA-256 digest of the settings of all `Arm.alternatives` if `hasDeferredChoice`; otherwise `nil`.
-  var alternativesDigest: String?
-
   /// The SIMD instruction set that the worker must use; `nil` for the widest one that its CPU has.
   package var instructionSet: InstructionSet?
 
@@ -81,9 +78,6 @@ package struct Trial: Codable, Sendable, Equatable {
 
   /// Whether the trial's hyperparameters come from a Bayesian sampler that has not chosen them yet.
   package var hasUnsampledValues: Bool { hasDeferredValues && sampledValues.isEmpty }
-
-  /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
-  var hasDeferredChoice: Bool { alternativesDigest != nil }
 }
 
 package enum RequiredDevice: String, Codable, Sendable {

@@ -14,7 +14,8 @@ package struct StoreFormat: Sendable {
   package typealias Migration = @Sendable (Database) throws -> Void
 
   /// The format that this program writes. To change a table or a stored type, append a migration.
-  package static let current = StoreFormat(firstVersion: 300, migrations: [migrateFromVersion3, migrateFromVersion4])
+  package static let current = StoreFormat(
+    firstVersion: 300, migrations: [migrateFromVersion3, migrateFromVersion4, migrateFromVersion5])
 
   /// The oldest version that is read, whose tables are `StoreSchema.tables`.
   package let firstVersion: Int

@@ -75,8 +75,7 @@ extension Database {
 
 extension StoredTrial {
   fileprivate init(_ row: Row) throws {
-    let plan = try PlannedTrial(
-      number: row["number"], id: row["id"], payload: row["payload"], identity: row["identity"])
+    let plan = try PlannedTrial(number: row["number"], id: row["id"], payload: row["payload"])
     try self.init(
       plan, state: TrialState(rawValue: row["state"]) ?? .pending, attempts: row["attempts"],
       openAttempts: (row["open_attempts"] as String).split(separator: " ").compactMap { Int($0) })

@@ -15,19 +15,21 @@ package struct TrialMatching: Sendable {
   /// The IDs that belong to different trials in the stored and the edited study, which prevents the update.
   package let conflictingIDs: [String]
 
-  /// - Parameter added: the trials that follow those of the sweep; see `TrialAddition`.
-  package init(of sweep: Sweep, adding added: [PlannedTrial] = [], in stored: StoredStudy) {
-    edited = sweep.trials + added
+  /// - Parameters:
+  ///   - edited: the trials of the edited sweep, followed by any that were added to it; see `TrialAddition`.
+  ///   - identities: digests of all that determines the result of each edited trial, and of `stored.allTrials`.
+  package init(of edited: [PlannedTrial], in stored: StoredStudy, identities: (edited: [String], stored: [String?])) {
+    self.edited = edited
     let all = stored.allTrials
     let allByID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
     var storedNumbers = edited.map { trial in
-      allByID[trial.id].flatMap { $0.plan.identity == trial.identity ? $0.number : nil }
+      allByID[trial.id].flatMap { identities.stored[$0.number] == identities.edited[trial.number] ? $0.number : nil }
     }
     var unmatched = Set(all.indices).subtracting(storedNumbers.compactMap(\.self))
     // The numbers are in descending order, so that `popLast` takes the lowest one.
-    var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { all[$0].plan.identity }
+    var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { identities.stored[$0] }
     for trial in edited where storedNumbers[trial.number] == nil {
-      guard let number = renamed[trial.identity]?.popLast() else { continue }
+      guard let number = renamed[identities.edited[trial.number]]?.popLast() else { continue }
       storedNumbers[trial.number] = number
       unmatched.remove(number)
     }
@@ -203,9 +205,9 @@ extension Database {
     try writeRows(
       of: "trial",
       """
-      INSERT INTO trial (number, id, identity, payload, state, attempts, failures, last_failed_attempt)
-      VALUES (?, ?, ?, ?, 'pending', 0, 0, 0)
-      """, [trial.number, trial.id, trial.identity, trial.payload])
+      INSERT INTO trial (number, id, payload, state, attempts, failures, last_failed_attempt)
+      VALUES (?, ?, ?, 'pending', 0, 0, 0)
+      """, [trial.number, trial.id, trial.payload])
   }
 
   func requeueTrials(where condition: String, _ values: [(any Storable)?]) throws {

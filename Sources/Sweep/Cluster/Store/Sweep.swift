@@ -34,9 +34,7 @@ package struct Sweep: Sendable {
     self.resolvedStudy = resolvedStudy
     self.analysisPlan = analysisPlan
     fingerprint = Self.fingerprint(of: trials)
-    self.trials = trials.enumerated().map { number, trial in
-      PlannedTrial(number: number, id: trial.id, payload: trial.payload, identity: trial.identity)
-    }
+    self.trials = trials.enumerated().map { PlannedTrial(number: $0, id: $1.id, payload: $1.payload) }
   }
 
   static func fingerprint(of trials: [PlannedTrial]) -> String {

@@ -8,7 +8,13 @@ extension StudyRun {
   ///
   /// A final trial thus follows its winner if the study grows, and is renamed with it.
   func matchTrials(in stored: StoredStudy) throws -> (trials: [Trial], matching: TrialMatching) {
-    let planned = TrialMatching(of: sweep, in: stored)
+    let storedStudy = try StudyDirectory.study(of: stored.header, in: directory)
+    // A trial that was left out may have settings that are no longer valid.
+    let old = parallelMap(stored.allTrials.count) {
+      (try? stored.decodedTrial(stored.allTrials[$0])).map(storedStudy.identity)
+    }
+    let new = parallelMap(trials.count) { study.identity(of: trials[$0]) }
+    let planned = TrialMatching(of: sweep.trials, in: stored, identities: (new, old))
     let searched = trials.filter { $0.experiment.finalTrials != nil && !$0.isFinal }
     guard !searched.isEmpty else { return (trials, planned) }
     let trained = try stored.allTrials.dropFirst(stored.sweep.trials.count).filter { $0.result != nil }
@@ -18,7 +24,8 @@ extension StudyRun {
     for index in finals.indices {
       finals[index].number = trials.count + index
     }
-    return (trials + finals, TrialMatching(of: sweep, adding: try finals.map(PlannedTrial.init), in: stored))
+    let all = try sweep.trials + finals.map(PlannedTrial.init)
+    return (trials + finals, TrialMatching(of: all, in: stored, identities: (new + finals.map(study.identity), old)))
   }
 
   /// Returns the final trials of a search that have a result and, if the search has ended, all those of its winner.
