@@ -35,12 +35,12 @@ struct CoordinatorLab {
   @discardableResult
   mutating func join(
     _ name: String, keyName: String = "", host: String = "h", machineID: String = "", gpu: String? = nil,
-    crash: CrashReport? = nil, requestsTrial: Bool = true
+    hasBFloat16: Bool = false, crash: CrashReport? = nil, requestsTrial: Bool = true
   ) -> CoordinatorActions {
     let status = WorkerStatus(requestNumber: 1, attempt: requestsTrial ? nil : TrialAttempt(trialNumber: 99, number: 1))
     let hello = Hello(
-      build: "b", threads: 1, gpu: gpu, name: name, host: host, machineID: machineID, pid: 1, status: status,
-      crash: crash)
+      build: "b", threads: 1, gpu: gpu, hasBFloat16: hasBFloat16, name: name, host: host, machineID: machineID, pid: 1,
+      status: status, crash: crash)
     requests[PeerIdentity(name)] = 1
     let actions = machine.receive(.hello(hello), from: PeerIdentity(name), keyName: keyName, at: now)
     return requestsTrial ? actions + requestTrial(name) : actions

@@ -30,6 +30,35 @@ struct DeviceMatchingTests {
     #expect(trial("gpu", lab) == 2)
   }
 
+  private func labWithTwoGPUs(allowsMixedPrecision: Bool) -> CoordinatorLab {
+    var matching = DeviceMatching(matches: Self.pairs)
+    matching.allowsMixedPrecision = allowsMixedPrecision
+    var lab = CoordinatorLab(trials: 4, deviceMatching: matching)
+    lab.join("new", gpu: "A100", hasBFloat16: true)
+    lab.join("old", gpu: "T4")
+    return lab
+  }
+
+  @Test(arguments: [true, false])
+  func `GPUs with and without bfloat16 share a pair only without mixed precision`(isAllowed: Bool) throws {
+    var lab = labWithTwoGPUs(allowsMixedPrecision: isAllowed)
+    try lab.finish("old")
+    #expect(trial("new", lab) == 0 && trial("old", lab) == (isAllowed ? 3 : 2))
+  }
+
+  /// That the study has never had a CPU does not end the wait.
+  @Test func `trial resumes without bfloat16 once the GPUs that have it are gone`() throws {
+    var lab = labWithTwoGPUs(allowsMixedPrecision: true)
+    let timeout = Int(Timing().coordinatorTimeout.components.seconds)
+    try lab.finish("old")
+    try lab.finish("old")
+    lab.wait(timeout, heartbeats: ["old", "new"])
+    #expect(trial("old", lab) == nil)
+    lab.send(.bye(Reason("it is needed elsewhere")), from: "new")
+    lab.wait(timeout, heartbeats: ["old"])
+    #expect(trial("old", lab) == 0)
+  }
+
   @Test func `without matching, every worker gets the next trial`() throws {
     var lab = CoordinatorLab(trials: 4)
     lab.join("gpu", gpu: "G")

@@ -6,6 +6,7 @@ import Testing
 /// The field `precision`.
 @Suite struct PrecisionTests {
   private static let frozen = "model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head"
+  private static let search = "optimizer: {choice: [adamw, sgd]}}, {name: plain"
 
   private static func study(_ arm: String, settings: String = "") throws -> Study {
     let text = """
@@ -36,6 +37,25 @@ import Testing
     #expect(new.continuing(old) == old)
     let stated = try Self.study(Self.frozen, settings: "precision: int16").continuing(old)
     #expect(StudyGrowth(from: old, to: stated).violations.map(\.field) == ["precision"])
+  }
+
+  @Test(arguments: ["", "precision: int16", "precision: bfloat16", "precision: auto", "precision: float32"])
+  func `new study allows mixed precision unless it states float32, and keeps that`(field: String) throws {
+    let begun = try Self.study(Self.search, settings: "final_trials: 1\n\(field)")
+    let edited = try Self.study(Self.search, settings: "final_trials: 1\nprecision: auto").continuing(begun)
+    for study in [begun, edited] {
+      #expect(Set(study.trials().map(\.allowsMixedPrecision)) == [field != "precision: float32"])
+    }
+  }
+
+  @Test func `study that began without mixed precision gets none in a new experiment`() throws {
+    var grown = try Self.study("model: compact")
+    var old = grown
+    old.allowsMixedPrecision = false
+    #expect(grown.trials()[0].identity != old.trials()[0].identity)
+    grown.experiments.append(grown.experiments[0])
+    grown.experiments[1].name = "new"
+    #expect(Set(grown.continuing(old).trials().map(\.allowsMixedPrecision)) == [false])
   }
 
   @Test func `trained layers are not rounded`() throws {

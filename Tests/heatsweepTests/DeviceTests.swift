@@ -1,4 +1,6 @@
 import Foundation
+import Kernels
+import Networks
 import Processes
 import TestKit
 import Testing
@@ -31,6 +33,7 @@ extension EndToEndTests {
     /// PyTorch's CPU build uses the same code as GPUs. With one worker, since each loads PyTorch for seconds.
     @Test func `trial of a killed worker resumes on PyTorch, and all results agree with those of the CPU`() throws {
       let sandbox = try StudySandbox()
+      try sandbox.write(TinyStudy.text + "precision: float32\n", to: "tiny.yaml")
       let run = try sandbox.start([
         "run", "tiny.yaml", "--trials", "1", "--workers", "1", "--output", "output", "--device", "torch-cpu",
         "--python", try #require(pythonWithPyTorch).path,
@@ -207,6 +210,86 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("training on the CPU: a GPU was found, but ") && run.errors.contains(reason))
       #expect(try sandbox.results().values.allSatisfy { $0["worker_device"] == "CPU" })
+    }
+  }
+
+  /// Which trials train in mixed precision, and what `results.csv` says about it.
+  @Suite(.integration(if: pythonWithPyTorch != nil, "needs PyTorch")) struct MixedPrecisionTests {
+    private static let arguments = ["run", "study.yaml", "--output", "output"]
+
+    /// Returns the environment with simulated GPUs, of which the last one has bfloat16.
+    private func gpus(_ count: Int, in sandbox: StudySandbox) throws -> [String: String] {
+      let directory = sandbox.root.appending(path: "devices-\(count)")
+      return try SimulatedGPU.makeGPUs(Array(repeating: (0, 0), count: count), in: directory)
+        .merging(["SIMULATED_BFLOAT16": "\(count - 1)"]) { $1 }
+    }
+
+    private func run(
+      _ text: String, in sandbox: StudySandbox, _ environment: [String: String], _ options: [String] = []
+    )
+      throws
+    {
+      try sandbox.write(text, to: "study.yaml")
+      let run = try sandbox.start(Self.arguments + options, environment: environment)
+      try #require(try run.waitForExit() == 0, "\(run.errors)")
+    }
+
+    @Test(
+      .needsSimulatedGPU,
+      arguments: [
+        ("", "0", "mixed"), ("", "", "float32"), ("precision: float32", "0", "float32"),
+        ("device: cpu", "0", "float32"),
+      ])
+    func `steps are mixed if the study and the GPU allow it, and a linear probe never is`(
+      field: String, gpusWithBFloat16: String, expected: String
+    ) throws {
+      let sandbox = try StudySandbox()
+      let layers = ["pool", "conv 3x3x4", "pool", "global average", "dense 4"]
+      try Network.sequential("layers", inputShape: [105, 135, 1], layers: layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
+      let probe = "model: {layers: [\(layers.joined(separator: ", "))]}, weights: start.safetensors"
+      let arms = ["{name: steps}", "{name: probe, \(probe), trainable_layers: head, optimizer: lbfgs}"]
+      let environment = try gpus(1, in: sandbox).merging(["SIMULATED_BFLOAT16": gpusWithBFloat16]) { $1 }
+      try run(SmallStudy.text(arms: arms, trials: 1, field), in: sandbox, environment)
+      #expect(try sandbox.column("training_precision") == ["size-steps-00": expected, "size-probe-00": "float32"])
+      #expect(try Set(sandbox.column("worker_device").values) == [field == "device: cpu" ? "CPU" : "simulated GPU 0"])
+    }
+
+    @Test func `PyTorch's CPU trains in mixed precision if it has the instructions`() throws {
+      let sandbox = try StudySandbox()
+      let options = ["--workers", "1", "--device", "torch-cpu", "--python", try #require(pythonWithPyTorch).path]
+      try run(SmallStudy.text(arms: ["{name: a}"], trials: 1), in: sandbox, [:], options)
+      #expect(try sandbox.column("training_precision") == ["size-a-00": Processor.hasBFloat16 ? "mixed" : "float32"])
+    }
+
+    @Test(.needsSimulatedGPU, arguments: ["auto", "gpu"])
+    func `new arm gets the precision of its pairs, although another GPU is idle`(device: String) throws {
+      let sandbox = try StudySandbox()
+      try run(SmallStudy.text(arms: ["{name: a}"], trials: 6, "device: \(device)"), in: sandbox, gpus(1, in: sandbox))
+      try run(SmallStudy.text(trials: 6, "device: \(device)"), in: sandbox, gpus(2, in: sandbox))
+      #expect(try Array(sandbox.column("training_precision").values) == Array(repeating: "mixed", count: 12))
+    }
+
+    @Test(.needsSimulatedGPU) func `trial that resumes on the CPU has both precisions, and the report warns`() throws {
+      let sandbox = try StudySandbox()
+      try sandbox.write(TinyStudy.text.replacing("epochs: 3", with: "epochs: 20") + "device: any\n", to: "study.yaml")
+      let first = try sandbox.start(Self.arguments + ["--trials", "1"], environment: gpus(1, in: sandbox))
+      let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)
+      for process in [first.identifier, worker.identifier] {
+        kill(process, SIGKILL)
+      }
+      try first.waitForExit()
+      try sandbox.succeed(Self.arguments + ["--trials", "1", "--device", "cpu"])
+      #expect(try sandbox.column("training_precision")[worker.trial] == "float32+mixed")
+      #expect(sandbox.text("output/report.html").contains("different precisions in training"))
+    }
+
+    @Test(.needsSimulatedGPU) func `study of version 5 grows in Float32`() throws {
+      let sandbox = try Fixture.comparison.sandbox(of: .version5)
+      let grown = sandbox.text("study.yaml").replacing("trials_per_arm: 3", with: "trials_per_arm: 4")
+      try run(grown, in: sandbox, gpus(1, in: sandbox), ["--device", "gpu"])
+      #expect(try sandbox.column("worker_device").values.count { $0 == "simulated GPU 0" } == 2)
+      #expect(try Set(sandbox.column("training_precision").values) == ["float32"])
     }
   }
 

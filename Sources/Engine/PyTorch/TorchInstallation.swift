@@ -20,6 +20,9 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
     /// The memory that is not in use, in bytes; 0 if PyTorch cannot compute on the GPU.
     package let freeMemory: Int
 
+    /// Whether the GPU computes in bfloat16 without emulation, as NVIDIA's do from compute capability 8 on.
+    package private(set) var hasBFloat16 = false
+
     package init(type: DeviceType, index: Int, id: String, name: String, totalMemory: Int, freeMemory: Int) {
       self.type = type
       self.index = index
@@ -77,6 +80,7 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
     device = torch.accelerator.current_accelerator() if hasattr(torch, "accelerator") else None
     for index in range(max(torch.accelerator.device_count(), 1) if device else 0):
         free = total = 0
+        has_bfloat16 = False
         try:
             # Fails with the reason if the GPU or its driver cannot be used.
             torch.ones(1, device=f"{device.type}:{index}").add(1).item()
@@ -85,9 +89,16 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
             problem = str(error).partition("\\n")[0].partition(". ")[0]
         with contextlib.suppress(Exception):
             module = torch.get_device_module(device)
+            # PyTorch affirms it for all of AMD's GPUs, although Vega and RDNA 1 and 2 have no such instructions.
+            architecture = getattr(module.get_device_properties(index), "gcnArchName", "")
+            if not architecture.startswith(("gfx900", "gfx906", "gfx10")):
+                with module.device(index):
+                    has_bfloat16 = bool(module.is_bf16_supported(including_emulation=False))
+        with contextlib.suppress(Exception):
+            module = torch.get_device_module(device)
             identifier = str(getattr(module.get_device_properties(index), "uuid", f"{device.type}-{index}"))
             gpus.append({"type": device.type, "index": index, "id": identifier, "name": module.get_device_name(index),
-                         "totalMemory": total, "freeMemory": free})
+                         "totalMemory": total, "freeMemory": free, "hasBFloat16": has_bfloat16})
     print()
     print(json.dumps({"version": torch.__version__, "libraryDirectory": os.path.dirname(torch.__file__) + "/lib",
                       "preloadedLibraries": preloaded, "supportsGPUs": device is not None, "gpus": gpus,

@@ -134,6 +134,7 @@ struct WorkerCommand: ParsableCommand {
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
     options.keyFile = keyFile
     options.gpu = trainingDevice.gpu
+    options.hasBFloat16 = trainingDevice.hasBFloat16
     options.directory = directory.map { URL(filePath: $0) }
     options.name = name
     options.identity = identity

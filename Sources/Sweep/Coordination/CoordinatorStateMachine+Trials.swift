@@ -110,20 +110,22 @@ extension CoordinatorStateMachine {
     for number in trials.indices where trials[number].isWaitingForOtherDomain {
       if let worker = workers.firstWaiting(where: trials[number].isNew) { return (number, worker) }
     }
-    // If a worker with and one without a GPU could get the same trial, the first one does.
-    let candidates = [DeviceKind.gpu, .cpu].compactMap { device -> (index: Int, worker: WorkerEntry)? in
-      guard let index = nextPendingIndex(for: device) else { return nil }
-      return workers.firstWaiting { $0.device == device }.map { (index, $0) }
+    // If workers with several kinds of devices could get the same trial, the first kind does.
+    let candidates = DeviceKind.allCases.compactMap { device -> (index: Int, worker: WorkerEntry)? in
+      guard let worker = workers.firstWaiting(where: { $0.device == device }) else { return nil }
+      return nextPendingIndex(for: device).map { ($0, worker) }
     }
     return candidates.min { $0.index < $1.index }.map { (order[$0.index], $0.worker) }
   }
 
-  /// Returns the index in `order` of the next pending trial for a worker with or without a GPU; `nil` if there is none.
+  /// Returns the index in `order` of the next pending trial for a kind of device; `nil` if there is none.
   private func nextPendingIndex(for device: DeviceKind) -> Int? {
     // Trials do not wait forever for a kind of device that is gone.
-    let takesAll = workers.areGone(using: device.other, for: timing.coordinatorTimeout)
+    let kinds = DeviceKind.allCases.filter {
+      $0 == device || workers.areGone(using: $0, for: timing.coordinatorTimeout)
+    }
     return order[finishedPrefixLength...].firstIndex {
-      trials[$0].state == .pending && (takesAll || (trials[$0].requiredDevice ?? device) == device)
+      trials[$0].state == .pending && kinds.contains(trials[$0].requiredDevice ?? device)
         && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew))
     }
   }

@@ -22,6 +22,7 @@ extension CoordinatorStateMachine {
     if isNew {
       let worker = WorkerEntry(
         identity: identity, hello: hello,
+        device: configuration.deviceMatching.kind(ofGPU: hello.gpu, hasBFloat16: hello.hasBFloat16),
         domain: FailureDomain(keyName: keyName, host: hello.host, machineID: hello.machineID), lastSeen: now,
         nextHeartbeat: now + timing.heartbeatInterval, requestNumber: hello.status.requestNumber)
       workers.add(worker)

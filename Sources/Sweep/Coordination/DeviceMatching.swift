@@ -1,7 +1,6 @@
-package enum DeviceKind: Sendable {
-  case cpu, gpu
-
-  var other: DeviceKind { self == .cpu ? .gpu : .cpu }
+/// The devices that round alike, in the order in which they get trials.
+package enum DeviceKind: Sendable, CaseIterable {
+  case mixedPrecisionGPU, gpu, cpu
 }
 
 /// The sets of trials that are trained on the same kind of device, so that comparisons of their results are fair.
@@ -14,6 +13,9 @@ package struct DeviceMatching: Sendable {
 
   package var requiresGPU: Bool
 
+  /// Whether GPUs with bfloat16 train in mixed precision, and so are a kind of their own.
+  package var allowsMixedPrecision = false
+
   package init(
     matches: @escaping @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }, usedDevices: [Int: DeviceKind] = [:],
     requiresGPU: Bool = false
@@ -21,5 +23,9 @@ package struct DeviceMatching: Sendable {
     self.matches = matches
     self.usedDevices = usedDevices
     self.requiresGPU = requiresGPU
+  }
+
+  package func kind(ofGPU gpu: String?, hasBFloat16: Bool) -> DeviceKind {
+    gpu == nil ? .cpu : allowsMixedPrecision && hasBFloat16 ? .mixedPrecisionGPU : .gpu
   }
 }

@@ -4,7 +4,7 @@ import Foundation
 /// payload. In Python: `header, body, *payload = socket.recv_multipart(); json.loads(body)`.
 package enum MessageCodec {
   /// The version of the protocol, which is incremented whenever the meaning of a message changes.
-  package static let protocolVersion = 15
+  package static let protocolVersion = 16
 
   fileprivate static let magic = "heatsweep"
 

@@ -152,6 +152,9 @@ package struct Hello: MessageBody, Equatable {
   /// The name of the GPU; `nil` for the CPU.
   package var gpu: String?
 
+  /// Whether the GPU can train in mixed precision.
+  package var hasBFloat16: Bool
+
   package var name: String
 
   /// An identifier of the worker's machine, which is needed because host names are not unique.
@@ -163,14 +166,15 @@ package struct Hello: MessageBody, Equatable {
   package var crash: CrashReport?
 
   package init(
-    protocolVersion: Int = MessageCodec.protocolVersion, build: String, threads: Int, gpu: String? = nil, name: String,
-    host: String, machineID: String = "", pid: Int, status: WorkerStatus = WorkerStatus(requestNumber: 1, attempt: nil),
-    crash: CrashReport? = nil
+    protocolVersion: Int = MessageCodec.protocolVersion, build: String, threads: Int, gpu: String? = nil,
+    hasBFloat16: Bool = false, name: String, host: String, machineID: String = "", pid: Int,
+    status: WorkerStatus = WorkerStatus(requestNumber: 1, attempt: nil), crash: CrashReport? = nil
   ) {
     self.protocolVersion = protocolVersion
     self.build = build
     self.threads = threads
     self.gpu = gpu
+    self.hasBFloat16 = hasBFloat16
     self.name = name
     self.host = host
     self.machineID = machineID
@@ -190,6 +194,7 @@ package struct Hello: MessageBody, Equatable {
     guard protocolVersion == MessageCodec.protocolVersion else { return }
     threads = try values.decode(Int.self, forKey: .threads)
     gpu = try values.decodeIfPresent(String.self, forKey: .gpu)
+    hasBFloat16 = try values.decode(Bool.self, forKey: .hasBFloat16)
     machineID = try values.decode(String.self, forKey: .machineID)
     pid = try values.decode(Int.self, forKey: .pid)
     status = try values.decode(WorkerStatus.self, forKey: .status)

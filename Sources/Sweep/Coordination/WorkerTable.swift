@@ -28,6 +28,7 @@ package struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConvert
 package struct WorkerEntry: Sendable {
   package let identity: PeerIdentity
   package internal(set) var hello: Hello
+  let device: DeviceKind
   package let domain: FailureDomain
   var lastSeen: Duration
   var nextHeartbeat: Duration
@@ -60,8 +61,6 @@ package struct WorkerEntry: Sendable {
 
   var joinOrder = 0
 
-  var device: DeviceKind { hello.gpu == nil ? .cpu : .gpu }
-
   /// Whether the worker is waiting for a trial, holds one, or has just finished one. No trial is reserved for other
   /// workers.
   fileprivate var isActive: Bool { isWaiting || trialNumber != nil || lastFinished != nil }
@@ -81,7 +80,7 @@ package struct WorkerTable: Sendable, Sequence {
   /// The workers that wait for a trial, longest waiting first.
   private var queue: [PeerIdentity] = []
 
-  /// The last worker that has left, and when, separately for workers with and without a GPU.
+  /// The last worker that has left, and when, for each kind of device.
   private var lossesByDevice: [DeviceKind: (worker: WorkerEntry, time: Duration)] = [:]
 
   /// The last workers that became inactive or were lost, and when.

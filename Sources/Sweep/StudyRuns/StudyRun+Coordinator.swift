@@ -34,14 +34,15 @@ extension StudyRun {
       """
   }
 
-  /// Returns the trials' affinity to CPUs or GPUs. With `device: auto`, all arms train a replicate on the same kind of
-  /// device, so that differences in rounding do not bias their paired comparison.
+  /// Returns the trials' affinity to kinds of devices. Except with `device: any`, all arms train a replicate on the
+  /// same kind, so that differences in rounding do not bias their paired comparison.
   private func deviceMatching(pairing pairedTrials: @escaping @Sendable (Int) -> [Int]) -> DeviceMatching {
-    guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
-    var matching = DeviceMatching(matches: pairedTrials)
+    guard study.device == .auto || study.device == .gpu else { return DeviceMatching() }
+    var matching = DeviceMatching(matches: pairedTrials, requiresGPU: study.device == .gpu)
+    matching.allowsMixedPrecision = trials.contains(where: \.allowsMixedPrecision)
     for (number, provenance) in TrialProvenance.all(in: directory) {
       guard let machine = provenance.machine else { continue }
-      matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
+      matching.usedDevices[number] = matching.kind(ofGPU: machine.gpu, hasBFloat16: machine.hasBFloat16 == true)
     }
     return matching
   }

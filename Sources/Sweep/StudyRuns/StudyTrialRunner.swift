@@ -56,9 +56,11 @@ package struct StudyTrialRunner: TrialRunner {
     features.share(through: session.fileExchange)
     // A study with `device: cpu` is trained on the CPU even if this worker has a GPU.
     let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
+    trainer.usesMixedPrecision = trial.allowsMixedPrecision && usedDevice.hasBFloat16
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current
     machine.gpu = usedDevice.gpu
+    machine.hasBFloat16 = usedDevice.hasBFloat16
     machine.build = MachineInfo.shortened(build: buildID)
     result.machine = machine
     result.loadingSeconds = imageLoadingTime / .seconds(1)

@@ -3,6 +3,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Kernels
 import Logging
 import PyTorch
 import Terminal
@@ -22,6 +23,11 @@ package enum TrainingDevice: Sendable {
 
   /// The name of PyTorch's device, stored in the field `gpu` of trial results; `nil` for heatsweep's own kernels.
   package var gpu: String? { if case .torch(_, let name, _) = self { name } else { nil } }
+
+  /// Whether the device can train in mixed precision. heatsweep's own kernels cannot, and PyTorch's CPU has no slot.
+  package var hasBFloat16: Bool {
+    if case .torch(_, _, let slot) = self { slot?.gpu.hasBFloat16 ?? Processor.hasBFloat16 } else { false }
+  }
 
   /// Finds the device for this process, which keeps it until it exits.
   /// - Returns: the device and, if `auto` has fallen back to the CPU, the reason.

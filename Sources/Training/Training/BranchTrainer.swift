@@ -48,8 +48,9 @@ struct BranchTrainer {
   }
 
   /// Completes the training, and lets the mitigations change the branch.
+  /// - Parameter usesMixedPrecision: for the steps of the epochs. A head that is trained again uses Float32.
   /// - Throws: `CancellationError`, `Divergence`, `Pruning`, and the errors of the delegate and the device.
-  mutating func train() throws {
+  mutating func train(usesMixedPrecision: Bool) throws {
     if !state.epochs.isEmpty { try reportEpochs() }
     // A resumed run may need no training images.
     if !trial.arm.isComplete(after: state.epochs) {
@@ -58,7 +59,8 @@ struct BranchTrainer {
       if trial.arm.isLinearProbe {
         try fitLinearProbe(to: training, validation: validation)
       } else {
-        try trainEpochs(in: loop(of: trial, on: images, input: training), validation: validation)
+        let loop = loop(of: trial, on: images, input: training, usesMixedPrecision: usesMixedPrecision)
+        try trainEpochs(in: loop, validation: validation)
       }
     }
     for mitigation in trial.arm.mitigations {
@@ -147,9 +149,12 @@ struct BranchTrainer {
     keptParameters.replacing(other.values(of: network.headParameterNames))
   }
 
-  private func loop(of trial: Trial, on images: TrialImages, input: ModelInput) -> TrainingLoop {
+  private func loop(of trial: Trial, on images: TrialImages, input: ModelInput, usesMixedPrecision: Bool = false)
+    -> TrainingLoop
+  {
     let loader = DataLoader(trial: trial, network: network, images: images, input: input)
-    return TrainingLoop(trial: trial, network: network, loader: loader, delegate: delegate)
+    return TrainingLoop(
+      trial: trial, network: network, loader: loader, usesMixedPrecision: usesMixedPrecision, delegate: delegate)
   }
 
   /// Returns the images of a split, with the outputs of frozen layers if these are the same in every epoch.

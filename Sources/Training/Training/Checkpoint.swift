@@ -29,6 +29,7 @@ package struct Checkpoint {
     let epochs: [EpochResult]
     let currentEpoch: EpochProgress?
     let groupLogWeights: [Float]?
+    let precision: TrainingPrecision?
     let trainingSeconds: Double
     let evaluationSeconds: Double
 
@@ -85,8 +86,7 @@ package struct Checkpoint {
       trialID: trial.id, trialIdentity: trial.identity, trainingVersion: TrainingVersion.current,
       optimizerSteps: state.optimizer.state.steps, random: state.random,
       epochs: state.epochs, currentEpoch: state.currentEpoch, groupLogWeights: state.groupLogWeights?.array,
-      trainingSeconds: state.trainingSeconds,
-      evaluationSeconds: state.evaluationSeconds)
+      precision: state.precision, trainingSeconds: state.trainingSeconds, evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
     let names = trial.arm.updatedParameterNames(of: trial.network)
@@ -159,6 +159,7 @@ package struct Checkpoint {
     state.random = metadata.random
     state.epochs = metadata.epochs
     state.currentEpoch = metadata.currentEpoch
+    state.precision = metadata.precision
     state.trainingSeconds = metadata.trainingSeconds
     state.evaluationSeconds = metadata.evaluationSeconds
     return state

@@ -2,6 +2,7 @@ import Foundation
 import Kernels
 import Networks
 import Studies
+import TrialResults
 
 /// Trains a network by gradient descent, an epoch at a time.
 struct TrainingLoop {
@@ -14,12 +15,12 @@ struct TrainingLoop {
   private let step: TrainingStep
   private let delegate: any TrainerDelegate
 
-  init(trial: Trial, network: Network, loader: DataLoader, delegate: any TrainerDelegate) {
+  init(trial: Trial, network: Network, loader: DataLoader, usesMixedPrecision: Bool, delegate: any TrainerDelegate) {
     self.network = network
     self.loader = loader
     self.delegate = delegate
     arm = trial.arm
-    step = TrainingStep(trial: trial, network: network, loader: loader)
+    step = TrainingStep(trial: trial, network: network, loader: loader, usesMixedPrecision: usesMixedPrecision)
   }
 
   /// Trains on the batches of an epoch, or on the rest of them if the state has a `currentEpoch`.
@@ -45,6 +46,7 @@ struct TrainingLoop {
       recorder?.willTrain()
       if index == 0, recorder != nil { progress.gradientNorms = step.gradientNorms(state, on: batch) }
       unread.append(step.run(&state, on: batch))
+      state.precision = (step.usesMixedPrecision ? TrainingPrecision.mixed : .float32).joined(with: state.precision)
       if index.isMultiple(of: Self.stepsPerReading) {
         let loss = String(format: "%.3f", try read(&unread, into: &progress, epoch: epoch))
         let epochs = Double(epoch) + Double(index) / Double(loader.batchCount)

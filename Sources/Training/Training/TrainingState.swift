@@ -27,6 +27,9 @@ package struct TrainingState {
   /// The progress within the current epoch; `nil` between epochs.
   package var currentEpoch: EpochProgress?
 
+  /// The precision of the steps of all attempts; `nil` before the first one.
+  package var precision: TrainingPrecision?
+
   /// The times of all attempts until the state was saved.
   package var trainingSeconds = 0.0
   package var evaluationSeconds = 0.0

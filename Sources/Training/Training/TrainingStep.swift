@@ -23,8 +23,11 @@ struct TrainingStep {
   /// The number of training steps over all epochs.
   private let stepCount: Int
 
-  init(trial: Trial, network: Network, loader: DataLoader) {
+  let usesMixedPrecision: Bool
+
+  init(trial: Trial, network: Network, loader: DataLoader, usesMixedPrecision: Bool) {
     self.network = network
+    self.usesMixedPrecision = usesMixedPrecision
     arm = trial.arm
     seed = trial.seed
     stepCount = arm.epochs * loader.batchCount

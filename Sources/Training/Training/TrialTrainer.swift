@@ -27,6 +27,9 @@ package struct TrialTrainer {
 
   package var delegate: any TrainerDelegate = SilentDelegate()
 
+  /// Whether the steps of this attempt use mixed precision, which needs a device of PyTorch.
+  package var usesMixedPrecision = false
+
   /// The shortest time between checkpoints.
   package var checkpointInterval: Duration
 
@@ -64,7 +67,7 @@ package struct TrialTrainer {
       for index in trainers.indices {
         // The test takes too long to follow every epoch, unless a pruner compares the epochs of several trials.
         if trial.arm.firstPrunableEpoch != nil { trainers[index].validator.swapTest = validator.swapTest }
-        try timer.measure(.training) { try trainers[index].train() }
+        try timer.measure(.training) { try trainers[index].train(usesMixedPrecision: usesMixedPrecision) }
       }
       result = try timer.measure(.evaluation) { try evaluate(trainers, features, validator) }
     } catch let divergence as Divergence {
@@ -80,6 +83,7 @@ package struct TrialTrainer {
       throw cancellation
     }
     delegate.didFinish(result.epochs)
+    result.precision = trainers.reduce(nil) { $1.state.precision?.joined(with: $0) ?? $0 }
     result.imageDigest = images.digest
     result.trainingSeconds = timer[.training]
     result.evaluationSeconds = timer[.evaluation]

@@ -1,10 +1,12 @@
 """What heatsweep asks of PyTorch's Python package, with simulated GPUs (see `gpu.cpp`).
 
 Importing PyTorch itself would take seconds. HEATSWEEP_DEVICES is the directory with the device files of the GPUs, and
-SIMULATED_DRIVER the version of a driver that is too old.
+SIMULATED_DRIVER the version of a driver that is too old. SIMULATED_BFLOAT16 lists the GPUs that have bfloat16 in
+hardware, such as `0,2`. The others emulate it.
 """
 
 import array
+import contextlib
 import ctypes
 import os
 import types
@@ -43,6 +45,17 @@ def ones(size, device):
 
 
 class Module:
+    current = 0
+
+    @contextlib.contextmanager
+    def device(index):
+        previous, Module.current = Module.current, index
+        yield
+        Module.current = previous
+
+    def is_bf16_supported(including_emulation=True):
+        return including_emulation or str(Module.current) in os.environ.get("SIMULATED_BFLOAT16", "").split(",")
+
     def mem_get_info(index):
         # More than there is, so that small models can exhaust a GPU that heatsweep considers large enough.
         size = 100 * state(index)[0] or 24_000_000_000

@@ -145,6 +145,7 @@ struct ResultsRow {
     let result = record.result
     add("image_digest", result?.imageDigest)
     add("training_version", result?.trainingVersion)
+    add("training_precision", result.map { ($0.precision ?? .float32).rawValue })
     add("worker", record.worker)
     add("attempts", record.attempts)
     add("training_seconds", result?.trainingSeconds)

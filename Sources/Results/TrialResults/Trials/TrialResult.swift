@@ -53,6 +53,10 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The `TrainingVersion` by which the model was trained and evaluated.
   package var trainingVersion = TrainingVersion.current
 
+  /// The precision of the training steps; `nil` for a model without any, such as a linear probe, and before version
+  /// 6.0. Those are Float32.
+  package var precision: TrainingPrecision?
+
   /// SHA-256 of the training, validation and test images and labels.
   package var imageDigest: String
 
@@ -131,6 +135,9 @@ package struct MachineInfo: Codable, Sendable, Equatable {
 
   /// The name of the GPU; `nil` if the trial was trained on the CPU.
   package var gpu: String?
+
+  /// Whether that GPU has bfloat16 in hardware; `nil` before version 6.0.
+  package var hasBFloat16: Bool?
 
   /// The first digits of the program's digest, as `heatsweep --version` prints them.
   package var build: String

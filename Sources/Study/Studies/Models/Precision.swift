@@ -1,6 +1,7 @@
 import Kernels
 
-/// The precision of the operands of matrix products in frozen layers, as a study file states it.
+/// The precision of the operands of matrix products in frozen layers, as a study file states it. All values except
+/// `float32` also allow mixed precision in training steps.
 package enum Precision: String, Codable, Sendable, CaseIterable {
   case auto, int16, float32, bfloat16
 

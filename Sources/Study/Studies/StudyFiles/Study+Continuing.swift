@@ -17,6 +17,7 @@ extension Study {
     }
 
     var study = self
+    study.allowsMixedPrecision = storedStudy.allowsMixedPrecision
     study.experiments = experiments.map(continued)
     study.subset?.fullExperiments = fullExperiments.map(continued)
     return study

@@ -36,6 +36,10 @@ package struct Study: Codable, Sendable, Equatable {
   package var device = StudyDevice.auto
   package var maxTime: MaxTime?
 
+  /// Whether experiments without `precision: float32` may train in mixed precision; `false` if the study has begun
+  /// before version 6.0.
+  package var allowsMixedPrecision = true
+
   /// Creates a study without validating it. Values are validated only when a `StudyFile` is parsed, and not by the
   /// memberwise initializers of `Study`, `Experiment` and `Arm`.
   package init(name: String, seed: UInt64, experiments: [Experiment]) {
@@ -47,11 +51,11 @@ package struct Study: Codable, Sendable, Equatable {
 
 /// The devices that train a study: the value of the field `device`.
 package enum StudyDevice: String, Codable, Sendable, CaseIterable {
-  /// Any device, but trials that are compared with each other all run on CPUs or all on GPUs.
+  /// Any device, but trials that are compared with each other all run on the same kind, in the same precision.
   case auto
 
   case cpu, gpu
 
-  /// Each trial uses the device of its worker, even if a trial on a CPU is then compared with a trial on a GPU.
+  /// Each trial uses the device of its worker, even if compared trials then differ in their device or precision.
   case any
 }

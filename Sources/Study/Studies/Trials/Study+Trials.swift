@@ -130,6 +130,7 @@ extension Study {
       experiment: trialExperiment, arm: sampledArm)
     trial.instructionSet = instructionSet
     trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
+    trial.allowsMixedPrecision = allowsMixedPrecision && experiment.usedPrecision != .float32
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }

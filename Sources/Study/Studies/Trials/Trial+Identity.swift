@@ -19,7 +19,7 @@ extension Trial {
       "seed": "\(seed)", "image_seed": "\(imageSeed)", "source": experiment.source.identityRecord, "fold": fold,
       "group": groupDigest, "images": experiment.images.identityValues,
       "precision": experiment.usedPrecision.rawValue.unless("float32"), "instruction_set": instructionSet?.rawValue,
-      "settings": arm.identityRecord,
+      "mixed_precision": allowsMixedPrecision.unless(false), "settings": arm.identityRecord,
       // The values of a Bayesian sampler are unknown until the trial begins, so its search space is hashed.
       "search": arm.isAdaptive ? arm.searchSpace.identityRecord : nil,
     ]

@@ -45,6 +45,9 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The device that the worker must use; `nil` if either a GPU or a CPU will do.
   package var requiredDevice: RequiredDevice?
 
+  /// Whether the training steps use mixed precision on a device of PyTorch that has bfloat16 in hardware.
+  package var allowsMixedPrecision = false
+
   package init(
     number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64, experiment: Experiment, arm: Arm
   ) {

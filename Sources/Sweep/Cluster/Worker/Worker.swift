@@ -26,6 +26,7 @@ package struct WorkerOptions: Sendable {
 
   package var threads = 1
   package var gpu: String?
+  package var hasBFloat16 = false
 
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   package var isSupervised = false
@@ -138,7 +139,8 @@ package final class Worker {
     let host = ProcessInfo.processInfo.hostName
     let process = Int(getpid())
     let profile = Hello(
-      build: options.build, threads: options.threads, gpu: options.gpu, name: options.name ?? "\(host)-\(process)",
+      build: options.build, threads: options.threads, gpu: options.gpu, hasBFloat16: options.hasBFloat16,
+      name: options.name ?? "\(host)-\(process)",
       host: host, machineID: machineID, pid: process, crash: crashLog?.previousCrash)
     stateMachine = WorkerStateMachine(
       profile: profile, timing: options.timing, seed: UInt64.random(in: 0...UInt64.max), now: .zero)

@@ -10,7 +10,8 @@ extension Experiment {
       """
       The [precision](pretrained.md#precision) of matrix products in frozen layers: `int16` (default), `float32`, \
       `bfloat16` for transformers, or `auto`, which is `bfloat16` if the CPU on which the study begins has \
-      instructions for it, and otherwise `int16`.
+      instructions for it, and otherwise `int16`. All but `float32` also let GPUs train in \
+      [mixed precision](pretrained.md#mixed-precision).
       """
     ) { $0.precision = try $1.choice(Precision.self) },
     Setting(

@@ -42,8 +42,10 @@ extension Study {
       "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
     FieldDefinition(
       "device",
-      "`cpu`, `gpu`, `any`, or `auto` (default), which uses either, but the same kind for paired models."
-    ),
+      """
+      `cpu`, `gpu`, `auto` (default), which uses either, or `any`. Except with `any`, paired models get the same kind \
+      of device, and so the same precision.
+      """),
     FieldDefinition(
       "max_time",
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
