@@ -1,8 +1,10 @@
 import Foundation
 
-/// The root directory of the repository.
-package let repositoryRoot = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
-  .standardizedFileURL
+/// The root directory of the repository, or `TEST_REPOSITORY`, in which the archive of `scripts/gpu-check` has the
+/// files that the engine's tests read.
+package let repositoryRoot =
+  ProcessInfo.processInfo.environment["TEST_REPOSITORY"].map { URL(filePath: $0) }
+  ?? URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..").standardizedFileURL
 
 /// A Python interpreter with the packages that a test needs, to read heatsweep's files with other tools.
 package struct Python: Sendable {

@@ -124,50 +124,18 @@ extension SimulatedGPU {
   /// Contains a PyTorch with simulated GPUs: `torch.py` and `lib/libtorch.so`. `nil` without PyTorch or a C++ compiler,
   /// and if the tests run on a GPU.
   package static let directory: Result<URL, any Error>? = {
-    guard let pyTorch = TestDevice.installation, pyTorch.gpus.isEmpty, let compiler else { return nil }
-    return Result { try build(for: pyTorch, with: compiler) }
+    guard let pyTorch = TestDevice.installation, pyTorch.gpus.isEmpty, hasCompiler else { return nil }
+    return Result { try build(for: pyTorch) }
   }()
 
-  /// As on the PATH of Swift's toolchain, or the system's.
-  private static let compiler = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":")
-    .flatMap { ["\($0)/clang++", "\($0)/c++"] }.first { FileManager.default.isExecutableFile(atPath: $0) }
+  private static let hasCompiler = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":")
+    .flatMap { ["\($0)/clang++", "\($0)/c++"] }.contains { FileManager.default.isExecutableFile(atPath: $0) }
 
-  /// Compiles the library, which takes ten seconds, unless this was done before with the same source and PyTorch.
-  private static func build(for pyTorch: TorchInstallation, with compiler: String) throws -> URL {
-    let sources = repositoryRoot.appending(path: "Tests/Fixtures/simulated-gpu")
-    let source = sources.appending(path: "gpu.cpp")
-    let module = sources.appending(path: "torch.py")
-    let key =
-      try [source, module].map { try String(contentsOf: $0, encoding: .utf8) }.joined() + pyTorch.version
-      + pyTorch.libraryDirectory
-    let hash = key.utf8.reduce(5381 as UInt64) { $0 &* 33 &+ UInt64($1) }
-    let directory = repositoryRoot.appending(path: ".build-test/simulated-gpu-\(String(hash, radix: 16))")
-    let library = directory.appending(path: "lib/libtorch.so")
-    try FileManager.default.createDirectory(
-      at: library.deletingLastPathComponent(), withIntermediateDirectories: true)
-    // Other test processes wait for the first one.
-    let lock = open(directory.appending(path: "lock").path, O_CREAT | O_RDWR | O_CLOEXEC, 0o600)
-    defer { close(lock) }
-    try #require(flock(lock, LOCK_EX) == 0)
-    guard !FileManager.default.fileExists(atPath: library.path) else { return directory }
-    let libraries = pyTorch.libraryDirectory
-    let unfinished = library.path + ".unfinished"
-    let headers = URL(filePath: libraries).deletingLastPathComponent().appending(path: "include").path
-    let runtime = directory.appending(path: runtimePath)
-    try runtime.deletingLastPathComponent().makeDirectory()
-    let name = "-Wl,-soname,\(runtime.lastPathComponent)"
-    try PipedProcess([compiler, "-shared", name, "-x", "c++", "/dev/null", "-o", runtime.path]).wait()
-    let compilation = try PipedProcess([
-      compiler, "-std=c++20", "-O1", "-w", "-fPIC", "-shared", "-I\(headers)",
-      "-I\(headers)/torch/csrc/api/include", source.path, "-o", unfinished, "-L\(libraries)", "-Wl,--no-as-needed",
-      "-ltorch_cpu", "-lc10", runtime.path, "-Wl,-rpath,\(libraries)",
-    ])
-    guard compilation.wait() == .exited(0) else {
-      throw HeatsweepError("\(source.path) cannot be compiled: \(compilation.errorText)")
-    }
-    try Data(contentsOf: module).write(to: directory.appending(path: "torch.py"))
-    try FileManager.default.moveItem(atPath: unfinished, toPath: library.path)
-    return directory
+  private static func build(for pyTorch: TorchInstallation) throws -> URL {
+    let script = repositoryRoot.appending(path: "Tests/Fixtures/simulated-gpu/build").path
+    let process = try PipedProcess([script, URL(filePath: pyTorch.libraryDirectory).deletingLastPathComponent().path])
+    guard process.wait() == .exited(0) else { throw HeatsweepError("\(script) has failed: \(process.errorText)") }
+    return URL(filePath: process.outputText.trimmingCharacters(in: .newlines))
   }
 }
 

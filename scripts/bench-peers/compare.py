@@ -24,12 +24,12 @@ def parse():
     parser = argparse.ArgumentParser(prog="scripts/bench", description=__doc__.splitlines()[0])
     parser.add_argument("--bench", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--study", required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--only", choices=["compact", "vgg16", "resnet18", "resnet50", *OTHERS], action="append", help="run only this benchmark; repeatable")
+    parser.add_argument("--only", choices=["compact", "vgg16", "resnet18", *OTHERS], action="append", help="run only this benchmark; repeatable")
     parser.add_argument(
         "--device",
-        choices=["cpu", "torch-cpu", "gpu"],
+        choices=["cpu", "torch-cpu"],
         default="cpu",
-        help="torch-cpu and gpu measure only training steps, with PyTorch's operators in heatsweep (default: cpu)",
+        help="torch-cpu measures only training steps, with PyTorch's operators in heatsweep (default: cpu)",
     )
     parser.add_argument("--rounds", type=positive, help="rounds per benchmark (default: 4 for compact, 3 for vgg16 and resnet18, 1 for sweep)")
     parser.add_argument("--keras", action="store_true", help="also measure the Keras step of the paper's author (installs TensorFlow)")
@@ -90,7 +90,7 @@ def measure(options):
             result["steps"], result.get("sweep"), result.get("overhead"), (result.get("keras") or {}).get("eager")
         )
     else:
-        result["targets"] = targets.check_device(result["steps"], options.device)
+        result["targets"] = targets.check_device(result["steps"])
     return result
 
 

@@ -25,12 +25,6 @@ PLANS = {
 # The same for heatsweep with PyTorch's operators.
 DEVICE_PLANS = {
     "torch-cpu": {"compact": (3, [(16, 1, LOSSES, 20)]), "resnet18": (3, [(8, 1, LOSSES, 4)])},
-    "gpu": {
-        "compact": (3, [(16, 1, LOSSES, 100)]),
-        "vgg16": (3, [(32, 1, LOSSES, 50)]),
-        "resnet18": (3, [(32, 1, LOSSES, 50)]),
-        "resnet50": (3, [(32, 1, LOSSES, 50)]),
-    },
 }
 
 
@@ -39,7 +33,7 @@ def plans(device):
 
 
 def command(engine, bench, device):
-    peer = [sys.executable, Path(__file__).with_name("torch_step.py"), "--device", "gpu" if device == "gpu" else "cpu"]
+    peer = [sys.executable, Path(__file__).with_name("torch_step.py")]
     return {
         OURS: [bench, "step", "--device", device, "--python", sys.executable],
         NCHW: peer,
@@ -91,7 +85,6 @@ def row(model, engine, loss, batch_size, threads, series):
         "peak_rss_mb": max(run["peak_rss_mb"] for run in series),
         "medians": [run["ms_per_image_median"] for run in series],
         "device": series[0].get("device"),
-        "gpu": series[0].get("gpu"),
     }
 
 

@@ -46,10 +46,9 @@ def step_table(rows):
 def device_table(rows):
     """Training steps with PyTorch's operators in heatsweep, in Markdown."""
     peers = [row for row in rows if row["engine"] != steps.OURS]
-    device = next((row["gpu"] for row in peers if row["gpu"]), "the CPU")
     version = next((row["version"].replace("torch", "PyTorch") for row in peers), "PyTorch")
     lines = [
-        f"Milliseconds per image on {device}, against the faster memory format of {version}. Per step: operators, copies to the device, and waits for it.",
+        f"Milliseconds per image on the CPU, against the faster memory format of {version}. Per step: operators, copies to the device, and waits for it.",
         "",
         "| network | loss | batch size | heatsweep | PyTorch | ratio | operators | copies | waits |",
         "|---|---|---|---|---|---|---|---|---|",

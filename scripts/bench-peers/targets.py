@@ -46,9 +46,9 @@ def check(rows, sweep, overhead, keras=None):
     return rows_of(targets)
 
 
-def check_device(rows, device):
+def check_device(rows):
     """The targets of heatsweep with PyTorch's operators, relative to PyTorch itself."""
-    model, batch_size, limit = ("resnet50", 32, 1) if device == "gpu" else ("resnet18", 8, 1.1)
+    model, batch_size, limit = "resnet18", 8, 1.1
     return rows_of(
         [
             (f"{model}, {loss}, batch {batch_size}: time relative to PyTorch", steps.to_peer(rows, model, loss, batch_size, 1), "<=", limit)

@@ -8,7 +8,6 @@ import argparse
 import json
 import resource
 import statistics
-import sys
 import time
 
 import torch
@@ -93,11 +92,11 @@ RESNETS = {"resnet18": (Residual, 1, [2, 2, 2, 2]), "resnet50": (Bottleneck, 4, 
 class Imported(nn.Module):
     """A classifier of timm."""
 
-    def __init__(self, name):
+    def __init__(self, name, **options):
         super().__init__()
         import timm
 
-        self.model = timm.create_model(name, num_classes=CLASSES)
+        self.model = timm.create_model(name, num_classes=CLASSES, **options)
 
     def forward(self, images):
         logits = self.model(images)
@@ -124,10 +123,7 @@ def main():
     parser.add_argument("--steps", type=int, default=8)
     parser.add_argument("--channels-last", action="store_true")
     parser.add_argument("--bfloat16", action="store_true", help="mixed precision, by torch.autocast")
-    parser.add_argument("--device", choices=["cpu", "gpu"], default="cpu")
     options = parser.parse_args()
-    if options.device == "gpu" and not torch.accelerator.is_available():
-        sys.exit(f"PyTorch {torch.__version__} finds no GPU")
 
     torch.set_num_threads(options.threads)
     torch.manual_seed(0)
@@ -137,21 +133,19 @@ def main():
         network = Imported(imported)
     else:
         network = Classifier(channels, blocks) if blocks else ResNet(*RESNETS[options.model])
-    device = torch.accelerator.current_accelerator() if options.device == "gpu" else torch.device("cpu")
-    network = network.to(device)
-    images = torch.randn(options.batch_size, channels, *SIZES.get(options.model, (224, 224)), device=device)
+    images = torch.randn(options.batch_size, channels, *SIZES.get(options.model, (224, 224)))
     with torch.no_grad():
         # The first forward pass also initializes the lazy linear layer.
         cells = network(images)[0].shape[2:]
     if options.channels_last:
         network, images = network.to(memory_format=torch.channels_last), images.to(memory_format=torch.channels_last)
-    labels = torch.randint(CLASSES, (options.batch_size,), device=device)
-    outside = torch.rand(options.batch_size, *cells, device=device).gt(0.3).float()
+    labels = torch.randint(CLASSES, (options.batch_size,))
+    outside = torch.rand(options.batch_size, *cells).gt(0.3).float()
     adam = torch.optim.Adam(network.parameters(), lr=1e-5)
 
     def step():
         adam.zero_grad()
-        with torch.autocast(device.type, torch.bfloat16, enabled=options.bfloat16):
+        with torch.autocast("cpu", torch.bfloat16, enabled=options.bfloat16):
             activations, logits = network(images)
         logits = logits.float()
         if options.loss == "cce":
@@ -182,7 +176,6 @@ def main():
                 "ms_per_image_median": round(statistics.median_high(times), 3),
                 "ms_per_image_min": round(min(times), 3),
                 "peak_rss_mb": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024,
-                "gpu": torch.get_device_module(device).get_device_name(0) if options.device == "gpu" else None,
             }
         )
     )

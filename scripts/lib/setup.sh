@@ -195,6 +195,24 @@ require_test_python() {
   } >&2 || echo "Some tests will be skipped, since Python packages could not be installed" >&2
 }
 
+pytorch_cache=${XDG_CACHE_HOME:-$HOME/.cache}/heatsweep-test-pytorch
+
+# Installs the libraries of a version of PyTorch, `oldest`, `newest` or one such as 2.11, as $pytorch_cache/VERSION.
+require_pytorch_libraries() {
+  local python=$root/.build-test/bin/python
+  # The system's Python may have no pip.
+  [[ -x $python ]] || python=python3
+  "$python" "$root/scripts/lib/pytorch_libraries.py" "$pytorch_cache" "$1"
+}
+
+# Installs the ends of the range of PyTorch's versions that heatsweep supports. The one beside the Python packages is whichever pip finds first.
+require_test_pytorch_versions() {
+  local version
+  for version in oldest newest; do
+    require_pytorch_libraries $version || echo "Some tests will be skipped, since the $version PyTorch could not be installed" >&2
+  done
+}
+
 # Unpacks the programs of Tests/Fixtures/kubernetes-cluster into the cache. Debian's are not installed, since they would replace those of Docker.
 require_test_kubernetes() (
   tools=${XDG_CACHE_HOME:-$HOME/.cache}/heatsweep-test-kubernetes

@@ -2,6 +2,12 @@
 # Chooses the suites that a run of scripts/test needs, and divides them among processes. Suites are named as by the test runner, such as
 # AttributionTests.FormulaTests and heatsweepTests.EndToEndTests/SlurmTests. The working directory is the root of the repository.
 
+# The suites that run on a real GPU, if they are integration tests.
+engine_suites='^(Attribution|Autodiff|Bench|Kernels|Networks|PyTorch)Tests|\.DeviceTrainingTests'
+
+# The suites that call each function of PyTorch's C interface, and depend on its errors.
+interface_suites='^PyTorchTests|\.PyTorchCheckTests$|\.EndToEndTests/DeviceTests$'
+
 # Prints the suites of a test bundle.
 list_suites() {
   local tests
